@@ -148,7 +148,7 @@ impl Digester {
     }
 
     /// Starts an entry: what it is, when, its number in the queue's order, and two parties (`u16::MAX` for none).
-    #[inline]
+    #[inline(always)]
     pub fn entry(&mut self, entry: Entry, time: u64, ticket: u64, to: u16, from: u16) -> Stamp<'_> {
         if self.buffer.len() >= BLOCK {
             self.flush();

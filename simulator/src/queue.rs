@@ -3,6 +3,9 @@
 //! Owns the order `(time, ticket)`, where a ticket is the number of the event in the order of scheduling, so that events of
 //! one instant happen in the order in which they were scheduled. Heap entries are small; the events themselves lie still in a
 //! slab with a free list, so the steady state allocates nothing. What events mean is for `kernel` to know.
+//!
+//! Most events are due soon after they are scheduled, and few others come before them. So the nearest events stand in a short
+//! sorted list, where taking one costs nothing, and only the rest go through the heap.
 
 use crate::time::Time;
 use std::cmp::Ordering;
@@ -19,7 +22,9 @@ struct Place {
 impl Ord for Place {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        (other.time, other.ticket).cmp(&(self.time, self.ticket))
+        // One wide comparison has no branch to mispredict.
+        let key = |place: &Self| u128::from(place.time) << 64 | u128::from(place.ticket);
+        key(other).cmp(&key(self))
     }
 }
 
@@ -40,6 +45,8 @@ enum Slot<T> {
 }
 
 const NO_SLOT: u32 = u32::MAX;
+/// The most events in the sorted list.
+const NEAR_MAX: usize = 48;
 
 /// An event that left the queue.
 pub(crate) struct Due<T> {
@@ -51,6 +58,8 @@ pub(crate) struct Due<T> {
 /// Events in the order `(time, ticket)`.
 #[derive(Clone, Debug)]
 pub(crate) struct Queue<T> {
+    /// The next event is the last. All of them come before any in the heap.
+    near: Vec<Place>,
     heap: BinaryHeap<Place>,
     slots: Vec<Slot<T>>,
     free: u32,
@@ -62,6 +71,7 @@ impl<T> Queue<T> {
     /// An empty queue that holds at most `bound` events.
     pub fn new(bound: u32) -> Self {
         Self {
+            near: Vec::new(),
             heap: BinaryHeap::new(),
             slots: Vec::new(),
             free: NO_SLOT,
@@ -71,7 +81,7 @@ impl<T> Queue<T> {
     }
 
     pub fn len(&self) -> usize {
-        self.heap.len()
+        self.near.len() + self.heap.len()
     }
 
     /// What is in it, in no order that means anything; the same for the same past.
@@ -84,25 +94,28 @@ impl<T> Queue<T> {
 
     /// Whether so many more events would fit.
     pub fn has_room_for(&self, more: usize) -> bool {
-        self.heap.len() + more <= self.bound as usize
+        self.len() + more <= self.bound as usize
     }
 
     /// When the next event is due.
     #[inline]
     pub fn next_time(&self) -> Option<Time> {
-        self.heap.peek().map(|place| Time(place.time))
+        self.near
+            .last()
+            .or_else(|| self.heap.peek())
+            .map(|place| Time(place.time))
     }
 
     /// Schedules an event; false, and nothing done, when the queue is full.
     #[inline]
     pub fn push(&mut self, time: Time, event: T) -> bool {
-        if self.heap.len() >= self.bound as usize {
+        if self.len() >= self.bound as usize {
             return false;
         }
         let slot = self.fill_slot(event);
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        self.heap.push(Place {
+        self.insert(Place {
             time: time.0,
             ticket,
             slot,
@@ -110,10 +123,29 @@ impl<T> Queue<T> {
         true
     }
 
+    /// Inserts the place with the greatest ticket so far, for which comparing times is enough.
+    #[inline]
+    fn insert(&mut self, place: Place) {
+        if self.heap.peek().is_some_and(|first| first.time <= place.time) {
+            return self.heap.push(place);
+        }
+        let mut at = self.near.len();
+        self.near.push(place);
+        let near = &mut self.near[..=at];
+        while at > 0 && near[at - 1].time <= place.time {
+            near[at] = near[at - 1];
+            at -= 1;
+        }
+        near[at] = place;
+        if near.len() > NEAR_MAX {
+            self.heap.extend(self.near.drain(..NEAR_MAX / 2));
+        }
+    }
+
     /// Takes the next event.
     #[inline]
     pub fn pop(&mut self) -> Option<Due<T>> {
-        let Place { time, ticket, slot } = self.heap.pop()?;
+        let Place { time, ticket, slot } = self.near.pop().or_else(|| self.heap.pop())?;
         let vacant = Slot::Vacant { next: self.free };
         let Slot::Occupied(event) = std::mem::replace(&mut self.slots[slot as usize], vacant) else {
             unreachable!("queue: slot {slot} of a queued event is vacant");
@@ -172,7 +204,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn events_leave_by_time_and_then_in_the_order_of_scheduling(steps in prop::collection::vec((0_u64..8, any::<bool>()), 1..200)) {
+        fn events_leave_by_time_and_then_in_the_order_of_scheduling(steps in prop::collection::vec((0_u64..24, prop::bool::weighted(0.3)), 1..600)) {
             let mut queue = Queue::new(1_000);
             let mut model: Vec<(u64, usize)> = Vec::new();
             for (number, (time, pop)) in steps.into_iter().enumerate() {

@@ -268,8 +268,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             Endpoint::Node(node) if !self.kernel.nodes[node.index()].listens() => {
                 Some(self.drop_transit(&transit, DropReason::Crash))
             }
-            Endpoint::Node(node) => self.admit(node, Job::Parcel(transit)),
-            Endpoint::Client(_) => Some(self.handle_parcel(transit)),
+            Endpoint::Node(node) if !self.is_ready(node) => self.admit(node, Job::Parcel(transit)),
+            // Past `admit`, which would copy the message twice.
+            Endpoint::Node(_) | Endpoint::Client(_) => Some(self.handle_parcel(transit)),
         }
     }
 
@@ -280,19 +281,25 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.step_at(seq, to.node(), StepKind::Dropped { from, to, reason })
     }
 
+    /// Whether a node handles an event at once.
+    #[inline]
+    fn is_ready(&self, node: NodeId) -> bool {
+        let state = &self.kernel.nodes[node.index()];
+        !state.exiting && !state.paused && state.waiting.is_empty()
+    }
+
     /// Handles an event of a node, or lets it wait if the node is paused or still catching up.
     #[inline]
     fn admit(&mut self, node: NodeId, job: JobOf<P>) -> Option<Step> {
-        let state = &mut self.kernel.nodes[node.index()];
-        if state.exiting {
-            return None;
+        if self.is_ready(node) {
+            return self.handle(node, job);
         }
-        if state.paused || !state.waiting.is_empty() {
+        let state = &mut self.kernel.nodes[node.index()];
+        if !state.exiting {
             state.waiting.push_back(job);
             self.kernel.exposure.add(FaultClass::Pause);
-            return None;
         }
-        self.handle(node, job)
+        None
     }
 
     /// Handles the first of the events that waited for a node, and comes back for the next.

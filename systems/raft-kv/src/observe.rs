@@ -149,7 +149,7 @@ impl Observer {
                 entries: &entries,
             })?;
         }
-        self.notes.drain(..).try_for_each(|note| match &note {
+        let told = self.notes.iter().try_for_each(|note| match note {
             Note::Plain(observation) => tell.observation(observation),
             Note::Sign(sign) => {
                 tell.sign(*sign);
@@ -170,7 +170,9 @@ impl Observer {
                 outgoing,
                 learners,
             }),
-        })
+        });
+        self.notes.clear();
+        told
     }
 
     /// Whether anything waits to be taken.
