@@ -115,6 +115,7 @@ impl System for RaftRs {
             snapshots: (cluster.number("snapshot_every"), cluster.number("snapshot_tail")),
             only_voter_begins_anew: cluster.flag("only_voter_begins_anew"),
             removed_leader_quits: cluster.flag("removed_leader_quits"),
+            waits_for_snapshot: cluster.flag("waits_for_snapshot"),
             mutant: Mutant::of(cluster),
         }
     }
@@ -247,6 +248,11 @@ const SETTINGS: [Setting; 8] = [
         "removed_leader_quits",
         true,
         "whether the driver makes a leader that was removed follow; the library lets it lead on",
+    ),
+    Setting::flag(
+        "waits_for_snapshot",
+        true,
+        "whether the driver holds an election back until a received snapshot is durable; the library panics",
     ),
     Setting::flag(
         "batch_append",

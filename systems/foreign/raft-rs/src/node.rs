@@ -28,6 +28,8 @@ pub struct ServerConfig {
     pub only_voter_begins_anew: bool,
     /// Whether the driver makes a leader that was removed follow.
     pub removed_leader_quits: bool,
+    /// Whether the driver holds an election back until a received snapshot is durable.
+    pub waits_for_snapshot: bool,
     /// What is wrong with the driver, to see whether that is found.
     pub mutant: Option<Mutant>,
 }
@@ -143,7 +145,11 @@ impl Process for Server {
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
         if self.disk.is_durable(self.begins) {
             self.draw_patience(ctx);
-            self.raft.tick();
+            let raft = &self.raft.raft;
+            let campaigns = raft.promotable() && raft.election_elapsed + 1 >= raft.randomized_election_timeout();
+            if !campaigns || self.may_campaign() {
+                self.raft.tick();
+            }
         }
         self.give_up_snapshots();
         self.ready(ctx);
@@ -165,6 +171,7 @@ impl Process for Server {
                 received.to = from;
                 self.send(vec![received], ctx);
             }
+            MessageType::MsgTimeoutNow if !self.may_campaign() => return,
             MessageType::MsgTimeoutNow if message.term == self.raft.raft.term => {
                 let term = message.term;
                 self.book.note(Observation::TransferReceived { term });
@@ -200,7 +207,9 @@ impl Process for Server {
                 true
             }
             Operation::Campaign => {
-                let _ = self.raft.campaign();
+                if self.may_campaign() {
+                    let _ = self.raft.campaign();
+                }
                 self.respond(client, sequence, Reply::Done, ctx);
                 true
             }
@@ -270,6 +279,12 @@ impl Server {
                 applied,
             },
         );
+    }
+
+    /// The library panics if it campaigns while it takes entries for unapplied that a snapshot has replaced.
+    fn may_campaign(&self) -> bool {
+        let log = &self.raft.raft.raft_log;
+        !self.config.waits_for_snapshot || log.applied + 1 >= log.first_index()
     }
 
     /// Draws how long this server waits for a leader, whenever it begins to wait anew. The library draws that from the thread's generator,

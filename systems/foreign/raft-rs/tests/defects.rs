@@ -237,3 +237,42 @@ fn a_new_leader_speaks_before_it_has_written() {
             .any(|message| message.get_msg_type() == MessageType::MsgAppend)
     );
 }
+
+/// A follower that has put a leader's snapshot into its storage, which is not durable yet; and the number of that `Ready`.
+fn with_a_snapshot_in_flight() -> (RawNode<MemStorage>, u64) {
+    let mut follower = node(&config(2), storage(&[1, 2, 3], &[]));
+    let mut message = Message::default();
+    message.set_msg_type(MessageType::MsgSnapshot);
+    (message.from, message.to, message.term) = (1, 2, 2);
+    let meta = message.mut_snapshot().mut_metadata();
+    (meta.index, meta.term) = (10, 2);
+    meta.mut_conf_state().voters = vec![1, 2, 3];
+    follower.step(message).unwrap();
+    let ready = follower.ready();
+    let number = ready.number();
+    follower.store().wl().apply_snapshot(ready.snapshot().clone()).unwrap();
+    follower.advance_append_async(ready);
+    (follower, number)
+}
+
+#[test]
+#[should_panic(expected = "unexpected error getting unapplied entries")]
+fn a_follower_panics_at_its_election_timeout_while_a_snapshot_is_not_durable() {
+    let (mut follower, _) = with_a_snapshot_in_flight();
+    while !follower.tick() {}
+}
+
+#[test]
+#[should_panic(expected = "applied(10) is out of range")]
+fn it_cannot_be_told_meanwhile_that_the_snapshot_is_applied() {
+    with_a_snapshot_in_flight().0.advance_apply_to(10);
+}
+
+#[test]
+fn it_campaigns_once_the_snapshot_is_durable() {
+    let (mut follower, number) = with_a_snapshot_in_flight();
+    follower.on_persist_ready(number);
+    follower.advance_apply_to(10);
+    while !follower.tick() {}
+    assert_eq!(follower.raft.state, StateRole::Candidate);
+}

@@ -79,3 +79,13 @@ fn what_the_trace_tells_of_logs_agrees_with_what_was_checked() {
     );
     assert!(report.situations.count(Situation::LeaderElected) > 1);
 }
+
+#[test]
+fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
+    let failed = |waits: &str| {
+        let set = [("system.waits_for_snapshot".to_owned(), waits.to_owned())];
+        let scenario = parse("slow-snapshot", include_str!("slow-snapshot.toml"), &set, &info().known).unwrap();
+        (0..30).any(|seed| squall::sweep::attempt(&scenario, seed, RunOptions::default()).failure.is_some())
+    };
+    assert_eq!((failed("false"), failed("true")), (true, false));
+}
