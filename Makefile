@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-slurm picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
+.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -30,9 +30,12 @@ foreign: ## consensus crates that others wrote, under Squall: their tests and a 
 truth: ## what is said of 100 seeds of every scenario and a failure of every planted bug, held against what there was (an hour or so)
 	cargo test --release -p squall-cli --test truth -- --ignored --nocapture --test-threads 1
 
-test-slurm: ## a sweep on a Slurm cluster of this host alone, with a node that dies (needs root, jq, and Debian's slurmctld, slurmd, slurm-client and munge)
-	cargo build -p squall-cli
-	squall/tests/slurm/drill "$${CARGO_TARGET_DIR:-target}/debug/squall" target/slurm
+test-fleet: ## sweeps on Slurm, PostgreSQL and SQLite under faults, and a campaign over commits (needs root and Debian's slurmctld, slurmd, slurm-client, munge and postgresql)
+	cargo build -p squall-cli --features queue
+	fleet/drills/slurm "$${CARGO_TARGET_DIR:-target}/debug/squall" target/drills
+	fleet/drills/queue "$${CARGO_TARGET_DIR:-target}/debug/squall" target/drills postgres
+	fleet/drills/queue "$${CARGO_TARGET_DIR:-target}/debug/squall" target/drills sqlite
+	fleet/drills/nights target/drills
 
 test-page: ## the page of `squall view` in headless Chromium (needs node, npm and Debian's chromium, or CHROMIUM=path)
 	@test -x "$${CHROMIUM:-/usr/bin/chromium}" || { echo "no chromium: apt-get install chromium, or set CHROMIUM"; exit 1; }

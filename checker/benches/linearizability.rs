@@ -230,6 +230,7 @@ fn measure(row: Row, seed: u64) -> String {
     };
     let before = cpu();
     let options = Options {
+        steps_max: Options::steps_for(&history),
         initial: initial(row.shape.model),
         ..Options::default()
     };

@@ -68,4 +68,5 @@ pub mod history;
 pub mod linearizability;
 pub mod models;
 pub mod properties;
+mod text;
 pub mod transactions;

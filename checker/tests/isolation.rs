@@ -25,6 +25,8 @@ struct Txn {
     /// Of unknown outcome; then reads say nothing.
     is_unknown: bool,
     steps: Vec<Step>,
+    /// The revision that the database gave its writes to registers, if it told.
+    revision: Option<i64>,
 }
 
 type State = BTreeMap<usize, Vec<i64>>;
@@ -56,6 +58,7 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
             returned: call + lasts,
             is_unknown: draws.below(8) == 0,
             steps,
+            revision: None,
         });
     }
     // Clients take turns; who overlaps is another client.
@@ -81,7 +84,7 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
     moments.sort();
     let mut states: Vec<State> = vec![State::new()];
     let mut begun: BTreeMap<usize, State> = BTreeMap::new();
-    for (_, index, is_end) in moments {
+    for (moment, (_, index, is_end)) in (0..).zip(moments) {
         if !is_end {
             let stale = if draws.below(6) == 0 {
                 draws.below(states.len() as u64) as usize
@@ -91,6 +94,8 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
             begun.insert(index, states[stale].clone());
             continue;
         }
+        let tells = !are_lists && seed.is_multiple_of(3) && !txns[index].is_unknown && draws.below(4) > 0;
+        txns[index].revision = tells.then_some(moment);
         let mut seen = begun.remove(&index).expect("it has begun");
         let mut state = states.last().expect("the first").clone();
         for step in &mut txns[index].steps {
@@ -136,7 +141,14 @@ fn history(txns: &[Txn], are_lists: bool) -> History {
         let access = |step: &Step| {
             OwnedValue::List(match step {
                 Step::Read(key, _) => vec![text("r"), integer(*key as i64)],
-                Step::Write(key, value) => vec![text("w"), integer(*key as i64), integer(*value)],
+                Step::Write(key, value) => {
+                    let hint =
+                        |revision| OwnedValue::List(vec![OwnedValue::List(vec![text("revision"), integer(revision)])]);
+                    [text("w"), integer(*key as i64), integer(*value)]
+                        .into_iter()
+                        .chain(txn.revision.map(hint))
+                        .collect()
+                }
                 Step::Append(key, value) => vec![text("append"), integer(*key as i64), integer(*value)],
             })
         };
@@ -199,6 +211,14 @@ impl Brute<'_> {
         !one.is_unknown && (is_session || is_real)
     }
 
+    /// As [`precedes`](Self::precedes), or by the revisions of a key that both wrote.
+    fn must_precede(&self, one: usize, other: usize) -> bool {
+        let revisions = self.txns[one].revision.zip(self.txns[other].revision);
+        self.precedes(one, other)
+            || revisions
+                .is_some_and(|(first, second)| first < second && !self.writes(one).is_disjoint(&self.writes(other)))
+    }
+
     /// The state after `txn` in `state`, of which it has seen `seen`; `None` when it has read something else.
     fn after(&self, txn: usize, seen: &State, state: &State) -> Option<State> {
         let (mut seen, mut state) = (seen.clone(), state.clone());
@@ -231,7 +251,7 @@ impl Brute<'_> {
             let is_free = !done.contains(&next)
                 && there
                     .iter()
-                    .all(|&other| done.contains(&other) || other == next || !self.precedes(other, next));
+                    .all(|&other| done.contains(&other) || other == next || !self.must_precede(other, next));
             if let Some(after) = is_free.then(|| self.after(next, state, state)).flatten() {
                 done.push(next);
                 if self.one_by_one(there, done, &after) {
@@ -279,7 +299,8 @@ impl Brute<'_> {
                 }
             } else if there
                 .iter()
-                .all(|&other| ended.contains(&other) || other == next || !self.precedes(other, next))
+                .all(|&other| ended.contains(&other) || other == next || !self.must_precede(other, next))
+                && self.after(next, state, state).is_some()
             {
                 begun.insert(next, (state.clone(), ended.len()));
                 if self.snapshots(there, ended, begun, state) {
@@ -363,15 +384,12 @@ impl Brute<'_> {
                 }
             }
         }
-        if self.has_sessions() {
-            let kept = |&one: &usize| {
-                order
-                    .iter()
-                    .all(|&other| !self.precedes(one, other) || place(one) < place(other))
-            };
-            return order.iter().all(kept);
-        }
-        true
+        let kept = |&one: &usize| {
+            order
+                .iter()
+                .all(|&other| !self.must_precede(one, other) || place(one) < place(other))
+        };
+        order.iter().all(kept)
     }
 
     /// What a read has seen of others: `None` where it contradicts what the transaction itself did; `Some(None)`: nothing new.

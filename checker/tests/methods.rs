@@ -144,3 +144,25 @@ fn thousands_of_longer_histories_are_decided_alike() {
         println!("{model}: {:?}", hold(model, methods, 1 << 32..(1 << 32) + 2_000));
     }
 }
+
+/// Jepsen's default workload: five values, and operations that are lost.
+#[test]
+fn a_register_of_few_values_with_lost_operations_takes_few_steps_for_each() {
+    let shape = Shape {
+        model: "cas-register",
+        clients: 5,
+        keys: 1,
+        values: Values::Few(5),
+        unknown: 20,
+        operations: 20_000,
+        is_broken: false,
+    };
+    let options = Options {
+        steps_max: 100_000,
+        ..Options::default()
+    };
+    for seed in 0..3 {
+        let report = check_history(&long::history(shape, seed).history, shape.model, &options);
+        assert!(report.unwrap().is_linearizable(), "seed {seed}");
+    }
+}

@@ -11,7 +11,7 @@
     reason = "the command line measures itself"
 )]
 
-use chrono::{DateTime, SecondsFormat, Utc};
+use chrono::{DateTime, Local, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone, Utc};
 use simulator::Stream;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -106,9 +106,29 @@ pub fn now() -> String {
     DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Secs, true)
 }
 
+/// How long it is until the local clock next shows `time`.
+pub fn until(time: NaiveTime) -> Duration {
+    between(&Local::now(), time)
+}
+
+fn between<Zone: TimeZone>(now: &DateTime<Zone>, time: NaiveTime) -> Duration {
+    let local = |at: NaiveDateTime| at.and_local_timezone(now.timezone()).earliest();
+    // The change to summer time skips an hour.
+    let on = |day: NaiveDate| local(day.and_time(time)).or_else(|| local(day.and_time(time) + TimeDelta::hours(1)));
+    let next = now.date_naive().iter_days().filter_map(on).find(|at| at > now);
+    next.and_then(|at| (at - now).to_std().ok()).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_time_of_day_is_today_if_it_is_still_to_come_and_tomorrow_otherwise() {
+        let now = DateTime::parse_from_rfc3339("2026-03-01T22:30:00+02:00").unwrap();
+        let minutes = |hour| between(&now, NaiveTime::from_hms_opt(hour, 0, 0).unwrap()).as_secs() / 60;
+        assert_eq!([23, 7, 22].map(minutes), [30, 510, 1410]);
+    }
 
     #[test]
     fn processor_time_is_read_past_a_name_with_spaces_and_parentheses() {

@@ -102,6 +102,7 @@ pub mod knobs;
 pub mod logbook;
 pub mod nemesis;
 pub mod operation;
+pub mod pairs;
 pub mod panics;
 pub mod plain;
 pub mod prelude;

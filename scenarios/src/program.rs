@@ -85,6 +85,14 @@ fn renamed<'t>(text: &'t str, name: &str) -> Cow<'t, str> {
     Cow::Owned(out)
 }
 
+/// The name of the machine that this program runs on; `None` where the system does not tell.
+pub fn host() -> Option<String> {
+    #[cfg(unix)]
+    return Some(rustix::system::uname().nodename().to_string_lossy().into_owned());
+    #[cfg(not(unix))]
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

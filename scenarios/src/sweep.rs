@@ -9,6 +9,7 @@
 
 use crate::clock::Stopwatch;
 use crate::expectation::{self, Thin};
+use crate::pairs::Pairs;
 use crate::panics;
 use crate::run::{self, RunOptions, RunReport, Steering};
 use crate::scenario::Scenario;
@@ -19,6 +20,7 @@ pub use crate::tally::Tally;
 use crate::verdict::{Failure, FailureKind};
 use isolate::{Isolated, Isolation};
 use journal::{Early, Record, Stretch, Took};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::TraceSink;
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,7 +47,7 @@ const KEPT_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::
 const STACK: usize = 8 << 20;
 
 /// Which seeds a sweep runs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Seeds {
     /// `count` seeds from `first` up, wrapping at the end of the 64-bit numbers.
@@ -140,7 +142,7 @@ pub struct SweepReport {
 }
 
 /// Failures of one signature.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
     /// The first of them; those of a later run differ in their numbers.
     pub failure: Failure,
@@ -364,6 +366,9 @@ fn job(sweep: &Sweep<'_>, index: u64) -> Outcome {
     };
     let report = attempt(scenario, seed, options);
     let mut tally = Tally::of(&report);
+    if report.events > 0 {
+        tally.pairs = Pairs::of(report.resolved.as_deref().unwrap_or(scenario), &report.exposure);
+    }
     if scenario.swarm.is_some() {
         // The faults of one seed are not those of another.
         tally.runs_with_effect.clear();

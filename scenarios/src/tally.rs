@@ -1,5 +1,6 @@
 //! What many runs of one scenario come to, added up.
 
+use crate::pairs::Pairs;
 use crate::run::RunReport;
 use crate::situations::Situations;
 use simulator::Exposure;
@@ -47,10 +48,12 @@ pub struct Tally {
     pub runs_with_situation: Situations,
     /// In how many runs each `[[fault]]` had an effect; empty where each seed draws faults of its own.
     pub runs_with_effect: Vec<u64>,
+    /// Which features met in the same runs.
+    pub pairs: Pairs,
 }
 
 impl Tally {
-    /// Of one run, which is judged elsewhere.
+    /// Of one run, without its verdict and its features, which depend on the scenario.
     pub fn of(report: &RunReport) -> Self {
         Self {
             runs: 1,
@@ -69,6 +72,7 @@ impl Tally {
             runs_with_fault: report.exposure.present(),
             runs_with_situation: report.situations.present(),
             runs_with_effect: report.effective.iter().map(|had| u64::from(*had)).collect(),
+            pairs: Pairs::default(),
         }
     }
 
@@ -93,6 +97,7 @@ impl Tally {
         }
         self.runs_with_fault.merge(&other.runs_with_fault);
         self.runs_with_situation.merge(&other.runs_with_situation);
+        self.pairs.merge(&other.pairs);
         let faults = self.runs_with_effect.len().max(other.runs_with_effect.len());
         self.runs_with_effect.resize(faults, 0);
         for (runs, more) in self.runs_with_effect.iter_mut().zip(&other.runs_with_effect) {

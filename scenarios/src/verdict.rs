@@ -1,6 +1,7 @@
 //! How a run ended, and which exit code says so.
 
 use checker::properties::Violation;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Halt, Time};
 use std::fmt;
@@ -15,7 +16,7 @@ pub const RECOVERS: &str = "recovers";
 pub const OUR_PANIC: u8 = 70;
 
 /// What sort of failure it is, in the order of gravity.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureKind {
     /// A checker gave up within its budget, or a fault class that is on never fired: neither passed nor failed.
@@ -59,7 +60,7 @@ impl FailureKind {
 }
 
 /// Why a run did not pass.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {
     /// What sort.
     pub kind: FailureKind,

@@ -5,7 +5,7 @@
 
 use std::hash::BuildHasher;
 
-use hashbrown::HashTable;
+use hashbrown::{HashMap, HashTable};
 use rustc_hash::FxBuildHasher;
 
 use super::value::{Atom, List, Value};
@@ -115,13 +115,29 @@ impl Interned {
     }
 }
 
+/// Shorter lists do not look for one whose items they can share.
+const SHARED_MIN: usize = 4;
+
 /// Every distinct list of a history, stored once in one buffer.
+///
+/// The reads of a list that grows are prefixes of each other. They share their items, so that their memory is linear in the
+/// length of the list and not quadratic.
 #[derive(Clone, Debug, Default)]
 struct Lists {
     items: Vec<Atom>,
-    /// End of each list in `items`; its start is the end of the one before.
-    ends: Vec<u32>,
+    /// The start and the end of each list in `items`.
+    spans: Vec<(u32, u32)>,
     index: HashTable<u32>,
+    /// The latest list that begins with some items, by their hash. A collision only costs the sharing.
+    growing: HashMap<u64, Growing, FxBuildHasher>,
+}
+
+/// A list in [`Lists::items`] with room behind it.
+#[derive(Clone, Copy, Debug, Default)]
+struct Growing {
+    start: usize,
+    length: usize,
+    capacity: usize,
 }
 
 impl Lists {
@@ -130,20 +146,50 @@ impl Lists {
         if let Some(known) = self.find(items) {
             return Some(known);
         }
-        let Lists {
-            items: all,
-            ends,
-            index,
-        } = self;
-        let end = u32::try_from(all.len() + items.len()).ok()?;
-        let id = u32::try_from(ends.len()).ok()?;
-        all.extend_from_slice(items);
-        ends.push(end);
-        let slice = |id: u32| &all[span(ends, id)];
-        index.insert_unique(FxBuildHasher.hash_one(items), id, |&id| {
-            FxBuildHasher.hash_one(slice(id))
+        let id = u32::try_from(self.spans.len()).ok()?;
+        u32::try_from(self.items.len() + 2 * items.len()).ok()?;
+        let start = self.store(items);
+        self.spans.push((start as u32, (start + items.len()) as u32));
+        self.index.insert_unique(FxBuildHasher.hash_one(items), id, |&id| {
+            let (start, end) = self.spans[id as usize];
+            FxBuildHasher.hash_one(&self.items[start as usize..end as usize])
         });
         Some(ListId(id))
+    }
+
+    /// Finds or makes a place for `items`, and returns its start.
+    fn store(&mut self, items: &[Atom]) -> usize {
+        let (start, length) = (self.items.len(), items.len());
+        // Lists of lists are transactions and maps, which do not grow.
+        if length < SHARED_MIN || matches!(items[0], Atom::List(_)) {
+            self.items.extend_from_slice(items);
+            return start;
+        }
+        let known = self
+            .growing
+            .entry(FxBuildHasher.hash_one(&items[..SHARED_MIN]))
+            .or_default();
+        let room = &mut self.items[known.start..][..known.capacity];
+        let common = known.length.min(length);
+        let agrees = common > 0 && room[..common] == items[..common];
+        if agrees && length <= known.capacity {
+            room[common..length].copy_from_slice(&items[common..]);
+            known.length = known.length.max(length);
+            return known.start;
+        }
+        let capacity = if agrees {
+            length + length / 2 + SHARED_MIN / 2
+        } else {
+            length
+        };
+        *known = Growing {
+            start,
+            length,
+            capacity,
+        };
+        self.items.extend_from_slice(items);
+        self.items.resize(start + capacity, Atom::Null);
+        start
     }
 
     fn find(&self, items: &[Atom]) -> Option<ListId> {
@@ -153,7 +199,8 @@ impl Lists {
     }
 
     fn get(&self, id: u32) -> &[Atom] {
-        &self.items[span(&self.ends, id)]
+        let (start, end) = self.spans[id as usize];
+        &self.items[start as usize..end as usize]
     }
 }
 
@@ -212,4 +259,29 @@ fn hash(text: &str) -> u64 {
 fn span(ends: &[u32], id: u32) -> std::ops::Range<usize> {
     let start = if id == 0 { 0 } else { ends[id as usize - 1] };
     start as usize..ends[id as usize] as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn the_reads_of_a_growing_list_take_linear_memory() {
+        let (mut lists, items) = (Lists::default(), Vec::from_iter((0..1_000).map(Atom::Integer)));
+        (0..items.len()).for_each(|length| _ = lists.intern(&items[..length]));
+        assert!(lists.items.len() < 5_000, "{}", lists.items.len());
+    }
+
+    proptest! {
+        #[test]
+        fn no_list_changes_when_others_share_its_items(shapes in prop::collection::vec((0..20_i64, 0..40_i64), 1..60)) {
+            let list = |(length, odd)| Vec::from_iter((0..length).map(|at| Atom::Integer(if at == odd { -1 } else { at })));
+            let mut lists = Lists::default();
+            let ids: Vec<ListId> = shapes.iter().map(|&shape| lists.intern(&list(shape)).unwrap()).collect();
+            for (id, shape) in ids.into_iter().zip(shapes) {
+                prop_assert_eq!(lists.get(id.0), list(shape));
+            }
+        }
+    }
 }

@@ -37,6 +37,7 @@ pub use operation::{Operation, OperationId};
 pub use value::{Atom, LIST_DEPTH_MAX, List, NotAValue, OwnedValue, SHOWN_CHARS_MAX, SHOWN_ITEMS_MAX, Value};
 
 use interned::Interned;
+pub(crate) use record::PackedAtom;
 use record::{KeyTable, Record, Run};
 
 /// Most operations in one history: what a 32-bit [`OperationId`] can name, less one.

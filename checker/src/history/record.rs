@@ -53,6 +53,45 @@ enum Kind {
     List,
 }
 
+impl Kind {
+    fn split(value: Atom) -> (Self, u64) {
+        match value {
+            Atom::Null => (Kind::Null, 0),
+            Atom::Integer(integer) => (Kind::Integer, integer as u64),
+            Atom::Text(text) => (Kind::Text, text.index() as u64),
+            Atom::Other(text) => (Kind::Other, text.index() as u64),
+            Atom::List(list) => (Kind::List, list.index() as u64),
+        }
+    }
+
+    #[inline(always)]
+    fn join(self, word: u64) -> Atom {
+        match self {
+            Kind::Null => Atom::Null,
+            Kind::Integer => Atom::Integer(word as i64),
+            Kind::Text => Atom::Text(TextId::at(word as u32)),
+            Kind::Other => Atom::Other(TextId::at(word as u32)),
+            Kind::List => Atom::List(ListId::at(word as u32)),
+        }
+    }
+}
+
+/// An [`Atom`] in nine bytes in place of sixteen, for tables with millions of rows.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PackedAtom(Kind, [u8; 8]);
+
+impl PackedAtom {
+    pub(crate) fn new(value: Atom) -> Self {
+        let (kind, word) = Kind::split(value);
+        Self(kind, word.to_le_bytes())
+    }
+
+    #[inline]
+    pub(crate) fn get(self) -> Atom {
+        self.0.join(u64::from_le_bytes(self.1))
+    }
+}
+
 /// Some operations, one after another.
 pub(crate) struct Run<'h> {
     history: &'h History,
@@ -168,25 +207,12 @@ impl Record {
     }
 
     fn put(&mut self, place: usize, value: Atom) {
-        (self.kinds[place], self.words[place]) = match value {
-            Atom::Null => (Kind::Null, 0),
-            Atom::Integer(integer) => (Kind::Integer, integer as u64),
-            Atom::Text(text) => (Kind::Text, text.index() as u64),
-            Atom::Other(text) => (Kind::Other, text.index() as u64),
-            Atom::List(list) => (Kind::List, list.index() as u64),
-        };
+        (self.kinds[place], self.words[place]) = Kind::split(value);
     }
 
     #[inline(always)]
     fn value(&self, place: usize) -> Atom {
-        let word = self.words[place];
-        match self.kinds[place] {
-            Kind::Null => Atom::Null,
-            Kind::Integer => Atom::Integer(word as i64),
-            Kind::Text => Atom::Text(TextId::at(word as u32)),
-            Kind::Other => Atom::Other(TextId::at(word as u32)),
-            Kind::List => Atom::List(ListId::at(word as u32)),
-        }
+        self.kinds[place].join(self.words[place])
     }
 }
 

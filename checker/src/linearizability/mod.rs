@@ -111,6 +111,14 @@ impl Default for Options {
     }
 }
 
+impl Options {
+    /// A [`steps_max`](Self::steps_max) that the length of `history` alone does not spend: the default, or fifty steps for each
+    /// operation if that is more.
+    pub fn steps_for(history: &History) -> u64 {
+        Self::default().steps_max.max(50 * history.len() as u64)
+    }
+}
+
 /// Why a check did not start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckError {

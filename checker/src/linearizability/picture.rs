@@ -5,9 +5,9 @@
 
 use std::fmt::Write as _;
 
-use super::prose::wrapped;
 use super::refusal::Refusal;
 use crate::history::{Disturbance, History, OperationId};
+use crate::text::{escaped, wrapped};
 
 /// Most operations in a picture: core and context, and then those nearest before the stuck return.
 pub const PICTURE_OPERATIONS_MAX: usize = 60;
@@ -165,20 +165,4 @@ fn bar(
         top + 13,
         escaped(&label)
     );
-}
-
-/// `text` with what XML gives a meaning to written as entities, and control characters, which it has not, as a mark.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '&' => escaped += "&amp;",
-            '<' => escaped += "&lt;",
-            '>' => escaped += "&gt;",
-            '"' => escaped += "&quot;",
-            control if control.is_control() => escaped.push('\u{fffd}'),
-            other => escaped.push(other),
-        }
-    }
-    escaped
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::refusal::{Attempt, OperationLine, Refusal};
+use crate::text::wrapped;
 
 /// Width of a refusal that is displayed without saying how wide, in columns.
 const WIDTH: usize = 100;
@@ -119,26 +120,4 @@ fn push_lines(text: &mut String, lines: &[(&OperationLine, &str)]) {
     if lines.len() > shown.len() {
         *text += &format!("  … and {} more\n", lines.len() - shown.len());
     }
-}
-
-/// `text` in lines of at most `width` columns, as far as its words allow, each after `indent`; lines after the first a step
-/// further in when there is an indent.
-pub(super) fn wrapped(text: &str, width: usize, indent: &str) -> String {
-    let mut lines = String::from(indent);
-    let mut column = indent.chars().count();
-    for (index, word) in text.split(' ').enumerate() {
-        let length = word.chars().count();
-        if index > 0 && column + 1 + length > width {
-            lines.push('\n');
-            lines += indent;
-            lines += indent;
-            column = 2 * indent.chars().count();
-        } else if index > 0 {
-            lines.push(' ');
-            column += 1;
-        }
-        lines += word;
-        column += length;
-    }
-    lines
 }

@@ -305,9 +305,10 @@ impl<'a> Sweep<'a> {
         let is_in = |element: &&u32| self.base[**element as usize];
         let mut differs: Vec<u32> = read.iter().filter(|element| !is_in(element)).copied().collect();
         if read.len() - differs.len() < self.inside {
+            let mut shown = read.iter().peekable();
             let missing = (0..)
                 .zip(&self.base)
-                .filter(|&(element, &is_in)| is_in && read.binary_search(&element).is_err());
+                .filter(|&(element, &is_in)| shown.next_if_eq(&&element).is_none() && is_in);
             differs.extend(missing.map(|(element, _)| element));
             differs.sort_unstable();
         }

@@ -88,10 +88,8 @@ impl Sets {
                 Action::Add(element, done) => change(names.name(element), true, done),
                 Action::Delete(element, done) => change(names.name(element), false, done),
                 Action::ReadAll(items) => {
-                    let mut read: Vec<u32> = items.iter().map(|&item| names.name(item)).collect();
-                    read.sort_unstable();
-                    let is_set = read.windows(2).all(|pair| pair[0] != pair[1]);
-                    sets.reads.push(is_set.then_some(read));
+                    let read = items.iter().map(|&item| names.name(item)).collect();
+                    sets.reads.push(ascending(read, names.count));
                     SetOp::FindAll(sets.reads.len() as u32 - 1)
                 }
                 _ => return None,
@@ -185,4 +183,25 @@ impl Sets {
         let op = &self.ops[op as usize];
         op.returned != NEVER && !matches!(op.what, SetOp::Offer(..))
     }
+}
+
+/// Sorts numbers below `bound`; `None` if one is there twice. A read often shows most elements, and then a bitmap is fastest.
+fn ascending(mut numbers: Vec<u32>, bound: u32) -> Option<Vec<u32>> {
+    let (length, words) = (numbers.len(), bound.div_ceil(u64::BITS) as usize);
+    if length < words {
+        numbers.sort_unstable();
+        numbers.dedup();
+    } else {
+        let mut bitmap = vec![0u64; words];
+        numbers
+            .drain(..)
+            .for_each(|number| bitmap[(number / u64::BITS) as usize] |= 1 << (number % u64::BITS));
+        for (place, mut word) in (0..).zip(bitmap) {
+            while word != 0 {
+                numbers.push(place * u64::BITS + word.trailing_zeros());
+                word &= word - 1;
+            }
+        }
+    }
+    (numbers.len() == length).then_some(numbers)
 }

@@ -15,6 +15,10 @@
 //!    has as much. Where that leaves too many configurations, counts are compared less closely: an order is still one, and "impossible" is
 //!    not said any more.
 //!
+//! Before all that comes a *thrifty* sweep, which uses an operation of unknown outcome only at a return that nothing else
+//! explains. It may overlook an order, so it never refuses. But a correct system loses more operations than its history
+//! needs, so the stock grows, and after the first returns a poor choice no longer matters.
+//!
 //! Memory grows with the operations in flight; besides them only the placements of the surviving orders are kept, for the
 //! witness.
 //!
@@ -35,6 +39,13 @@ const CONFIGURATIONS_MAX: usize = 1024;
 const CLOSELY_MAX: usize = 24;
 const CLOSELY_OPEN_MAX: usize = 128;
 const CLOSELY_AGAIN: usize = 12;
+
+/// Most operations of unknown outcome that a thrifty sweep uses for one return.
+const THRIFTY_USES_MAX: u32 = 4;
+/// Most returns at the start for which it considers every use, while the stock is small.
+const THOROUGH_MAX: usize = 1 << 13;
+/// Most steps that it may take for each operation.
+const THRIFTY_STEPS: u64 = 128;
 
 /// What may be the case at a moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,6 +101,11 @@ enum Swept {
 pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     let steps = budget.steps;
     let in_partition = |order: Vec<u32>| order.into_iter().map(|op| cells.ops[op as usize].at).collect();
+    if let Some(order) = budget.part(THRIFTY_STEPS * cells.ops.len() as u64, |budget| thrifty(cells, budget)) {
+        return Decision::Order(in_partition(order));
+    }
+    // That took linear time, and must not cost the exact sweeps their verdict.
+    budget.steps = steps;
     let (mut swept, mut counts) = (Sweep::new(cells, true, false).run(budget), false);
     if matches!(swept, Swept::Short) {
         (swept, counts) = (Sweep::new(cells, true, true).run(budget), true);
@@ -113,6 +129,24 @@ pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     }
 }
 
+/// Looks for an order that uses few operations of unknown outcome. Where it gets stuck early, it begins again and is thorough
+/// until well past that return.
+fn thrifty(cells: &Cells, budget: &mut Budget<'_>) -> Option<Vec<u32>> {
+    cells.ops.iter().find(|op| op.returned == NEVER)?;
+    let mut thorough = 0;
+    loop {
+        let mut sweep = Sweep::new(cells, true, true);
+        (sweep.thrifty_from, sweep.is_exact) = (Some(thorough), false);
+        match sweep.run(budget) {
+            Swept::Order(order) => return Some(order),
+            Swept::GaveUp if budget.spent.is_none() && (thorough..THOROUGH_MAX).contains(&sweep.returns) => {
+                thorough = sweep.returns + sweep.returns / 2 + 64;
+            }
+            _ => return None,
+        }
+    }
+}
+
 struct Sweep<'a> {
     flight: Flight<'a>,
     foresight: bool,
@@ -121,12 +155,21 @@ struct Sweep<'a> {
     /// Buffers of [`settle`](Self::settle).
     open: Vec<Configuration>,
     settled: Vec<Configuration>,
+    candidates: Vec<Candidate>,
     /// Whether a configuration had more alternatives than are tried.
     is_overfull: bool,
     /// How closely the supplies of configurations are compared; `None`: they have no end.
     level: Option<u8>,
     /// Whether every count was kept and compared to the last one.
     is_exact: bool,
+    /// How many returns have been explained.
+    returns: usize,
+    /// The return from which on it is thrifty, if it ever is.
+    thrifty_from: Option<usize>,
+    /// Most operations of unknown outcome that a configuration may have used.
+    cost_max: u32,
+    /// Of each sort, what a thrifty sweep has beyond the little that a [`Spare`] can count.
+    reserve: Vec<u32>,
 }
 
 impl<'a> Sweep<'a> {
@@ -137,6 +180,10 @@ impl<'a> Sweep<'a> {
             foresight,
             level: counts.then_some(CLOSELY),
             is_exact: true,
+            returns: 0,
+            thrifty_from: None,
+            cost_max: u32::MAX,
+            reserve: Vec::new(),
             configurations: vec![Configuration {
                 owes: 0,
                 usable: 0,
@@ -148,11 +195,12 @@ impl<'a> Sweep<'a> {
             paths: Paths::default(),
             open: Vec::new(),
             settled: Vec::new(),
+            candidates: Vec::new(),
             is_overfull: false,
         }
     }
 
-    fn run(mut self, budget: &mut Budget<'_>) -> Swept {
+    fn run(&mut self, budget: &mut Budget<'_>) -> Swept {
         let cells = self.flight.cells;
         let by_return = cells.by_return();
         let mut called = 0;
@@ -167,7 +215,11 @@ impl<'a> Sweep<'a> {
             if budget.step(self.configurations.len() as u64).is_none() {
                 return Swept::GaveUp;
             }
-            let mut settled = self.settle(due, event as u32, budget);
+            self.returns = event;
+            let mut settled = match self.thrifty_from {
+                Some(from) if from <= event => self.settle_thriftily(due, event as u32, budget),
+                _ => self.settle(due, event as u32, budget),
+            };
             while settled.is_none() && budget.spent.is_none() && self.is_less_close() {
                 settled = self.settle(due, event as u32, budget);
             }
@@ -187,6 +239,38 @@ impl<'a> Sweep<'a> {
             );
         }
         self.order(&by_return).map_or(Swept::Short, Swept::Order)
+    }
+
+    /// As [`settle`](Self::settle), with as few operations of unknown outcome as will do.
+    fn settle_thriftily(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
+        let least = self
+            .configurations
+            .iter()
+            .map(|configuration| configuration.cost)
+            .min()?;
+        self.level = Some(0);
+        for uses in 0..=THRIFTY_USES_MAX {
+            self.cost_max = least + uses;
+            if self.settle(due, event, budget)? {
+                return Some(true);
+            }
+            self.restock();
+        }
+        Some(false)
+    }
+
+    /// Hands out the reserve, as far as some configuration can count it.
+    fn restock(&mut self) {
+        for (sort, left) in self.reserve.iter_mut().enumerate() {
+            while *left > 0
+                && self
+                    .configurations
+                    .iter_mut()
+                    .fold(false, |any, one| one.spare.add(sort) | any)
+            {
+                *left -= 1;
+            }
+        }
     }
 
     /// Compares supplies less closely from now on, if there are any and it can.
@@ -227,8 +311,15 @@ impl<'a> Sweep<'a> {
         if op.returned == NEVER {
             let sort = flight.supply_more(op.what);
             if let Some(sort) = sort.filter(|_| self.level.is_some()) {
-                for configuration in &mut self.configurations {
-                    self.is_exact &= configuration.spare.add(sort);
+                let counted: usize = self
+                    .configurations
+                    .iter_mut()
+                    .map(|one| usize::from(one.spare.add(sort)))
+                    .sum();
+                self.is_exact &= counted == self.configurations.len();
+                if counted == 0 {
+                    self.reserve.resize(self.reserve.len().max(sort + 1), 0);
+                    self.reserve[sort] += 1;
                 }
             }
             return true;
@@ -310,24 +401,22 @@ impl<'a> Sweep<'a> {
         if asked == Slots::MAX {
             return;
         }
-        let mut candidates: [Candidate; CANDIDATES_MAX] = [Candidate::default(); CANDIDATES_MAX];
-        let mut count = 0;
+        let mut candidates = std::mem::take(&mut self.candidates);
+        candidates.clear();
         let mut add = |candidate: Candidate| {
-            if let Some(place) = candidates.get_mut(count) {
-                *place = candidate;
+            if candidate.slot != 0 || from.cost < self.cost_max {
+                candidates.push(candidate);
             }
-            count += 1;
         };
         if asked == 0 {
             flight.plain_writes(from, &mut add);
         }
         flight.compare_and_sets(from, asked, &mut add);
-        if count > CANDIDATES_MAX {
-            self.is_overfull = true;
-        }
-        for candidate in &candidates[..count.min(CANDIDATES_MAX)] {
+        self.is_overfull |= candidates.len() > CANDIDATES_MAX;
+        for candidate in candidates.iter().take(CANDIDATES_MAX) {
             self.place(from, candidate, due, event);
         }
+        self.candidates = candidates;
     }
 
     fn place(&mut self, from: &Configuration, candidate: &Candidate, due: Slots, event: u32) {

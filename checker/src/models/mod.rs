@@ -54,7 +54,7 @@ pub use semaphore::Semaphore;
 pub use sequential::{Direct, Sequential};
 pub use set::Set;
 pub use transactions::Transactions;
-pub(crate) use transactions::{Access, accesses};
+pub(crate) use transactions::{Access, Hint, access, accesses};
 pub use unique_ids::UniqueIds;
 pub use versioned_register::VersionedRegister;
 

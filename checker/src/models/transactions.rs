@@ -38,21 +38,53 @@ pub(crate) enum Access {
     Append(Atom, Atom),
 }
 
+/// What a database has told of the order of a write. Only the levels of isolation look at it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Hint {
+    /// The value that the write replaced.
+    Previous(Atom),
+    /// A number that grows with each write to the register.
+    Revision(i64),
+}
+
 /// The steps of a transaction; `None` when `value` is no list of them.
 pub(crate) fn accesses(history: &History, value: Atom) -> Option<Vec<Access>> {
-    let list = |atom| match atom {
-        Atom::List(list) => Some(history.list(list)),
-        Atom::Null | Atom::Integer(_) | Atom::Text(_) | Atom::Other(_) => None,
-    };
-    let access = |&item: &Atom| match *list(item)? {
-        [name, register] if history.value(name) == Value::Text("r") => Some(Access::Read(register)),
-        [name, register, value] if history.value(name) == Value::Text("w") => Some(Access::Write(register, value)),
-        [name, register, value] if history.value(name) == Value::Text("append") => {
-            Some(Access::Append(register, value))
+    list(history, value)?
+        .iter()
+        .map(|&item| access(history, item, |_| {}))
+        .collect()
+}
+
+/// Reads one step of a transaction, and passes on the hints of a write; `None` when `item` is no step.
+pub(crate) fn access(history: &History, item: Atom, mut hint: impl FnMut(Hint)) -> Option<Access> {
+    let (&name, arguments) = list(history, item)?.split_first()?;
+    match (history.value(name), arguments) {
+        (Value::Text("r"), &[register]) => Some(Access::Read(register)),
+        (Value::Text("append"), &[register, value]) => Some(Access::Append(register, value)),
+        (Value::Text("w"), &[register, value]) => Some(Access::Write(register, value)),
+        (Value::Text("w"), &[register, value, hints]) => {
+            for &pair in list(history, hints)? {
+                let &[name, value] = list(history, pair)? else {
+                    return None;
+                };
+                hint(match (history.value(name), value) {
+                    (Value::Text("prev"), _) => Hint::Previous(value),
+                    (Value::Text("revision"), Atom::Integer(revision)) => Hint::Revision(revision),
+                    (Value::Text("revision"), Atom::Null) => continue,
+                    _ => return None,
+                });
+            }
+            Some(Access::Write(register, value))
         }
         _ => None,
-    };
-    list(value)?.iter().map(access).collect()
+    }
+}
+
+fn list(history: &History, atom: Atom) -> Option<&[Atom]> {
+    match atom {
+        Atom::List(list) => Some(history.list(list)),
+        Atom::Null | Atom::Integer(_) | Atom::Text(_) | Atom::Other(_) => None,
+    }
 }
 
 impl Transactions {
@@ -140,15 +172,14 @@ impl Sequential for Transactions {
         let Op::Txn { value, .. } = op else {
             return Some("a database of registers has txn");
         };
-        let Some(accesses) = accesses(history, value) else {
+        let is_read = |&item| Some(usize::from(matches!(access(history, item, |_| {})?, Access::Read(_))));
+        let Some(reads) = list(history, value).and_then(|items| items.iter().map(is_read).sum::<Option<usize>>())
+        else {
             return Some(
-                "a transaction is a list of [\"r\", register], [\"w\", register, value] and [\"append\", register, item]",
+                "a transaction is a list of [\"r\", register], [\"w\", register, value] and [\"append\", register, item]; \
+                 a write may end with {\"prev\": value} or {\"revision\": integer}",
             );
         };
-        let reads = accesses
-            .iter()
-            .filter(|access| matches!(access, Access::Read(_)))
-            .count();
         match output {
             Some(Output::Value(Atom::List(read))) if history.list(read).len() == reads => None,
             Some(Output::Done(false)) | None => None,

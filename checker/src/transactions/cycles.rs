@@ -1,4 +1,7 @@
 //! The shortest cycle of a component, of the kind that says most.
+//!
+//! The strongly connected components of each kind's edges tell in linear time whether there is such a cycle, and where. So
+//! a cycle is always found. Only the search for a shorter one, and for one with a single anti-dependency, has a budget.
 
 use std::collections::VecDeque;
 
@@ -6,8 +9,11 @@ use super::graph::{Edge, Sorted};
 use super::level::Nodes;
 use super::report::Cycle;
 
-/// Most edges that are followed for one component.
+/// Most edges that are followed in one search.
 const LOOKS_MAX: u64 = 4_000_000;
+
+/// Cycles below these weights are looked for in turn: a walk that has to stay short is cheap.
+const BOUNDS: [u32; 3] = [4, 16, u32::MAX];
 
 /// Which edges a cycle may have, the kinds with a worse name first.
 #[derive(Clone, Copy)]
@@ -68,141 +74,162 @@ impl Kind {
     }
 }
 
-/// The nodes of a component, numbered anew.
-struct Part {
-    nodes: Vec<u32>,
-    after: Vec<Vec<(u32, Edge)>>,
-}
+/// A walk through a graph: each node with the edge that leaves it.
+type Walk = Vec<(u32, Edge)>;
 
-/// The cycle to tell of `component`.
-pub(super) fn shortest(sorted: &Sorted, component: &[u32], nodes: Nodes, txns: usize) -> Option<Cycle> {
+/// The cycle to tell of `component`, and whether it is known to have no shorter one of that kind.
+pub(super) fn shortest(sorted: &Sorted, component: &[u32], nodes: Nodes, txns: usize) -> (Cycle, bool) {
     let mut numbers = component.to_vec();
     numbers.sort_unstable();
-    let number = |node: u32| numbers.binary_search(&node).ok().map(|at| at as u32);
-    let after = numbers.iter().map(|&node| {
-        let inside = sorted
-            .after(node)
-            .iter()
-            .filter_map(|&(to, edge)| Some((number(to)?, edge)));
-        inside.collect()
-    });
-    let part = Part {
-        after: after.collect(),
-        nodes: numbers.clone(),
+    let of_kind = |kind: Kind| {
+        let part = sorted.part(&numbers, |edge| kind.takes(edge));
+        let mut search = Search::new(&part, &part.order().err()?);
+        let rest = (kind.anti == 1).then(|| sorted.part(&numbers, |edge| Kind { anti: 0, ..kind }.takes(edge)));
+        let order = rest.map(|rest| rest.order().unwrap_or_default());
+        BOUNDS.into_iter().find_map(|bound| {
+            (search.best_weight, search.looks) = (bound, 0);
+            match &order {
+                Some(order) => search.through_one_anti_dependency(order),
+                None => search.through_every_node(),
+            }
+            Some((
+                told(&numbers, search.best.as_ref()?, nodes, txns),
+                search.looks <= LOOKS_MAX,
+            ))
+        })
     };
-    let mut looks = LOOKS_MAX;
-    for kind in KINDS {
-        if let Some(cycle) = part.shortest(kind, &mut looks) {
-            return Some(part.told(&cycle, nodes, txns));
-        }
-    }
-    None
+    KINDS
+        .into_iter()
+        .find_map(of_kind)
+        .expect("one kind takes every edge, and a component has a cycle")
 }
 
-impl Part {
-    fn shortest(&self, kind: Kind, looks: &mut u64) -> Option<Vec<(u32, Edge)>> {
-        let mut best: Option<Vec<(u32, Edge)>> = None;
-        let mut best_weight = u32::MAX;
-        if kind.anti == 1 {
-            for (from, after) in self.after.iter().enumerate() {
-                for &(to, edge) in after {
-                    if !matches!(edge, Edge::ReadWrite(_)) {
-                        continue;
-                    }
-                    let back = Kind { anti: 0, ..kind };
-                    if let Some((weight, mut path)) = self.path(to, from as u32, back, best_weight, looks) {
-                        path.insert(0, (from as u32, edge));
-                        (best, best_weight) = (Some(path), weight);
-                    }
-                }
-            }
-            return best;
+/// A search for the lightest cycle of a graph. Steps weigh nothing, and every other edge weighs one.
+struct Search<'a> {
+    graph: &'a Sorted,
+    /// The strongly connected component of each node that is on a cycle.
+    components: Vec<Option<u32>>,
+    /// For each node that the current walk has reached: its weight there, the node before, and the edge between.
+    reached: Vec<Option<(u32, u32, Edge)>>,
+    best: Option<Walk>,
+    best_weight: u32,
+    looks: u64,
+}
+
+impl<'a> Search<'a> {
+    fn new(graph: &'a Sorted, cyclic: &[Vec<u32>]) -> Self {
+        let mut components = vec![None; graph.len()];
+        for (number, nodes) in (0..).zip(cyclic) {
+            nodes.iter().for_each(|&node| components[node as usize] = Some(number));
         }
-        for start in 0..self.nodes.len() as u32 {
-            if let Some((weight, path)) = self.path(start, start, kind, best_weight, looks) {
-                (best, best_weight) = (Some(path), weight);
-            }
+        Search {
+            graph,
+            components,
+            reached: vec![None; graph.len()],
+            best: None,
+            best_weight: u32::MAX,
+            looks: 0,
         }
-        best
     }
 
-    /// The way from `from` to `to` with the least weight, if that is below `bound`; steps weigh nothing.
-    fn path(&self, from: u32, to: u32, kind: Kind, bound: u32, looks: &mut u64) -> Option<(u32, Vec<(u32, Edge)>)> {
-        let mut weights = vec![u32::MAX; self.nodes.len()];
-        let mut came = vec![(u32::MAX, Edge::Step); self.nodes.len()];
-        let mut queue = VecDeque::from([(from, 0u32)]);
-        let mut is_first = true;
+    fn through_every_node(&mut self) {
+        for start in 0..self.graph.len() as u32 {
+            // Cycles through earlier nodes have been seen.
+            self.close(start, self.graph.after(start), |node, _| node >= start);
+        }
+    }
+
+    /// `order` is one that all other edges keep, or empty if they have none.
+    fn through_one_anti_dependency(&mut self, order: &[u32]) {
+        let mut ranks = vec![0; self.graph.len()];
+        (0_u32..)
+            .zip(order)
+            .for_each(|(rank, &node)| ranks[node as usize] = rank);
+        let is_anti = |edge| matches!(edge, Edge::ReadWrite(_));
+        for start in 0..self.graph.len() as u32 {
+            let first: Walk = self
+                .graph
+                .after(start)
+                .iter()
+                .copied()
+                .filter(|&(_, edge)| is_anti(edge))
+                .collect();
+            self.close(start, &first, |node, edge| {
+                !is_anti(edge) && ranks[node as usize] <= ranks[start as usize]
+            });
+        }
+    }
+
+    /// Looks for a lighter cycle that leaves `start` by one of `first`, and goes on by the edges that it `takes`.
+    fn close(&mut self, start: u32, first: &[(u32, Edge)], takes: impl Fn(u32, Edge) -> bool) {
+        let component = self.components[start as usize];
+        if component.is_none() || self.best_weight <= 2 || self.looks > LOOKS_MAX {
+            return;
+        }
+        let (mut queue, mut touched) = (VecDeque::from([(start, 0)]), Vec::new());
         while let Some((node, weight)) = queue.pop_front() {
-            if weight >= bound || (!is_first && weights[node as usize] < weight) {
-                continue;
+            if node == start && !touched.is_empty() {
+                (self.best, self.best_weight) = (Some(self.walk_back(start)), weight);
+                break;
             }
-            if node == to && !is_first {
-                let mut path = Vec::new();
-                let mut at = to;
-                loop {
-                    let (before, edge) = came[at as usize];
-                    path.push((before, edge));
-                    at = before;
-                    if at == from {
-                        break;
-                    }
-                }
-                path.reverse();
-                return Some((weight, path));
-            }
-            if is_first && from != to {
-                weights[from as usize] = 0;
-            }
-            is_first = false;
-            for &(next, edge) in &self.after[node as usize] {
-                *looks = looks.checked_sub(1)?;
-                if !kind.takes(edge) {
-                    continue;
-                }
-                let weighs = weight + u32::from(edge != Edge::Step);
-                if weighs < weights[next as usize] {
-                    weights[next as usize] = weighs;
-                    came[next as usize] = (node, edge);
+            for &(next, edge) in if node == start { first } else { self.graph.after(node) } {
+                self.looks += 1;
+                let further = weight + u32::from(edge != Edge::Step);
+                let known = self.reached[next as usize].map_or(self.best_weight, |(weight, ..)| weight);
+                if further < known
+                    && self.components[next as usize] == component
+                    && (node == start || takes(next, edge))
+                {
+                    self.reached[next as usize] = Some((further, node, edge));
+                    touched.push(next);
                     if edge == Edge::Step {
-                        queue.push_front((next, weighs));
+                        queue.push_front((next, further));
                     } else {
-                        queue.push_back((next, weighs));
+                        queue.push_back((next, further));
                     }
                 }
             }
         }
-        None
+        touched.into_iter().for_each(|node| self.reached[node as usize] = None);
     }
 
-    /// The cycle by its transactions: nodes that are none of one, and the two of one, are taken together.
-    fn told(&self, cycle: &[(u32, Edge)], nodes: Nodes, txns: usize) -> Cycle {
-        let txn = |place: u32| nodes.txn(self.nodes[place as usize], txns);
-        let mut told: Cycle = Vec::new();
-        // Begin at the first node of a transaction.
-        let start = cycle.iter().position(|&(place, _)| txn(place).is_some()).unwrap_or(0);
-        let mut why = Edge::Step;
-        for step in 0..cycle.len() {
-            let (place, edge) = cycle[(start + step) % cycle.len()];
-            if let Some(txn) = txn(place) {
-                match told.last_mut() {
-                    Some(last) if last.0 == txn => {}
-                    Some(last) => {
-                        last.1 = why;
-                        told.push((txn, Edge::Step));
-                    }
-                    None => told.push((txn, Edge::Step)),
-                }
-                why = Edge::Step;
-            }
-            if edge != Edge::Step {
-                why = edge;
-            }
-        }
-        if told.len() > 1 && told.first().map(|first| first.0) == told.last().map(|last| last.0) {
-            told.pop();
-        } else if let Some(last) = told.last_mut() {
-            last.1 = why;
-        }
-        told
+    fn walk_back(&self, start: u32) -> Walk {
+        let before = |node: u32| self.reached[node as usize].map(|(_, before, edge)| (before, edge));
+        let back = std::iter::successors(before(start), |&(node, _)| before(node).filter(|_| node != start));
+        let mut walk: Walk = back.collect();
+        walk.reverse();
+        walk
     }
+}
+
+/// The cycle by its transactions: nodes that are none of one, and the two of one, are taken together.
+fn told(numbers: &[u32], cycle: &[(u32, Edge)], nodes: Nodes, txns: usize) -> Cycle {
+    let txn = |place: u32| nodes.txn(numbers[place as usize], txns);
+    let mut told: Cycle = Vec::new();
+    // Begin at the first node of a transaction.
+    let start = cycle.iter().position(|&(place, _)| txn(place).is_some()).unwrap_or(0);
+    let mut why = Edge::Step;
+    for step in 0..cycle.len() {
+        let (place, edge) = cycle[(start + step) % cycle.len()];
+        if let Some(txn) = txn(place) {
+            match told.last_mut() {
+                Some(last) if last.0 == txn => {}
+                Some(last) => {
+                    last.1 = why;
+                    told.push((txn, Edge::Step));
+                }
+                None => told.push((txn, Edge::Step)),
+            }
+            why = Edge::Step;
+        }
+        if edge != Edge::Step {
+            why = edge;
+        }
+    }
+    if told.len() > 1 && told.first().map(|first| first.0) == told.last().map(|last| last.0) {
+        told.pop();
+    } else if let Some(last) = told.last_mut() {
+        last.1 = why;
+    }
+    told
 }

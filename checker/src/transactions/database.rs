@@ -3,11 +3,14 @@
 //! Owns who wrote what: keys and values have small numbers, each version its writer. A transaction that failed is none, but what it would
 //! have written is known; it takes its place as one that does nothing. One of unknown outcome counts once somebody has seen what it wrote; what nobody has seen need not have happened.
 
-use hashbrown::HashMap;
+use std::hash::BuildHasher;
+use std::ops::Range;
+
+use hashbrown::{HashMap, HashTable};
 use rustc_hash::FxBuildHasher;
 
-use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
-use crate::models::{Access, accesses};
+use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, PackedAtom, Value};
+use crate::models::{Access, Hint, access, accesses};
 
 /// The transaction that stands for the start: it wrote what was there.
 pub(super) const START: u32 = 0;
@@ -17,7 +20,42 @@ pub(super) const START: u32 = 0;
 pub(super) enum Did {
     Read(u32, Atom),
     Write(u32, Atom),
-    Append(u32, Atom),
+    Append(u32),
+}
+
+/// A [`Did`] as it is stored, in two thirds of the room.
+#[derive(Clone, Copy)]
+struct Step {
+    key: u32,
+    verb: Verb,
+    /// Of a write or an append: whether its transaction writes nothing more to the key.
+    is_last: bool,
+    value: PackedAtom,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verb {
+    Read,
+    Write,
+    Append,
+}
+
+/// The step that wrote a value to a key.
+#[derive(Clone, Copy)]
+struct Written {
+    step: u32,
+    /// [`SEVERAL`] if other steps wrote the same.
+    txn: u32,
+}
+
+const SEVERAL: u32 = u32::MAX;
+
+/// A hint on a write that is known to have taken effect.
+#[derive(Clone, Copy)]
+pub(super) struct Hinted {
+    pub(super) txn: u32,
+    pub(super) key: u32,
+    pub(super) hint: Hint,
 }
 
 /// A transaction that took effect, or may have.
@@ -37,8 +75,8 @@ pub(super) struct Txn {
 /// Who wrote a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Writer {
-    /// A transaction, and whether it was the last that it wrote to the key.
-    Txn { txn: u32, is_last: bool },
+    /// A transaction, its step among all steps, and whether that was its last write to the key.
+    Txn { txn: u32, step: usize, is_last: bool },
     /// One that failed.
     Failed(OperationSource),
     /// Several, so that nobody can tell.
@@ -55,13 +93,16 @@ pub(super) enum OperationSource {
 pub(super) struct Database<'h> {
     pub(super) history: &'h History,
     pub(super) txns: Vec<Txn>,
-    steps: Vec<Did>,
+    steps: Vec<Step>,
     /// The object and the register of each key.
     pub(super) keys: Vec<(Atom, Atom)>,
     pub(super) is_list: Vec<bool>,
     /// What a key holds at the start.
     initial: Vec<OwnedValue>,
-    writers: HashMap<(u32, Atom), Writer, FxBuildHasher>,
+    /// A table for each key, hashed by value: the keys in use at one time stay in the cache, and one table for all would not.
+    written: Vec<HashTable<Written>>,
+    aborted: HashMap<(u32, Atom), OperationSource, FxBuildHasher>,
+    pub(super) hints: Vec<Hinted>,
 }
 
 /// Why nothing can be said.
@@ -89,7 +130,9 @@ impl<'h> Database<'h> {
             keys: Vec::new(),
             is_list: Vec::new(),
             initial: Vec::new(),
-            writers: HashMap::default(),
+            written: Vec::new(),
+            aborted: HashMap::default(),
+            hints: Vec::new(),
         };
         let mut places = HashMap::default();
         for (id, operation) in ids {
@@ -111,6 +154,7 @@ impl<'h> Database<'h> {
         *places.entry((object, register)).or_insert_with(|| {
             self.keys.push((object, register));
             self.is_list.push(false);
+            self.written.push(HashTable::new());
             let held = if initial.is_empty() {
                 None
             } else {
@@ -143,7 +187,11 @@ impl<'h> Database<'h> {
             });
             return;
         }
-        let Op::Txn { key: object, value } = operation.op else {
+        let Op::Txn {
+            key: object,
+            value: Atom::List(items),
+        } = operation.op
+        else {
             return;
         };
         let mut read = match operation.output {
@@ -151,28 +199,30 @@ impl<'h> Database<'h> {
             _ => None,
         };
         let (txn, start) = (self.txns.len() as u32, self.steps.len() as u32);
-        for access in accesses(self.history, value).unwrap_or_default() {
-            let did = match access {
-                Access::Read(register) => {
-                    let key = self.key(object, register, places, initial);
-                    let Some(&value) = read.as_mut().and_then(Iterator::next) else {
-                        continue;
-                    };
-                    Did::Read(key, value)
-                }
-                Access::Write(register, value) => {
-                    let key = self.key(object, register, places, initial);
-                    self.wrote(txn, start, key, value);
-                    Did::Write(key, value)
-                }
-                Access::Append(register, value) => {
-                    let key = self.key(object, register, places, initial);
-                    self.is_list[key as usize] = true;
-                    self.wrote(txn, start, key, value);
-                    Did::Append(key, value)
-                }
+        for &item in self.history.list(items) {
+            let mut hints = Vec::new();
+            let (verb, register, value) = match access(self.history, item, |hint| hints.push(hint)) {
+                Some(Access::Read(register)) => (Verb::Read, register, read.as_mut().and_then(Iterator::next).copied()),
+                Some(Access::Write(register, value)) => (Verb::Write, register, Some(value)),
+                Some(Access::Append(register, value)) => (Verb::Append, register, Some(value)),
+                None => continue,
             };
-            self.steps.push(did);
+            let key = self.key(object, register, places, initial);
+            let Some(value) = value else { continue };
+            self.is_list[key as usize] |= verb == Verb::Append;
+            if verb != Verb::Read {
+                self.wrote(txn, start, key, value);
+            }
+            self.steps.push(Step {
+                key,
+                verb,
+                is_last: true,
+                value: PackedAtom::new(value),
+            });
+            if operation.output.is_some() {
+                self.hints
+                    .extend(hints.into_iter().map(|hint| Hinted { txn, key, hint }));
+            }
         }
         self.txns.push(Txn {
             id: Some(id),
@@ -184,28 +234,31 @@ impl<'h> Database<'h> {
         });
     }
 
+    /// Notes the write that will be the next step of `txn`, whose first step is `start`.
     fn wrote(&mut self, txn: u32, start: u32, key: u32, value: Atom) {
-        for &did in &self.steps[start as usize..] {
-            if let Did::Write(other, before) | Did::Append(other, before) = did
-                && other == key
-                && let Some(Writer::Txn { is_last, .. }) = self.writers.get_mut(&(key, before))
-            {
-                *is_last = false;
-            }
+        for earlier in &mut self.steps[start as usize..] {
+            earlier.is_last &= earlier.key != key;
         }
-        let is_list = self.is_list[key as usize];
-        let writer = self.writers.entry((key, value));
-        writer
-            .and_modify(|writer| {
-                let is_own = !is_list && matches!(writer, Writer::Txn { txn: own, .. } if *own == txn);
+        let value_of = |written: &Written| self.steps[written.step as usize].value.get();
+        let new = Written {
+            step: self.steps.len() as u32,
+            txn,
+        };
+        self.written[key as usize]
+            .entry(
+                hash(value),
+                |known| value_of(known) == value,
+                |known| hash(value_of(known)),
+            )
+            .and_modify(|known| {
                 // A register may be set to one value twice by one transaction.
-                *writer = if is_own {
-                    Writer::Txn { txn, is_last: true }
-                } else {
-                    Writer::Several
+                let is_own = !self.is_list[key as usize] && known.txn == txn;
+                *known = Written {
+                    txn: if is_own { txn } else { SEVERAL },
+                    ..new
                 };
             })
-            .or_insert(Writer::Txn { txn, is_last: true });
+            .or_insert(new);
     }
 
     fn fail(
@@ -225,18 +278,57 @@ impl<'h> Database<'h> {
             };
             let key = self.key(object, register, places, initial);
             self.is_list[key as usize] |= matches!(access, Access::Append(..));
-            // Who succeeded in writing the same may be meant, and comes first.
-            self.writers.entry((key, value)).or_insert(Writer::Failed(source));
+            self.aborted.entry((key, value)).or_insert(source);
         }
     }
 
-    pub(super) fn steps(&self, txn: u32) -> &[Did] {
-        let (start, end) = self.txns[txn as usize].steps;
-        &self.steps[start as usize..end as usize]
+    /// How many steps all transactions have.
+    pub(super) fn step_count(&self) -> usize {
+        self.steps.len()
     }
 
+    /// The places of the steps of `txn` among all steps.
+    pub(super) fn range(&self, txn: u32) -> Range<usize> {
+        let (start, end) = self.txns[txn as usize].steps;
+        start as usize..end as usize
+    }
+
+    pub(super) fn steps(&self, txn: u32) -> impl Iterator<Item = Did> {
+        self.steps[self.range(txn)].iter().map(|step| match step.verb {
+            Verb::Read => Did::Read(step.key, step.value.get()),
+            Verb::Write => Did::Write(step.key, step.value.get()),
+            Verb::Append => Did::Append(step.key),
+        })
+    }
+
+    /// The steps in which `txn` wrote or appended to `key`, with their values.
+    pub(super) fn writes(&self, txn: u32, key: u32) -> impl Iterator<Item = (usize, Atom)> {
+        self.range(txn).filter_map(move |place| {
+            let step = &self.steps[place];
+            (step.key == key && step.verb != Verb::Read).then(|| (place, step.value.get()))
+        })
+    }
+
+    /// The keys that `txn` wrote or appended to, each once.
+    pub(super) fn keys_written(&self, txn: u32) -> impl Iterator<Item = u32> {
+        let steps = self.steps[self.range(txn)].iter();
+        steps
+            .filter(|step| step.verb != Verb::Read && step.is_last)
+            .map(|step| step.key)
+    }
+
+    /// Who wrote `value` to `key`. One that failed is named only if nobody else did.
     pub(super) fn writer(&self, key: u32, value: Atom) -> Option<Writer> {
-        self.writers.get(&(key, value)).copied()
+        let is_it = |written: &Written| self.steps[written.step as usize].value.get() == value;
+        match self.written[key as usize].find(hash(value), is_it) {
+            None => self.aborted.get(&(key, value)).copied().map(Writer::Failed),
+            Some(Written { txn: SEVERAL, .. }) => Some(Writer::Several),
+            Some(&Written { step, txn }) => Some(Writer::Txn {
+                txn,
+                step: step as usize,
+                is_last: self.steps[step as usize].is_last,
+            }),
+        }
     }
 
     /// Whether `value` is what a register held at the start. Nothing, and the empty list, are the same.
@@ -285,4 +377,8 @@ impl<'h> Database<'h> {
             OperationSource::Dropped(place) => self.history.import().failed[place],
         }
     }
+}
+
+fn hash(value: Atom) -> u64 {
+    FxBuildHasher.hash_one(value)
 }

@@ -37,26 +37,110 @@ pub(super) struct Sorted {
     ends: Vec<(u32, Edge)>,
 }
 
-impl Graph {
-    pub(super) fn new(nodes: usize) -> Self {
+/// What dependencies can be added to.
+pub(super) trait Edges {
+    fn new(nodes: usize) -> Self;
+
+    /// Adds a node that stands for several edges.
+    fn node(&mut self) -> u32;
+
+    /// Adds an edge, unless it leads from a node to itself.
+    fn add(&mut self, from: u32, to: u32, edge: Edge);
+}
+
+/// A graph without its reasons, in a quarter of the memory. That is all it takes to accept a history.
+pub(super) struct Bare {
+    /// For each node: the last edge that leaves it, or [`NONE`].
+    last: Vec<u32>,
+    /// For each edge: where it leads, and the one before it that leaves the same node.
+    edges: Vec<(u32, u32)>,
+}
+
+const NONE: u32 = u32::MAX;
+
+impl Edges for Bare {
+    fn new(nodes: usize) -> Self {
+        Bare {
+            last: vec![NONE; nodes],
+            edges: Vec::new(),
+        }
+    }
+
+    fn node(&mut self) -> u32 {
+        self.last.push(NONE);
+        self.last.len() as u32 - 1
+    }
+
+    fn add(&mut self, from: u32, to: u32, _: Edge) {
+        if from != to {
+            let before = std::mem::replace(&mut self.last[from as usize], self.edges.len() as u32);
+            self.edges.push((to, before));
+        }
+    }
+}
+
+impl Bare {
+    pub(super) fn after(&self, node: u32) -> impl Iterator<Item = u32> {
+        let edge = |place: u32| self.edges.get(place as usize);
+        std::iter::successors(edge(self.last[node as usize]), move |(_, before)| edge(*before)).map(|(to, _)| *to)
+    }
+
+    /// All nodes in an order that every edge keeps; `None` if there is a cycle.
+    pub(super) fn order(&self) -> Option<Vec<u32>> {
+        topological(self.last.len(), self.edges.iter().map(|(to, _)| *to), |node| {
+            self.after(node)
+        })
+    }
+}
+
+/// Kahn's algorithm, given where all edges end and where those of each node do. It goes through the nodes by number,
+/// and so stays near the order of the history, and in the cache.
+fn topological<After: Iterator<Item = u32>>(
+    nodes: usize,
+    ends: impl Iterator<Item = u32>,
+    after: impl Fn(u32) -> After,
+) -> Option<Vec<u32>> {
+    let mut before = vec![0u32; nodes];
+    ends.for_each(|to| before[to as usize] += 1);
+    let (mut order, mut next) = (Vec::with_capacity(nodes), 0);
+    for reached in 0..nodes as u32 {
+        if before[reached as usize] == 0 {
+            order.push(reached);
+        }
+        while let Some(&node) = order.get(next) {
+            next += 1;
+            for to in after(node) {
+                before[to as usize] -= 1;
+                if before[to as usize] == 0 && to <= reached {
+                    order.push(to);
+                }
+            }
+        }
+    }
+    (order.len() == nodes).then_some(order)
+}
+
+impl Edges for Graph {
+    fn new(nodes: usize) -> Self {
         Graph {
             nodes,
             edges: Vec::new(),
         }
     }
 
-    /// A node that stands for several edges.
-    pub(super) fn node(&mut self) -> u32 {
+    fn node(&mut self) -> u32 {
         self.nodes += 1;
         self.nodes as u32 - 1
     }
 
-    pub(super) fn add(&mut self, from: u32, to: u32, edge: Edge) {
+    fn add(&mut self, from: u32, to: u32, edge: Edge) {
         if from != to {
             self.edges.push((from, to, edge));
         }
     }
+}
 
+impl Graph {
     /// With every edge the other way round.
     pub(super) fn reversed(&self) -> Self {
         let edges = self.edges.iter();
@@ -96,33 +180,27 @@ impl Sorted {
 
     /// All nodes in an order that every edge keeps; else the components of more than one node.
     pub(super) fn order(&self) -> Result<Vec<u32>, Vec<Vec<u32>>> {
-        let mut before = vec![0u32; self.len()];
-        for &(to, _) in &self.ends {
-            before[to as usize] += 1;
+        let after = |node| self.after(node).iter().map(|(to, _)| *to);
+        topological(self.len(), self.ends.iter().map(|(to, _)| *to), after).ok_or_else(|| self.components())
+    }
+
+    /// The subgraph of `nodes`, which are ascending and get their places as numbers, and of the edges that it `takes`.
+    pub(super) fn part(&self, nodes: &[u32], takes: impl Fn(Edge) -> bool) -> Self {
+        let mut part = Sorted {
+            starts: vec![0],
+            ends: Vec::new(),
+        };
+        for &node in nodes {
+            let taken = self.after(node).iter().filter(|(_, edge)| takes(*edge));
+            part.ends
+                .extend(taken.filter_map(|&(to, edge)| Some((nodes.binary_search(&to).ok()? as u32, edge))));
+            part.starts.push(part.ends.len() as u32);
         }
-        let mut order: Vec<u32> = (0..self.len() as u32)
-            .filter(|&node| before[node as usize] == 0)
-            .collect();
-        let mut next = 0;
-        while let Some(&node) = order.get(next) {
-            next += 1;
-            for &(to, _) in self.after(node) {
-                before[to as usize] -= 1;
-                if before[to as usize] == 0 {
-                    order.push(to);
-                }
-            }
-        }
-        if order.len() == self.len() {
-            Ok(order)
-        } else {
-            Err(self.components())
-        }
+        part
     }
 
     /// The strongly connected components of more than one node.
     fn components(&self) -> Vec<Vec<u32>> {
-        const NONE: u32 = u32::MAX;
         let mut index = vec![NONE; self.len()];
         let mut low = vec![0u32; self.len()];
         let mut is_open = vec![false; self.len()];
@@ -171,7 +249,7 @@ impl Sorted {
 
 #[cfg(test)]
 mod tests {
-    use super::{Edge, Graph};
+    use super::{Edge, Edges, Graph};
 
     #[test]
     fn an_order_or_the_components() {

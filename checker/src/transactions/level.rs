@@ -1,11 +1,14 @@
 //! The levels of isolation, what each asks for, and the graph that decides it.
 
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::fmt;
 use std::str::FromStr;
 
-use super::database::{Database, START};
-use super::graph::{Edge, Graph};
-use super::infer::{Dependency, Inferred};
+use super::database::{Database, START, Txn};
+use super::graph::{Edge, Edges};
+use super::infer::{Dependency, Inferred, View};
+use super::seen;
 
 /// A level of isolation, from the weakest to the strongest; each forbids what those before it do, but for the order of a client, which
 /// only [`Causal`](Self::Causal) and the `strong-session` ones look at.
@@ -102,6 +105,12 @@ pub(super) struct Nodes {
 }
 
 impl Nodes {
+    pub(super) fn of(level: Level) -> Self {
+        Nodes {
+            is_snapshot: level.is_snapshot(),
+        }
+    }
+
     pub(super) fn begin(self, txn: u32) -> u32 {
         if self.is_snapshot { 2 * txn } else { txn }
     }
@@ -129,71 +138,89 @@ impl Nodes {
     }
 }
 
-/// The graph of what must come before what at `level`, as far as it is known.
-pub(super) fn graph(database: &Database<'_>, inferred: &Inferred, level: Level) -> (Graph, Nodes) {
-    let nodes = Nodes {
-        is_snapshot: level.is_snapshot(),
-    };
-    let txns = database.txns.len();
-    let mut graph = Graph::new(nodes.count(txns));
-    if nodes.is_snapshot {
-        for txn in 0..txns as u32 {
-            graph.add(nodes.begin(txn), nodes.end(txn), Edge::Step);
-        }
+/// The graph of what must come before what at `level`, as far as it is known. `None`: causal consistency has too many clients.
+pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, level: Level) -> Option<G> {
+    let (nodes, txns) = (Nodes::of(level), database.txns.len());
+    let mut graph = G::new(nodes.count(txns));
+    match level {
+        Level::ReadAtomic => seen::add_atomic(database, inferred, &mut graph),
+        Level::Causal => seen::add_causal(database, inferred, &mut graph)?,
+        Level::StrictSerializable => real_time(database, inferred, &mut graph),
+        _ => (0..txns as u32).for_each(|txn| graph.add(nodes.begin(txn), nodes.end(txn), Edge::Step)),
     }
     let takes = |edge: Edge| level.has_anti_dependencies() || !matches!(edge, Edge::ReadWrite(_));
+    let depend = |graph: &mut G, from, to, edge| {
+        if from != to && takes(edge) {
+            let (from, to) = nodes.ends(from, to, edge);
+            graph.add(from, to, edge);
+        }
+    };
+    for (key, versions) in (0..).zip(&inferred.versions) {
+        for pair in versions.windows(2) {
+            depend(&mut graph, pair[0].writer, pair[1].writer, Edge::WriteWrite(key));
+        }
+    }
+    for &View {
+        txn,
+        key,
+        writer,
+        length,
+    } in &inferred.views
+    {
+        depend(&mut graph, writer, txn, Edge::WriteRead(key));
+        if let Some(next) = inferred.versions[key as usize].get(length as usize + 1) {
+            depend(&mut graph, txn, next.writer, Edge::ReadWrite(key));
+        }
+    }
     for dependency in &inferred.dependencies {
-        match dependency {
-            &Dependency::One(from, to, edge) if takes(edge) => {
-                let (from, to) = if from == to {
-                    continue;
-                } else {
-                    nodes.ends(from, to, edge)
-                };
-                graph.add(from, to, edge);
+        match *dependency {
+            Dependency::UnderSnapshots(..) if !level.has_anti_dependencies() => {}
+            Dependency::One(from, to, edge) | Dependency::UnderSnapshots(from, to, edge) => {
+                depend(&mut graph, from, to, edge);
             }
-            Dependency::All(from, to, edge) if takes(*edge) => {
+            Dependency::All(ref from, ref to, edge) if takes(edge) => {
                 let between = graph.node();
                 for &from in from {
-                    graph.add(nodes.ends(from, START, *edge).0, between, Edge::Step);
+                    graph.add(nodes.ends(from, START, edge).0, between, Edge::Step);
                 }
                 for &to in to {
-                    graph.add(between, nodes.ends(START, to, *edge).1, *edge);
+                    graph.add(between, nodes.ends(START, to, edge).1, edge);
                 }
             }
-            _ => {}
+            Dependency::All(..) => {}
         }
     }
     if level.has_sessions() {
-        sessions(database, inferred, |from, to| {
-            let (from, to) = nodes.ends(from, to, Edge::Session);
-            graph.add(from, to, Edge::Session);
+        sessions(database, inferred, |earlier, txn| {
+            if earlier != START {
+                depend(&mut graph, earlier, txn, Edge::Session);
+            }
         });
     }
-    if level == Level::StrictSerializable {
-        real_time(database, inferred, &mut graph);
-    }
-    (graph, nodes)
+    Some(graph)
 }
 
-/// Each client's transactions, one after another. What has an unknown outcome comes after what the client did before, and before nothing.
-pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut edge: impl FnMut(u32, u32)) {
+/// Visits the transactions by call, each with the one before it of the same client, or [`START`]. One of unknown outcome
+/// comes before nothing.
+pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut visit: impl FnMut(u32, u32)) {
+    let mut last = BTreeMap::new();
+    for txn in by_call(database, inferred) {
+        let Txn { client, returned, .. } = database.txns[txn as usize];
+        let last = last.entry(client).or_insert(START);
+        visit(*last, txn);
+        if returned.is_some() {
+            *last = txn;
+        }
+    }
+}
+
+fn by_call(database: &Database<'_>, inferred: &Inferred) -> Vec<u32> {
     let mut order: Vec<u32> = committed(inferred).collect();
     order.sort_by_key(|&txn| {
         let txn = &database.txns[txn as usize];
-        (txn.client, txn.call, txn.returned)
+        (txn.call, txn.returned.unwrap_or(u64::MAX))
     });
-    let mut before: Option<u32> = None;
-    for txn in order {
-        let of = |txn: u32| &database.txns[txn as usize];
-        before = before.filter(|&before| of(before).client == of(txn).client);
-        if let Some(before) = before {
-            edge(before, txn);
-        }
-        if of(txn).returned.is_some() {
-            before = Some(txn);
-        }
-    }
+    order
 }
 
 pub(super) fn committed(inferred: &Inferred) -> impl Iterator<Item = u32> {
@@ -201,29 +228,27 @@ pub(super) fn committed(inferred: &Inferred) -> impl Iterator<Item = u32> {
     (START + 1..inferred.is_committed.len() as u32).filter(is_committed)
 }
 
-/// What had returned before what began: by a chain of nodes, one for each return, so that there are no more edges than transactions.
-fn real_time(database: &Database<'_>, inferred: &Inferred, graph: &mut Graph) {
-    let of = |txn: u32| &database.txns[txn as usize];
-    let mut returns: Vec<(u64, u32)> = committed(inferred)
-        .filter_map(|txn| of(txn).returned.map(|returned| (returned, txn)))
-        .collect();
-    returns.sort_unstable();
-    let mut calls: Vec<(u64, u32)> = committed(inferred).map(|txn| (of(txn).call, txn)).collect();
-    calls.sort_unstable();
-    let (mut next, mut last) = (0, None);
-    for (call, txn) in calls {
-        while let Some(&(returned, earlier)) = returns.get(next).filter(|&&(returned, _)| returned < call) {
-            let _ = returned;
-            let node = graph.node();
-            if let Some(last) = last {
-                graph.add(last, node, Edge::Step);
-            }
-            graph.add(earlier, node, Edge::Step);
-            last = Some(node);
-            next += 1;
+/// Puts each transaction after all that had returned before its call. A chain of nodes, one for each run of returns, keeps
+/// the number of edges linear.
+fn real_time(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) {
+    let (mut in_flight, mut last) = (BinaryHeap::new(), None);
+    for txn in by_call(database, inferred) {
+        let Txn { call, returned, .. } = database.txns[txn as usize];
+        let mut link = None;
+        while let Some(&Reverse((end, earlier))) = in_flight.peek()
+            && end < call
+        {
+            in_flight.pop();
+            let link = *link.get_or_insert_with(|| graph.node());
+            graph.add(earlier, link, Edge::Step);
         }
+        if let Some((last, link)) = last.zip(link) {
+            graph.add(last, link, Edge::Step);
+        }
+        last = link.or(last);
         if let Some(last) = last {
             graph.add(last, txn, Edge::RealTime);
         }
+        in_flight.extend(returned.map(|end| Reverse((end, txn))));
     }
 }

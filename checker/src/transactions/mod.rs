@@ -1,8 +1,8 @@
 //! Transactions at every level of isolation, from read committed to strict serialisability.
 //!
 //! Owns the way from a history of transactions to a [`Report`]. `database` brings the transactions into a form, `infer` says what their answers
-//! show, `level` makes a graph of that, `seen` adds what follows below snapshots and `polygraph` with `mending` what follows for
-//! registers, whose versions nobody knows the order of; `graph` and `cycles` find the shortest cycle, and `report` has the words.
+//! show, with the order of versions from `lists` and `hints`; `level` makes a graph of that, `seen` adds what follows below snapshots and `polygraph` with `mending` what follows for
+//! registers, whose versions nobody knows the order of; `graph` and `cycles` find the shortest cycle, `report` has the words and `picture` the drawing.
 //!
 //! What a level asks for is in [`Level`]. The verdict is exact where every value is written once to a key: for lists it takes linear time at
 //! all levels (but a number for each client at *causal*); for registers it does below snapshots, and from there on the problem is
@@ -27,9 +27,12 @@
 mod cycles;
 mod database;
 mod graph;
+mod hints;
 mod infer;
 mod level;
+mod lists;
 mod mending;
+mod picture;
 mod polygraph;
 mod report;
 mod seen;
@@ -39,10 +42,11 @@ use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{Misfit, Sequential, Transactions};
 
 pub use level::{Level, NoLevel};
-pub use report::Anomaly;
+pub use picture::picture;
+pub use report::{Anomaly, Link};
 
 use database::{Database, START, Unfit};
-use graph::{Edge, Graph};
+use graph::{Bare, Edge, Edges, Graph};
 use infer::Inferred;
 use level::Nodes;
 use polygraph::Outcome;
@@ -137,7 +141,9 @@ pub(crate) fn strict_order(
     known: impl Iterator<Item = (OperationId, Operation)>,
     budget: &mut Budget<'_>,
 ) -> Option<Result<Vec<OperationId>, Vec<OperationId>>> {
-    let database = Database::new(history, initial, known);
+    let mut database = Database::new(history, initial, known);
+    // Linearizability is about what clients saw: the model does not know hints.
+    database.hints.clear();
     match decide(&database, Level::StrictSerializable, budget) {
         Decision::Order(order) => {
             let ids = order.into_iter().filter_map(|txn| database.txns[txn as usize].id);
@@ -170,89 +176,64 @@ fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Dec
     if !direct.is_empty() {
         return Decision::Impossible(direct);
     }
-    let (mut graph, nodes) = level::graph(database, &inferred, level);
-    match level {
-        Level::ReadCommitted => {}
-        Level::ReadAtomic => seen::add_atomic(database, &inferred, &mut graph),
-        Level::Causal => {
-            let too_many =
-                "there are too many clients for the clocks of causal consistency; check a part of the history";
-            let added = seen::add_causal(database, &inferred, &mut graph);
-            let Some(()) = added else {
-                return Decision::Unknown(too_many.to_owned());
-            };
+    let nodes = Nodes::of(level);
+    let has_registers = level.has_anti_dependencies() && inferred.has_registers(database);
+    if !has_registers && let Some(mut graph) = level::graph::<Bare>(database, &inferred, level) {
+        if nodes.is_snapshot {
+            guess_unread(database, &inferred, &mut graph, nodes);
         }
-        _ if level.is_snapshot() && inferred.unread.iter().any(|unread| unread.len() > 1) => {
-            return unread(database, &inferred, graph, nodes, budget);
+        if let Some(order) = graph.order() {
+            return ordered(&inferred, order, nodes);
         }
-        _ if inferred.has_registers(database) => {
-            return registers(database, &inferred, graph, nodes, budget);
-        }
-        _ => {}
+    }
+    let Some(graph) = level::graph::<Graph>(database, &inferred, level) else {
+        let too_many = "there are too many clients for the clocks of causal consistency; check a part of the history";
+        return Decision::Unknown(too_many.to_owned());
+    };
+    if has_registers || nodes.is_snapshot && inferred.unread.iter().any(|unread| unread.len() > 1) {
+        return registers(database, &inferred, graph, nodes, budget);
     }
     acyclic(database, &inferred, &graph, nodes)
+}
+
+/// The transactions that took effect, by where their ends stand in an `order` of nodes.
+fn ordered(inferred: &Inferred, order: Vec<u32>, nodes: Nodes) -> Decision {
+    let ends = order.into_iter().filter_map(|node| {
+        let txn = nodes.txn(node, inferred.is_committed.len())?;
+        let counts = nodes.end(txn) == node && txn != START && inferred.is_committed[txn as usize];
+        counts.then_some(txn)
+    });
+    Decision::Order(ends.collect())
 }
 
 /// Whether all that is known has an order.
 fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: Nodes) -> Decision {
     let sorted = graph.sorted();
-    let txns = database.txns.len();
     let components = match sorted.order() {
-        Ok(order) => {
-            let ends = order.into_iter().filter_map(|node| {
-                let txn = nodes.txn(node, txns)?;
-                let counts = nodes.end(txn) == node && txn != START && inferred.is_committed[txn as usize];
-                counts.then_some(txn)
-            });
-            return Decision::Order(ends.collect());
-        }
+        Ok(order) => return ordered(inferred, order, nodes),
         Err(components) => components,
     };
-    let mut cycles: Vec<report::Cycle> = components
-        .iter()
-        .take(ANOMALIES_MAX)
-        .filter_map(|component| cycles::shortest(&sorted, component, nodes, txns))
-        .collect();
-    cycles.sort_by_key(Vec::len);
-    let mut anomalies: Vec<Anomaly> = cycles.iter().map(|cycle| report::anomaly_of(database, cycle)).collect();
-    anomalies.sort_by_key(|anomaly| anomaly.name);
-    if anomalies.is_empty() {
-        // It is known that there is a cycle, and not which.
-        anomalies.push(report::unshown(
-            database,
-            components.iter().flatten().filter_map(|&node| nodes.txn(node, txns)),
-        ));
-    }
+    let anomaly = |component: &Vec<u32>| {
+        let (cycle, is_shortest) = cycles::shortest(&sorted, component, nodes, database.txns.len());
+        report::anomaly_of(database, &cycle, is_shortest)
+    };
+    let mut anomalies: Vec<Anomaly> = components.iter().take(ANOMALIES_MAX).map(anomaly).collect();
+    anomalies.sort_by_key(|anomaly| (anomaly.name, anomaly.cycle.len()));
     Decision::Impossible(anomalies)
 }
 
-/// Snapshots, where several transactions appended to a list what nobody has read: perhaps in the order in which they returned.
-fn unread(
-    database: &Database<'_>,
-    inferred: &Inferred,
-    graph: Graph,
-    nodes: Nodes,
-    budget: &mut Budget<'_>,
-) -> Decision {
-    if !inferred.has_registers(database) {
-        let mut guessed = graph.clone();
-        for (key, unread) in inferred.unread.iter().enumerate() {
-            let mut order = unread.clone();
-            order.sort_by_key(|&txn| {
-                let txn = &database.txns[txn as usize];
-                (txn.returned.unwrap_or(u64::MAX), txn.call)
-            });
-            for pair in order.windows(2) {
-                let edge = Edge::WriteWrite(key as u32);
-                let (from, to) = nodes.ends(pair[0], pair[1], edge);
-                guessed.add(from, to, edge);
-            }
-        }
-        if let decision @ Decision::Order(_) = acyclic(database, inferred, &guessed, nodes) {
-            return decision;
+/// Under snapshots even the appends that nobody has read need an order. Tries the one in which they returned.
+fn guess_unread(database: &Database<'_>, inferred: &Inferred, graph: &mut Bare, nodes: Nodes) {
+    for (key, unread) in (0..).zip(&inferred.unread) {
+        let mut order = unread.clone();
+        order.sort_by_key(|&txn| {
+            let txn = &database.txns[txn as usize];
+            (txn.returned.unwrap_or(u64::MAX), txn.call)
+        });
+        for pair in order.windows(2) {
+            graph.add(nodes.end(pair[0]), nodes.begin(pair[1]), Edge::WriteWrite(key));
         }
     }
-    registers(database, inferred, graph, nodes, budget)
 }
 
 fn registers(

@@ -4,7 +4,7 @@
 //! there is no order. [`mending`](super::mending) finds an order, if there is one; what is here shows why there is none.
 
 use super::database::{Database, START};
-use super::graph::{Edge, Graph};
+use super::graph::{Edge, Edges, Graph};
 use super::infer::Inferred;
 use super::level::Nodes;
 use super::mending::Mending;

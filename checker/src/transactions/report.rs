@@ -25,12 +25,22 @@ pub(super) enum DirectKind {
     Missing,
     Orders,
     Internal,
+    /// A read of its own write that it had overwritten: [`Internal`](Self::Internal) too, and never a committed value.
+    OwnOverwritten,
+    InitialMissing,
+    ReplacedTwice,
+    ReplacedUncommitted,
 }
 
 impl DirectKind {
     /// Whether a level forbids it.
     pub(super) fn is_forbidden(self, level: Level) -> bool {
-        self != DirectKind::Internal || level > Level::ReadCommitted
+        match self {
+            DirectKind::Internal => level > Level::ReadCommitted,
+            // Above that it is told as the other.
+            DirectKind::OwnOverwritten => level == Level::ReadCommitted,
+            _ => true,
+        }
     }
 
     fn name(self) -> &'static str {
@@ -41,8 +51,9 @@ impl DirectKind {
             DirectKind::Future => "future-read",
             DirectKind::Duplicate => "duplicate-elements",
             DirectKind::Missing => "missing-element",
-            DirectKind::Orders => "incompatible-order",
-            DirectKind::Internal => "internal",
+            DirectKind::Orders | DirectKind::InitialMissing | DirectKind::ReplacedTwice => "incompatible-order",
+            DirectKind::ReplacedUncommitted => "dirty-update",
+            DirectKind::Internal | DirectKind::OwnOverwritten => "internal",
         }
     }
 
@@ -55,7 +66,10 @@ impl DirectKind {
             DirectKind::Duplicate => "an item that is there twice",
             DirectKind::Missing => "an item that is not there",
             DirectKind::Orders => "two orders of one list",
-            DirectKind::Internal => "a transaction contradicts itself",
+            DirectKind::Internal | DirectKind::OwnOverwritten => "a transaction contradicts itself",
+            DirectKind::InitialMissing => "a list without its initial items",
+            DirectKind::ReplacedTwice => "two writes replaced one version",
+            DirectKind::ReplacedUncommitted => "a write replaced what was never committed",
         }
     }
 }
@@ -70,11 +84,25 @@ pub struct Anomaly {
     pub about: &'static str,
     /// The transactions, in the order of the cycle.
     pub transactions: Vec<OperationId>,
-    /// Why each comes before the next, and the last before the first: `ww`, `wr`, `rw`, `process`, `realtime`, `seen`; empty where there is no
-    /// cycle.
-    pub edges: Vec<&'static str>,
+    /// Why each comes before the next, and the last before the first; empty where there is no cycle.
+    pub cycle: Vec<Link>,
+    /// Whether the cycle is known to be the shortest of its kind among the transactions that it is entangled with.
+    pub is_shortest: bool,
     /// The reason.
     pub sentence: String,
+}
+
+/// A transaction of a cycle, and why it comes before the next. The first of a cycle is called T1, and so on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Link {
+    /// Its accesses, answers, client and times, in words.
+    pub transaction: String,
+    /// The kind of dependency: `ww`, `wr`, `rw`, `process`, `realtime`, `seen`, or `start` from the initial state.
+    pub edge: &'static str,
+    /// The key that the dependency is about, if it is about one.
+    pub key: Option<String>,
+    /// The reason, as a clause.
+    pub because: String,
 }
 
 impl Direct {
@@ -107,7 +135,10 @@ impl Direct {
             DirectKind::Missing => format!(
                 "{txn} read the list at key {key} without {value}, which {other} appended to it before something that is there."
             ),
-            DirectKind::Orders if self.other == Some(self.txn) || self.value.is_some() => {
+            DirectKind::Orders if self.other == Some(self.txn) && self.value.is_none() => {
+                format!("{txn} read two lists at key {key}, neither of which is the beginning of the other.")
+            }
+            DirectKind::Orders if self.value.is_some() => {
                 format!(
                     "{txn} read the items that {other} appended to key {key} in another order than it appended them."
                 )
@@ -115,7 +146,14 @@ impl Direct {
             DirectKind::Orders => format!(
                 "{txn} and {other} read two lists at key {key}, neither of which is the beginning of the other; items of a list never move."
             ),
-            DirectKind::Internal => format!(
+            DirectKind::InitialMissing => {
+                format!("{txn} read a list at key {key} that does not begin with its initial items.")
+            }
+            DirectKind::ReplacedTwice => format!("{txn} and {other} both replaced {value} at key {key}."),
+            DirectKind::ReplacedUncommitted => {
+                format!("{txn} replaced {value} at key {key}, which no committed transaction wrote.")
+            }
+            DirectKind::Internal | DirectKind::OwnOverwritten => format!(
                 "{txn} read something at key {key} that contradicts what it had read or written there itself before."
             ),
         };
@@ -125,7 +163,8 @@ impl Direct {
             name: self.kind.name(),
             about: self.kind.about(),
             transactions: transactions.collect(),
-            edges: Vec::new(),
+            cycle: Vec::new(),
+            is_shortest: false,
             sentence,
         }
     }
@@ -152,7 +191,7 @@ pub(super) type Cycle = Vec<(u32, Edge)>;
 
 /// Whether `reader` has read something that `writer` wrote.
 fn has_read_from(database: &Database<'_>, reader: u32, writer: u32) -> bool {
-    database.steps(reader).iter().any(|&did| {
+    database.steps(reader).any(|did| {
         let Did::Read(key, value) = did else { return false };
         let items = match value {
             Atom::List(items) if database.is_list[key as usize] => database.history.list(items),
@@ -248,15 +287,15 @@ fn name_of(database: &Database<'_>, cycle: &Cycle) -> (&'static str, &'static st
 }
 
 /// The anomaly that a cycle is.
-pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle) -> Anomaly {
+pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle, is_shortest: bool) -> Anomaly {
     let (name, about) = name_of(database, cycle);
     let label = |place: usize| format!("T{}", place + 1);
     let mut sentence = String::new();
     for (place, &(txn, _)) in cycle.iter().enumerate() {
         sentence += &format!("{} is {}. ", label(place), said(database, txn));
     }
-    let mut whys = Vec::new();
-    for (place, &(_, edge)) in cycle.iter().enumerate() {
+    let (mut whys, mut links) = (Vec::new(), Vec::new());
+    for (place, &(txn, edge)) in cycle.iter().enumerate() {
         let (from, to) = (label(place), label((place + 1) % cycle.len()));
         let why = match edge {
             Edge::WriteWrite(key) => format!("{to} wrote key {} after it", database.name(key)),
@@ -276,6 +315,21 @@ pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle) -> Anomaly {
             Edge::Step => "it is the start".to_owned(),
         };
         whys.push(format!("{from} is before {to}, because {why}"));
+        let (edge, key) = match edge {
+            Edge::WriteWrite(key) | Edge::DeducedWrite(key) => ("ww", Some(key)),
+            Edge::WriteRead(key) => ("wr", Some(key)),
+            Edge::ReadWrite(key) => ("rw", Some(key)),
+            Edge::Seen(key, _) => ("seen", Some(key)),
+            Edge::Session => ("process", None),
+            Edge::RealTime => ("realtime", None),
+            Edge::Step => ("start", None),
+        };
+        links.push(Link {
+            transaction: said(database, txn),
+            edge,
+            key: key.map(|key| database.name(key)),
+            because: why,
+        });
     }
     sentence += &whys.join("; ");
     sentence += ": a contradiction.";
@@ -284,32 +338,9 @@ pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle) -> Anomaly {
         name,
         about,
         transactions: ids.filter_map(|&(txn, _)| database.txns[txn as usize].id).collect(),
-        edges: cycle
-            .iter()
-            .map(|(_, edge)| match edge {
-                Edge::WriteWrite(_) | Edge::DeducedWrite(_) => "ww",
-                Edge::WriteRead(_) => "wr",
-                Edge::ReadWrite(_) => "rw",
-                Edge::Session => "process",
-                Edge::RealTime => "realtime",
-                Edge::Seen(..) => "seen",
-                Edge::Step => "start",
-            })
-            .collect(),
+        cycle: links,
+        is_shortest,
         sentence,
-    }
-}
-
-/// A cycle that could not be made short enough to be told within the budget: some of those that are in it.
-pub(super) fn unshown(database: &Database<'_>, txns: impl Iterator<Item = u32>) -> Anomaly {
-    let ids: Vec<OperationId> = txns.filter_map(|txn| database.txns[txn as usize].id).take(8).collect();
-    Anomaly {
-        name: "cycle",
-        about: "a cycle of dependencies",
-        transactions: ids,
-        edges: Vec::new(),
-        sentence: "Transactions depend on each other in a circle; a short one could not be found within the budget."
-            .to_owned(),
     }
 }
 
@@ -319,7 +350,8 @@ pub(super) fn no_order() -> Anomaly {
         name: "no-order",
         about: "no order of the writes",
         transactions: Vec::new(),
-        edges: Vec::new(),
+        cycle: Vec::new(),
+        is_shortest: false,
         sentence: "Every order of the transactions that wrote one register was tried, and none explains what was read."
             .to_owned(),
     }

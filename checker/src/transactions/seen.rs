@@ -4,158 +4,130 @@
 //! comes before that. Both levels hold if that, and all that is known, has no cycle. As in AWDIT (Møldrup and Pavlogiannis 2025), of each
 //! client only the last transaction that wrote the key and was seen has to be looked at.
 
-use hashbrown::HashMap;
-use rustc_hash::FxBuildHasher;
-
 use super::database::{Database, START};
-use super::graph::{Edge, Graph};
-use super::infer::{Dependency, Inferred, View};
-use super::level::{committed, sessions};
+use super::graph::{Bare, Edge, Edges};
+use super::infer::{Inferred, View};
+use super::level::sessions;
 
 /// Most numbers that the clocks of causal consistency take: a number for each transaction and client.
 const CLOCKS_MAX: usize = 1 << 27;
 
-/// Adds that `earlier`, which `view` has seen, is before the writer that it has read from.
-fn add(graph: &mut Graph, inferred: &Inferred, view: &View, earlier: u32, is_list: bool) {
-    let View {
-        txn,
-        key,
-        writer,
-        length,
-    } = *view;
-    if earlier == writer || earlier == txn {
+/// Puts `earlier`, which the reader of `view` has seen and which wrote its key up to `position`, before the writer of `view`.
+fn add(graph: &mut impl Edges, view: &View, earlier: u32, position: u32) {
+    if position <= view.length || earlier == view.writer || earlier == view.txn {
         return;
     }
-    let Some(place) = inferred.places.get(&(key, earlier)) else {
-        return;
-    };
-    if is_list && place.last <= length {
-        return;
-    }
-    graph.add(earlier, writer, Edge::Seen(key, txn));
-    if writer == START {
+    graph.add(earlier, view.writer, Edge::Seen(view.key, view.txn));
+    if view.writer == START {
         graph.add(START, earlier, Edge::Step);
     }
 }
 
 /// Adds what follows for read atomic.
-pub(super) fn add_atomic(database: &Database<'_>, inferred: &Inferred, graph: &mut Graph) {
+pub(super) fn add_atomic(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) {
     for views in inferred.views.chunk_by(|one, other| one.txn == other.txn) {
         for view in views {
             for seen in views {
-                if seen.writer != START {
-                    add(graph, inferred, view, seen.writer, database.is_list[view.key as usize]);
+                if let Some(position) = inferred.last_position(database, seen.writer, view.key) {
+                    add(graph, view, seen.writer, position);
                 }
             }
         }
     }
 }
 
-/// What one session wrote of a key: the session, and of each write its place in that and its transaction.
-type Written = (u32, Vec<(u32, u32)>);
+/// Where a transaction stands in its session. One of unknown outcome is a session of its own, as nothing comes after it.
+#[derive(Clone, Copy, Default)]
+struct Turn {
+    session: u32,
+    /// Counted from 1.
+    number: u32,
+}
+
+/// What one transaction wrote to one key.
+struct Write {
+    turn: Turn,
+    txn: u32,
+    /// As [`Inferred::last_position`].
+    position: u32,
+    /// How many writes of its session to the key there are from this one on.
+    rest: u32,
+}
 
 /// Adds what follows for causal consistency. `None`: there are too many clients. What was read in a circle is left to the graph.
-pub(super) fn add_causal(database: &Database<'_>, inferred: &Inferred, graph: &mut Graph) -> Option<()> {
+pub(super) fn add_causal(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) -> Option<()> {
     let txns = database.txns.len();
-    // The session of each transaction and its place in that; one of unknown outcome is a session of its own, as nothing comes after it.
-    let mut session = vec![(u32::MAX, 0u32); txns];
-    let mut before = vec![START; txns];
-    sessions(database, inferred, |from, to| before[to as usize] = from);
-    let mut lengths: Vec<u32> = Vec::new();
-    let mut by_client: Vec<u32> = committed(inferred).collect();
-    by_client.sort_by_key(|&txn| {
-        let txn = &database.txns[txn as usize];
-        (txn.client, txn.call, txn.returned)
+    let (mut turns, mut width) = (vec![Turn::default(); txns], 0);
+    let mut happened = Bare::new(txns);
+    sessions(database, inferred, |earlier, txn| {
+        happened.add(earlier, txn, Edge::Session);
+        let mut turn = turns[earlier as usize];
+        if earlier == START || database.txns[txn as usize].returned.is_none() {
+            turn.session = width as u32;
+            width += 1;
+        }
+        turn.number += 1;
+        turns[txn as usize] = turn;
     });
-    for &txn in &by_client {
-        let earlier = before[txn as usize];
-        let is_last = database.txns[txn as usize].returned.is_none();
-        session[txn as usize] = if earlier == START || is_last {
-            lengths.push(1);
-            (lengths.len() as u32 - 1, 0)
-        } else {
-            let of = session[earlier as usize].0;
-            lengths[of as usize] += 1;
-            (of, lengths[of as usize] - 1)
-        };
+    let mut clocks = vec![0u32; txns.checked_mul(width).filter(|numbers| *numbers <= CLOCKS_MAX)?];
+    for view in &inferred.views {
+        happened.add(view.writer, view.txn, Edge::WriteRead(view.key));
     }
-    let width = lengths.len();
-    if txns.checked_mul(width).is_none_or(|numbers| numbers > CLOCKS_MAX) {
-        return None;
-    }
-    // What happened before.
-    let mut happened = Graph::new(txns);
-    for (txn, &earlier) in before.iter().enumerate() {
-        if earlier != START {
-            happened.add(earlier, txn as u32, Edge::Session);
-        }
-    }
-    for dependency in &inferred.dependencies {
-        if let &Dependency::One(from, to, edge @ Edge::WriteRead(_)) = dependency
-            && from != START
-        {
-            happened.add(from, to, edge);
-        }
-    }
-    let sorted = happened.sorted();
-    let Ok(order) = sorted.order() else {
+    let Some(order) = happened.order() else {
         return Some(());
     };
-    let mut writers: HashMap<u32, Vec<Written>, FxBuildHasher> = HashMap::default();
-    for &txn in &by_client {
-        let (of, place) = session[txn as usize];
-        for key in keys_written(database, inferred, txn) {
-            let sessions = writers.entry(key).or_default();
-            match sessions.last_mut() {
-                Some((last, places)) if *last == of => places.push((place, txn)),
-                _ => sessions.push((of, vec![(place, txn)])),
-            }
+    let clock = |txn: u32| txn as usize * width..(txn as usize + 1) * width;
+    for txn in order.into_iter().filter(|&txn| txn != START) {
+        let Turn { session, number } = turns[txn as usize];
+        for later in happened.after(txn) {
+            let [from, to] = clocks
+                .get_disjoint_mut([clock(txn), clock(later)])
+                .expect("no edge is a loop");
+            to.iter_mut().zip(from).for_each(|(to, from)| *to = (*to).max(*from));
+            to[session as usize] = to[session as usize].max(number);
         }
     }
-    let mut first = vec![0usize; txns + 1];
+    drop(happened);
+    let writes = writes_by_session(database, inferred, &turns);
     for view in &inferred.views {
-        first[view.txn as usize + 1] += 1;
-    }
-    for txn in 0..txns {
-        first[txn + 1] += first[txn];
-    }
-    let mut clocks = vec![0u32; txns * width];
-    for &txn in &order {
-        let at = txn as usize * width;
-        for view in &inferred.views[first[txn as usize]..first[txn as usize + 1]] {
-            for (of, places) in writers.get(&view.key).into_iter().flatten() {
-                let seen = clocks[at + *of as usize];
-                let count = places.partition_point(|&(place, _)| place < seen);
-                if count > 0 {
-                    let (_, earlier) = places[count - 1];
-                    add(graph, inferred, view, earlier, database.is_list[view.key as usize]);
-                }
+        let (clock, mut rest) = (&clocks[clock(view.txn)], &writes[view.key as usize][..]);
+        while let Some(first) = rest.first() {
+            let of_session;
+            (of_session, rest) = rest.split_at(first.rest as usize);
+            let seen = of_session.partition_point(|write| write.turn.number <= clock[first.turn.session as usize]);
+            if let Some(write) = of_session[..seen].last() {
+                add(graph, view, write.txn, write.position);
             }
-        }
-        if session[txn as usize].0 == u32::MAX {
-            continue;
-        }
-        let (of, place) = session[txn as usize];
-        for &(later, _) in sorted.after(txn) {
-            let later = later as usize * width;
-            for column in 0..width {
-                clocks[later + column] = clocks[later + column].max(clocks[at + column]);
-            }
-            let own = &mut clocks[later + of as usize];
-            *own = (*own).max(place + 1);
         }
     }
     Some(())
 }
 
-fn keys_written(database: &Database<'_>, inferred: &Inferred, txn: u32) -> Vec<u32> {
-    use super::database::Did;
-    let written = database.steps(txn).iter().filter_map(|&did| match did {
-        Did::Read(..) => None,
-        Did::Write(key, _) | Did::Append(key, _) => Some(key),
-    });
-    let mut keys: Vec<u32> = written.filter(|&key| inferred.has_written(key, txn)).collect();
-    keys.sort_unstable();
-    keys.dedup();
-    keys
+/// The writes to each key, session after session.
+fn writes_by_session(database: &Database<'_>, inferred: &Inferred, turns: &[Turn]) -> Vec<Vec<Write>> {
+    let mut writes: Vec<Vec<Write>> = inferred
+        .versions
+        .iter()
+        .map(|versions| Vec::with_capacity(versions.len()))
+        .collect();
+    for (txn, &turn) in (0..).zip(turns).filter(|(_, turn)| turn.number > 0) {
+        for key in database.keys_written(txn) {
+            let position = inferred.last_position(database, txn, key).expect("it wrote the key");
+            writes[key as usize].push(Write {
+                turn,
+                txn,
+                position,
+                rest: 0,
+            });
+        }
+    }
+    for of_key in &mut writes {
+        of_key.sort_unstable_by_key(|write| (write.turn.session, write.turn.number));
+        for of_session in of_key.chunk_by_mut(|one, other| one.turn.session == other.turn.session) {
+            (1..)
+                .zip(of_session.iter_mut().rev())
+                .for_each(|(rest, write)| write.rest = rest);
+        }
+    }
+    writes
 }

@@ -44,6 +44,9 @@ pub struct Night {
     /// The planted bug that is switched on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
+    /// The machine that ran it, where the system tells.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<String>,
 }
 
 /// One run.
@@ -317,9 +320,8 @@ impl Ledger {
     /// How many runs this code has had, in all nights on the code of the last, and how many showed each failure.
     pub fn seen(&self) -> risk::Seen {
         let mut seen = risk::Seen::default();
-        let Some(last) = self.nights.last() else { return seen };
         let mut failed: BTreeMap<&str, u64> = BTreeMap::new();
-        for past in self.nights.iter().filter(|past| past.night.is_same_code(&last.night)) {
+        for past in self.on_last_code() {
             seen.runs += past.runs();
             for (signature, runs) in &past.failed {
                 *failed.entry(signature).or_default() += runs;
@@ -327,5 +329,26 @@ impl Ledger {
         }
         seen.counts = failed.into_values().collect();
         seen
+    }
+
+    /// As [`Ledger::seen`], with the runs that reached each situation in place of those that showed each failure.
+    pub fn situations_seen(&self) -> risk::Seen {
+        let mut total = Tally::default();
+        self.on_last_code().for_each(|past| total.merge(&past.total()));
+        let counts = total.runs_with_situation.iter().map(|(_, runs)| runs);
+        risk::Seen {
+            runs: total.runs,
+            counts: counts.filter(|runs| *runs > 0).collect(),
+        }
+    }
+
+    /// The nights that ran the same code as the last one.
+    fn on_last_code(&self) -> impl Iterator<Item = &Past> {
+        let is_same = |past: &&Past| {
+            self.nights
+                .last()
+                .is_some_and(|last| past.night.is_same_code(&last.night))
+        };
+        self.nights.iter().filter(is_same)
     }
 }

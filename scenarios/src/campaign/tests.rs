@@ -6,6 +6,7 @@ use simulator::FaultClass;
 
 fn night(build: &str) -> Entry {
     Entry::Night(Night {
+        host: None,
         began: "2026-01-01T00:00:00Z".to_owned(),
         commit: None,
         build: build.to_owned(),

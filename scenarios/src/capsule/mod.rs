@@ -24,6 +24,7 @@ use crate::sweep::attempt;
 use crate::system::PlantedBug;
 use crate::verdict::Failure;
 use crate::{panics, swarm};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Chance, TraceSink};
 use std::sync::Arc;
@@ -58,7 +59,7 @@ pub struct Origin {
 }
 
 /// How large a run is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Size {
     /// Nodes.

@@ -27,6 +27,7 @@ use std::time::Duration;
 use store::Store;
 
 pub use args::CheckArgs;
+pub use document::verdict_schema;
 
 /// Most names of clients that are told.
 const NAMES_SHOWN_MAX: usize = 16;
@@ -37,7 +38,6 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     let limit = args.time.map(Duration::from_secs);
     let should_stop = || limit.is_some_and(|limit| started.elapsed() >= limit);
     let mut options = Options {
-        steps_max: args.budget,
         initial: args.initial.clone(),
         ..Options::default()
     };
@@ -71,6 +71,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     if format.has_operations() {
         history.set_clock(args.unit.clock(&history));
     }
+    options.steps_max = args.budget(&history);
     tell_shape(global, args, &history);
     let (model, is_guessed) = model(args, &history)?;
     if is_guessed {
@@ -358,23 +359,29 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
         (Some(_), _) => notice(global, &"no witness is written: no order was found"),
         (None, _) => {}
     }
-    match (&args.svg, report.refusal()) {
-        (Some(path), Some(refusal)) => {
-            let draw = || {
-                let svg = picture(history, refusal);
-                Draft::create(path)?.write(|out| out.write_all(svg.as_bytes()))
-            };
-            tell("picture", spared(draw));
-        }
-        (Some(_), None) => notice(global, &"no picture is drawn: there is no refusal"),
-        (None, _) => {}
-    }
+    write_picture(
+        args,
+        global,
+        report.refusal().map(|refusal| move || picture(history, refusal)),
+    );
     if let Some(path) = args.html.as_ref().filter(|_| !is_stale) {
         let draw = || {
             let html = page(history, report, &args.history);
             Draft::create(path)?.write(|out| out.write_all(html.as_bytes()))
         };
         tell("page", spared(draw));
+    }
+}
+
+/// Writes what `draw` makes of a refusal to the file of `--svg`, if there are both.
+fn write_picture(args: &CheckArgs, global: &Global, draw: Option<impl FnOnce() -> String>) {
+    let Some(path) = &args.svg else { return };
+    let Some(draw) = draw else {
+        return notice(global, &"no picture is drawn: there is no refusal");
+    };
+    match spared(|| Draft::create(path)?.write(|out| out.write_all(draw().as_bytes()))) {
+        Ok(path) => notice(global, &format_args!("picture: {}", path.display())),
+        Err(error) => output::lost(&error),
     }
 }
 

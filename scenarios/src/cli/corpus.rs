@@ -98,9 +98,9 @@ pub fn corpus(args: &CorpusArgs, global: &Global) -> Done {
 }
 
 /// A capsule of a folder.
-struct Entry {
-    path: PathBuf,
-    capsule: Capsule,
+pub struct Entry {
+    pub path: PathBuf,
+    pub capsule: Capsule,
 }
 
 impl Entry {
@@ -110,13 +110,19 @@ impl Entry {
         (bug, self.capsule.signature(), self.capsule.outcome.verdict)
     }
 
+    /// Whether it expects this failure under this planted bug, and still shows it.
+    pub fn shows(&self, bug: Option<&str>, signature: &str) -> bool {
+        self.failure() == (bug, Some(signature), Expectation::Fail)
+            && compare(&self.capsule, RunOptions::default()).0.outcome == Outcome::Reproduced
+    }
+
     fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().display().to_string()
     }
 }
 
 /// All capsules of a folder, by name.
-fn entries(dir: &Path) -> Result<Vec<Entry>, CliError> {
+pub fn entries(dir: &Path) -> Result<Vec<Entry>, CliError> {
     let unreadable = |error| CliError::Unreadable {
         path: dir.to_owned(),
         error,

@@ -104,6 +104,14 @@ pub enum CliError {
     /// Something on the command line that is neither.
     #[error("{0}")]
     Usage(String),
+    /// The database of a queue cannot be opened, or holds something else.
+    #[cfg(feature = "queue")]
+    #[error("{0}")]
+    BadDatabase(String),
+    /// The database of a queue failed while it was used.
+    #[cfg(feature = "queue")]
+    #[error("{0}")]
+    Database(String),
     /// Nothing to run.
     #[error("{0}")]
     Nothing(String),
@@ -148,6 +156,10 @@ impl CliError {
             | Self::History { .. }
             | Self::Check(CheckError::Misfit(_)) => exit::BAD_FILE,
             Self::NoCapsule { error, .. } if matches!(**error, MakingError::Scenario(_)) => exit::USAGE,
+            #[cfg(feature = "queue")]
+            Self::BadDatabase(_) => exit::BAD_FILE,
+            #[cfg(feature = "queue")]
+            Self::Database(_) => exit::TROUBLE,
             Self::Nothing(_) => exit::NOTHING,
             Self::NoCapsule { .. }
             | Self::Unwritable { .. }

@@ -16,10 +16,12 @@ use crate::sweep::journal::{Record, Took};
 use crate::sweep::{Begun, Seeds};
 use crate::system;
 use crate::whole::{self, Appended};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fs::{File, TryLockError};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
 /// The name of the file.
@@ -32,7 +34,7 @@ const SCHEMA: &str = "squall-journal/1";
 const LINE_MAX: u64 = 64 << 20;
 
 /// What a sweep is: the first line of its journal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Header {
     /// `squall-journal/1`.
     schema: String,
@@ -60,7 +62,7 @@ pub struct Header {
 }
 
 /// A scenario of a sweep.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 struct Swept {
     /// As it was named: a built-in name or a path.
     name: String,
@@ -78,6 +80,7 @@ fn hash(bytes: &[u8]) -> String {
 
 /// The hash of this binary; the same text for all if it cannot be read. A binary may be large, so it is read in pieces.
 pub fn build() -> String {
+    static BUILD: OnceLock<String> = OnceLock::new();
     let hashed = || -> io::Result<String> {
         let mut binary = File::open(std::env::current_exe()?)?;
         let (mut hasher, mut piece) = (Xxh3Default::new(), vec![0; 1 << 16]);
@@ -88,7 +91,9 @@ pub fn build() -> String {
             }
         }
     };
-    hashed().unwrap_or_else(|_| "unknown".to_owned())
+    BUILD
+        .get_or_init(|| hashed().unwrap_or_else(|_| "unknown".to_owned()))
+        .clone()
 }
 
 impl Header {
@@ -319,11 +324,15 @@ impl Journal {
     /// What the journal in a folder says, of a sweep that is over or was killed; `None` if that came before it said anything.
     ///
     /// # Errors
-    /// When there is none, it cannot be read, or it is of another build.
+    /// When there is no such folder, or the journal cannot be read or is of another build.
     pub fn kept(folder: &Path) -> Result<Option<Kept>, CliError> {
         let path = folder.join(NAME);
         if !path.exists() {
-            return Err(none_in(folder));
+            return if folder.is_dir() {
+                Ok(None)
+            } else {
+                Err(none_in(folder))
+            };
         }
         if first_line_is_torn(&path)? {
             return Ok(None);
@@ -475,7 +484,7 @@ fn read(path: &Path) -> Result<Kept, CliError> {
 }
 
 /// The first line, of this very build.
-fn header(line: &[u8]) -> Result<Header, String> {
+pub fn header(line: &[u8]) -> Result<Header, String> {
     #[derive(Deserialize)]
     struct Writer {
         schema: String,
@@ -492,7 +501,7 @@ fn header(line: &[u8]) -> Result<Header, String> {
     let header: Header = serde_json::from_slice(line).map_err(no_journal)?;
     if header.build != build() {
         return Err(
-            "it was written by another build of squall, whose runs may be others: begin anew with --out".to_owned(),
+            "it was written by another build of squall, whose runs may be others: use that binary, or sweep these seeds again".to_owned(),
         );
     }
     if header

@@ -4,11 +4,12 @@ use super::ci::{self, Reports};
 use super::error::CliError;
 use super::journal::{Journal, Kept};
 use super::shrink::Smallest;
+use super::signals::interruption;
 use super::subject::Subject;
-use super::sweep::{self, Kept as KeptFailure};
-use super::{Done, Global, artefacts, output, seed};
+use super::sweep::{self, Kept as KeptFailure, ShrinkArgs};
+use super::{Done, Global, artefacts, isolate, output, seed};
 use crate::program;
-use crate::sweep::merge::{Part, merged};
+use crate::sweep::merge::{Merged, Part};
 use crate::sweep::{Group, Seeds};
 use clap::Args;
 use serde::Deserialize;
@@ -33,6 +34,8 @@ pub struct MergeArgs {
     /// Where report.html, results.json and what is kept of failures go
     #[arg(long, value_name = "DIR", default_value = "target/squall")]
     out: PathBuf,
+    #[command(flatten)]
+    shrink: ShrinkArgs,
     #[command(flatten)]
     reports: Reports,
 }
@@ -107,13 +110,14 @@ impl Shard {
 pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     let drafts = args.reports.drafts();
     let mut shards = Vec::with_capacity(args.folders.len());
+    let mut empty = Vec::new();
     for folder in &args.folders {
         match Shard::read(folder)? {
             Some(shard) => shards.push(shard),
-            None => output::notice(
-                global,
-                &format_args!("{}: there is nothing in it yet", folder.display()),
-            ),
+            None => empty.push(format!(
+                "{}: it has no journal of a sweep, and is left out",
+                folder.display()
+            )),
         }
     }
     if shards.is_empty() {
@@ -126,15 +130,41 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     let farthest = |shard: &Shard| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
     shards.sort_by_key(|shard| (shard.first, shard.count, farthest(shard)));
     shards.dedup_by_key(|shard| (shard.first, shard.count));
-    let missing = missing(&shards)?;
+    let mut missing = missing(&shards)?;
+    // Shards know the seeds of the whole. Without that, nobody can tell that an empty folder stood for nothing more.
+    if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
+        empty.iter().for_each(|line| output::notice(global, line));
+    } else {
+        empty.sort();
+        missing.extend(empty);
+    }
     let subjects = shards[0].kept.header.subjects()?;
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let parts = shards.iter().map(|shard| Part {
-        begun: shard.kept.begun.clone(),
-        took: shard.kept.took,
-    });
-    let report = merged(&scenarios, parts.collect());
-    let keep = |_: &Subject, group: &Group, of: u64| kept(&shards, group, of, &args.out);
+    let mut merged = Merged::new(scenarios.len());
+    for Shard { kept, .. } in &shards {
+        merged.add(
+            &kept.header.seeds,
+            Part {
+                begun: kept.begun.clone(),
+                took: kept.took,
+            },
+        );
+    }
+    let report = merged.report(&scenarios);
+    let interrupted = interruption();
+    let shrinking = args.shrink.options(shards[0].kept.header.shrinks, sweep::processors());
+    let keep = |subject: &Subject, group: &Group, of: u64| {
+        kept(&shards, group, of, &args.out).unwrap_or_else(|| {
+            sweep::announce(global, &subjects, std::slice::from_ref(group));
+            isolate::kept(
+                global,
+                subject,
+                (group, of),
+                &args.out,
+                (shrinking.as_ref(), &interrupted),
+            )
+        })
+    };
     let failures = sweep::failures(&subjects, &report, keep);
     let result = sweep::SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing);
     let suite = result.suite(&subjects);
@@ -216,21 +246,20 @@ fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
     }
 }
 
-/// What a shard has kept of a failure, copied into the folder of the whole.
-fn kept(shards: &[Shard], group: &Group, of: u64, out: &Path) -> KeptFailure {
+/// What a shard has kept of a failure, copied into the folder of the whole; `None` if it was killed before that.
+fn kept(shards: &[Shard], group: &Group, of: u64, out: &Path) -> Option<KeptFailure> {
     let name = artefacts::folder_name(&group.failure.signature);
     let has = |shard: &&Shard| shard.kept.begun.groups().iter().any(|known| known.seed == Some(of));
-    let Some(shard) = shards.iter().find(has) else {
-        return (None, None);
-    };
+    let shard = shards.iter().find(has)?;
     let (from, to) = (
         shard.folder.join("failures").join(&name),
         out.join("failures").join(&name),
     );
-    if !from.is_dir() {
-        return (None, None);
+    // The results are written last.
+    if !from.is_dir() || !shard.folder.join("results.json").is_file() {
+        return None;
     }
-    match output::spared(|| artefacts::copy(&from, &to)) {
+    Some(match output::spared(|| artefacts::copy(&from, &to)) {
         Ok(()) => (
             Some(to.clone()),
             smallest(shard, group).map(|smallest| smallest.moved(&to)),
@@ -239,7 +268,7 @@ fn kept(shards: &[Shard], group: &Group, of: u64, out: &Path) -> KeptFailure {
             output::lost(&error);
             (Some(from), smallest(shard, group))
         }
-    }
+    })
 }
 
 /// What a shard made a failure smaller to.

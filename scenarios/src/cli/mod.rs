@@ -9,6 +9,7 @@ mod bugs;
 mod campaign;
 mod check;
 mod ci;
+mod commit;
 mod corpus;
 mod diff;
 mod error;
@@ -408,6 +409,7 @@ impl Command {
             Self::Run(_) | Self::Sweep(_) | Self::Merge(_) | Self::Replay(_) => true,
             Self::Corpus(args) => args.verifies(),
             Self::Campaign(args) => args.runs(),
+            Self::Fleet(args) => args.reports(),
             _ => false,
         };
         match format {

@@ -14,6 +14,7 @@ use crate::situations::Situations;
 use crate::swarm;
 use crate::system;
 use crate::verdict::{Failure, FailureKind};
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde::ser::{SerializeMap, Serializer};
 use serde_json::Value;
@@ -109,8 +110,8 @@ pub struct Comparison {
 }
 
 /// Counters by name, in the order in which reports show them.
-#[derive(Clone, Debug)]
-pub struct Counts(pub Vec<(&'static str, u64)>);
+#[derive(Clone, Debug, JsonSchema)]
+pub struct Counts(#[schemars(with = "std::collections::BTreeMap<String, u64>")] pub Vec<(&'static str, u64)>);
 
 impl Counts {
     /// Of the fault classes.
@@ -153,7 +154,7 @@ impl Serialize for Counts {
 }
 
 /// Milestones of the recovery, in whole election timeouts, rounded up; 0 for what was not reached.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
 pub struct Recovered {
     elect: u64,
     converge: u64,

@@ -37,7 +37,8 @@ impl Shard {
         Self::new(count(parts.0)?, count(parts.1)?).ok_or_else(wrong)
     }
 
-    fn new(number: u64, of: u64) -> Option<Self> {
+    /// The shard `number`, counted from 1; `None` if there is no such shard.
+    pub fn new(number: u64, of: u64) -> Option<Self> {
         (1..=of).contains(&number).then_some(Self { number, of })
     }
 

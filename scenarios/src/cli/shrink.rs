@@ -17,6 +17,7 @@ use crate::shrink::{Observer, Options, Progress, Shrunk, shrink as search};
 use crate::whole;
 use clap::Args;
 use indicatif::ProgressBar;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -124,7 +125,7 @@ fn capsule(args: &ShrinkArgs) -> Result<Capsule, CliError> {
 }
 
 /// What a sweep's failure was made smaller to.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Smallest {
     /// The capsule.
     pub capsule: PathBuf,

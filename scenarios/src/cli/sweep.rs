@@ -25,7 +25,7 @@ use crate::sweep::{Begun, Group, Seeds, Sweep, SweepReport, resume};
 use clap::{Args, ValueEnum};
 pub use document::{FailureGroup, SweepResult};
 use failed::Run;
-pub use page::STYLE;
+pub use page::{STYLE, pair_map};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -33,7 +33,7 @@ use std::time::Duration;
 /// Seeds of each scenario when neither seeds nor a time are given.
 const SEEDS_DEFAULT: u64 = 1000;
 /// One seed in so many is run twice.
-const VERIFY_DEFAULT: u64 = 20;
+pub const VERIFY_DEFAULT: u64 = 20;
 /// Signatures after which a sweep ends.
 const MAX_FAIL_DEFAULT: usize = 1;
 /// Where the report and what is kept of failures go when no folder is given.
@@ -88,12 +88,8 @@ pub struct SweepArgs {
     /// How many seeds are run twice and compared: 1/N, all or off; 1/20 if not given
     #[arg(long, value_name = "SAMPLE", value_parser = seed::parse_sample)]
     verify_determinism: Option<u64>,
-    /// Make the first failure of each signature smaller: capsule.json in its folder; first if not given
-    #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
-    shrink: Option<Shrink>,
-    /// How long that may take for each signature (500ms, 60s)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
-    shrink_time: Duration,
+    #[command(flatten)]
+    shrink: ShrinkArgs,
     /// Stop after so many distinct failure signatures; 0 for never; 1 if not given, and 0 of a --shard
     #[arg(long, value_name = "N")]
     max_fail: Option<usize>,
@@ -109,10 +105,32 @@ impl SweepArgs {
     fn jobs(&self) -> usize {
         self.jobs.map_or_else(processors, usize::from)
     }
+}
 
-    /// Whether failures are made smaller, if that is said.
-    fn shrinks(&self) -> Option<bool> {
+/// Whether failures are shrunk, and for how long.
+#[derive(Args, Debug)]
+pub struct ShrinkArgs {
+    /// Make the first failure of each signature smaller: capsule.json in its folder; first if not given
+    #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
+    shrink: Option<Shrink>,
+    /// How long that may take for each signature (500ms, 60s)
+    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
+    shrink_time: Duration,
+}
+
+impl ShrinkArgs {
+    /// Whether failures are shrunk, if the user says.
+    fn is_wanted(&self) -> Option<bool> {
         self.shrink.map(|which| which == Shrink::First)
+    }
+
+    /// How to shrink on this many threads; `None` for not at all.
+    pub fn options(&self, by_default: bool, jobs: usize) -> Option<Options> {
+        self.is_wanted().unwrap_or(by_default).then_some(Options {
+            jobs,
+            time: Some(self.shrink_time),
+            attempts: u64::MAX,
+        })
     }
 }
 
@@ -189,14 +207,7 @@ fn failed_again(args: &SweepArgs, global: &Global) -> Done {
     let report = failed::again(&last.runs, limits, (args.jobs(), args.time), (global, &interrupted))?;
     let subjects: Vec<Subject> = last.runs.into_iter().map(|(subject, _)| subject).collect();
     let kept = (out, drafts, &*interrupted);
-    Ok(reported(
-        args,
-        global,
-        &subjects,
-        &report,
-        args.shrinks().unwrap_or(true),
-        kept,
-    ))
+    Ok(reported(args, global, &subjects, &report, true, kept))
 }
 
 /// Keeps what was found, tells the result and writes it down; the exit code.
@@ -208,11 +219,7 @@ fn reported(
     shrinks: bool,
     (out, drafts, interrupted): (&Path, ci::Drafts, &AtomicBool),
 ) -> u8 {
-    let shrinking = shrinks.then_some(Options {
-        jobs: args.jobs(),
-        time: Some(args.shrink_time),
-        attempts: u64::MAX,
-    });
+    let shrinking = args.shrink.options(shrinks, args.jobs());
     let failures = failures(subjects, report, |subject, group, of| {
         isolate::kept(global, subject, (group, of), out, (shrinking.as_ref(), interrupted))
     });
@@ -276,13 +283,7 @@ fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(Swept, O
         ),
     );
     // The kill may have come between a failure's record and the telling of it.
-    for group in begun.groups() {
-        let subject = &subjects[group.scenario];
-        let replay = group
-            .seed
-            .map_or_else(String::new, |of| subject.replay_of(of, &group.failure));
-        output::found(global, group.seed, &subject.scenario.name, &group.failure, &replay);
-    }
+    announce(global, &subjects, begun.groups());
     Ok((
         Swept {
             subjects,
@@ -291,6 +292,16 @@ fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(Swept, O
         },
         Some(journal),
     ))
+}
+
+/// Prints failing runs that were found earlier or elsewhere, each with its replay line.
+pub fn announce(global: &Global, subjects: &[Subject], groups: &[Group]) {
+    for group in groups {
+        let Some(seed) = group.seed else { continue };
+        let subject = &subjects[group.scenario];
+        let replay = subject.replay_of(seed, &group.failure);
+        output::found(global, group.seed, &subject.scenario.name, &group.failure, &replay);
+    }
 }
 
 /// What the command line says is swept; what it leaves out is as in the journal, if there is one.
@@ -326,7 +337,7 @@ fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, H
     );
     let isolated = args.isolate.limits().or(journal.and_then(|header| header.isolated));
     let mut header = Header::new(&subjects, &seeds, numbers, isolated);
-    let shrinks = args.shrinks().or(journal.map(|header| header.shrinks));
+    let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
     // What the header says is what everything goes by; only warnings have the places of the file itself.

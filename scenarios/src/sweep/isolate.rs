@@ -13,6 +13,7 @@ use crate::plain;
 use crate::run::RunReport;
 use crate::setup::Draw;
 use crate::verdict::{Failure, FailureKind};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::ffi::OsString;
@@ -36,7 +37,7 @@ const LINES: usize = 6;
 const LINE_MAX: usize = 400;
 
 /// What one run may use.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Limits {
     /// Processor time of a run; ten times as much by the clock on the wall. A run that is done twice may use twice as much.
     pub time: Duration,

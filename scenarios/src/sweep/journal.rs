@@ -5,15 +5,17 @@
 //! as runs are deterministic the report in the end is that of a sweep which was never killed.
 
 use super::{Begun, Group, Outcome, SweepReport, Tally, is_enough};
+use crate::pairs::Pairs;
 use crate::situations::{Situation, Situations};
 use crate::tally::Recoveries;
 use crate::verdict::Failure;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use simulator::{Exposure, FaultClass};
 use std::collections::BTreeMap;
 
 /// One line of a journal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Record {
     /// A stretch of jobs.
@@ -69,7 +71,7 @@ impl Record {
 }
 
 /// What a sweep took since it was begun or taken up again.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Took {
     /// Wall time, in milliseconds.
     pub wall_ms: u64,
@@ -80,7 +82,7 @@ pub struct Took {
 }
 
 /// What a stretch of jobs came to.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Progressed {
     /// The first job.
     from: u64,
@@ -144,7 +146,7 @@ impl Stretch {
 }
 
 /// What is known of a job before its turn.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Early {
     /// The job.
     index: u64,
@@ -174,7 +176,7 @@ impl Early {
 }
 
 /// A [`Tally`] as data: counters by name, those at zero left out.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 struct Counted {
     runs: u64,
     failed: u64,
@@ -195,6 +197,8 @@ struct Counted {
     runs_with_fault: BTreeMap<String, u64>,
     runs_with_situation: BTreeMap<String, u64>,
     runs_with_effect: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Pairs::is_empty")]
+    pairs: Pairs,
 }
 
 fn faults(exposure: &Exposure) -> BTreeMap<String, u64> {
@@ -244,6 +248,7 @@ impl Counted {
             runs_with_fault: faults(&tally.runs_with_fault),
             runs_with_situation: reached(&tally.runs_with_situation),
             runs_with_effect: tally.runs_with_effect.clone(),
+            pairs: tally.pairs.clone(),
         }
     }
 
@@ -266,6 +271,7 @@ impl Counted {
             runs_with_fault: exposure(&self.runs_with_fault, self.skipped[1], self.undetected[1])?,
             runs_with_situation: situations(&self.runs_with_situation)?,
             runs_with_effect: self.runs_with_effect.clone(),
+            pairs: self.pairs.clone(),
         })
     }
 }

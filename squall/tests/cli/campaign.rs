@@ -250,3 +250,34 @@ fn the_commit_that_brought_a_failure_is_found() {
     );
     assert_eq!(git(&["worktree", "list"]).lines().count(), 1, "nothing stays behind");
 }
+
+#[test]
+fn a_failure_that_the_corpus_shows_is_not_new() {
+    let at = folder("campaign-corpus");
+    let corpus = concat!(env!("CARGO_MANIFEST_DIR"), "/../corpus");
+    let called = night(
+        at.to_str().unwrap(),
+        "2",
+        &["--bug", "L2", "--corpus", corpus, "--format", "json"],
+    );
+    let document = called.json();
+    assert_eq!(
+        (called.code, &document["new"]),
+        (Some(100), &serde_json::json!([])),
+        "{called:?}"
+    );
+    assert!(
+        document["in_corpus"][STALE]
+            .as_str()
+            .unwrap()
+            .contains("l2-read-freshness")
+    );
+    assert!(at.join("failures/read-freshness--stale-read/capsule.json").is_file());
+}
+
+#[test]
+fn a_night_ends_when_its_processor_time_is_spent() {
+    let at = folder("campaign-cpu");
+    let called = night(at.to_str().unwrap(), "300", &["--cpu-time", "1s", "--format", "json"]);
+    assert!((1..300).contains(&called.json()["sweep"]["total"]["runs"].as_u64().unwrap()));
+}

@@ -603,3 +603,28 @@ fn the_balances_of_a_bank_are_told_by_its_first_reads() {
         "{found:?}"
     );
 }
+
+#[test]
+fn a_cycle_of_transactions_is_drawn_and_has_a_schema() {
+    let history = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guide/files/skew.jsonl");
+    let svg = super::file("check-cycle", "cycle.svg", "");
+    let verdict = squall(&[
+        "check",
+        history,
+        "--consistency",
+        "serializable",
+        "--svg",
+        &svg,
+        "--format",
+        "json",
+    ])
+    .json();
+    assert!(
+        std::fs::read_to_string(svg)
+            .unwrap()
+            .contains("rw: it read key &quot;x&quot; without")
+    );
+    let schema = squall(&["schema", "verdict"]).json();
+    let keys = |object: &Value| Vec::from_iter(object.as_object().unwrap().keys().cloned());
+    assert_eq!(keys(&verdict), keys(&schema["$defs"]["IsolationResult"]["properties"]));
+}

@@ -13,6 +13,7 @@ mod faults;
 mod isolate;
 mod kept;
 mod list;
+mod queue;
 mod run;
 mod shards;
 mod sweep;

@@ -20,7 +20,7 @@ fn merge(folders: &[&Path], out: &Path) -> Called {
 }
 
 /// The document without what it took, and with the folder called `OUT`.
-fn told(called: &Called, out: &Path) -> Value {
+pub fn told(called: &Called, out: &Path) -> Value {
     let text = called.out.replace(out.to_str().unwrap(), "OUT");
     let mut json: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}\n{called:?}"));
     json["time"].take();
@@ -209,4 +209,94 @@ fn a_manifest_for_kubernetes_has_a_shard_for_each_index() {
     assert!(merged.contains("PASS 30 runs of 1 scenario"), "{merged}");
     let wrong = squall(&[&args[..], &["--name", "A"]].concat());
     assert_eq!(wrong.code, Some(2), "{wrong:?}");
+}
+
+#[test]
+fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures() {
+    let out = folder("fleet-limit");
+    let line = "fleet slurm leader-isolation --seeds 0..4 --shards 4 --bug L2 --max-fail 1 --out .";
+    assert!(
+        command()
+            .current_dir(&out)
+            .args(line.split(' '))
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+    let job = |script: &str, shard: &str, id: &str| -> Called {
+        let variables = [
+            ("SLURM_ARRAY_TASK_ID", shard),
+            ("SLURM_JOB_ID", id),
+            ("SQUALL_SHRINK", "off"),
+        ];
+        std::process::Command::new("bash")
+            .arg(out.join(script))
+            .envs(variables)
+            .output()
+            .unwrap()
+            .into()
+    };
+    assert_eq!(job("sweep.sbatch", "1", "7").code, Some(0));
+    let mut folders = std::fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().path());
+    let shards = folders.find(|path| path.join("shard-1-7-0").is_dir()).unwrap();
+    let journal = shards.join("shard-1-7-0/journal.jsonl");
+    let whole = std::fs::read(&journal).unwrap();
+    std::fs::write(&journal, &whole[..whole.len() - 1]).unwrap();
+    let again = job("sweep.sbatch", "1", "8");
+    assert!(again.err.contains("resumed after 1"), "{again:?}");
+    assert_eq!(job("sweep.sbatch", "2", "7").code, Some(100));
+    assert!(job("sweep.sbatch", "3", "7").out.starts_with("not run"));
+    // One job was killed before its journal, and another before its trace.
+    std::fs::create_dir(shards.join("shard-4-7-0")).unwrap();
+    std::fs::remove_dir_all(shards.join("shard-2-7-0/failures")).unwrap();
+    let merged = job("merge.sbatch", "", "9");
+    assert!(
+        merged.out.contains("FAIL 1 of 2 runs") && merged.out.contains("0x0000000000000002+2"),
+        "{merged:?}"
+    );
+    assert!(
+        out.join("report/failures/read-freshness--stale-read/trace.jsonl.zst")
+            .is_file()
+    );
+}
+
+#[test]
+fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
+    let out = folder("pairs");
+    let sets = [
+        "cluster.pre_vote=[true,false]",
+        "cluster.max_inflight=[1,16]",
+        "time.chaos=1s",
+        "network.loss=20%",
+    ];
+    let changes: Vec<&str> = sets.into_iter().flat_map(|set| ["--set", set]).collect();
+    let drawn = |seed: u64| {
+        let capsule = out.join("run.capsule.json");
+        let seed = seed.to_string();
+        squall(
+            &[
+                &["run", "calm", "--seed", &seed, "--capsule", capsule.to_str().unwrap()],
+                &changes[..],
+            ]
+            .concat(),
+        );
+        let text = std::fs::read_to_string(capsule).unwrap();
+        let has = |pattern: &str| regex::Regex::new(pattern).unwrap().is_match(&text);
+        (has(r"max_inflight\W+1\b"), has(r"pre_vote\W+false"))
+    };
+    let runs: Vec<_> = (0..12).map(drawn).collect();
+    let lowered = runs.iter().filter(|run| run.0).count();
+    let both = runs.iter().filter(|run| run.0 && run.1).count();
+    assert!(0 < both && both < lowered, "{runs:?}");
+    let results = sweep(&[&["calm", "--seeds", "0..12"], &changes[..]].concat(), &out).json();
+    let feature = &results["pairs"]["max_inflight lowered"];
+    assert_eq!(feature["features"]["pre_vote off"], both);
+    assert_eq!(feature["faults"]["loss"], lowered);
+    let page = std::fs::read_to_string(out.join("report.html")).unwrap();
+    assert!(page.contains(&format!("pre_vote off: in {both} of {lowered} runs")));
+    let schema = squall(&["schema", "results"]).json();
+    for key in results.as_object().unwrap().keys() {
+        assert!(schema["properties"][key]["description"].is_string(), "{key}");
+    }
 }

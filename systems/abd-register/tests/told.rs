@@ -150,6 +150,20 @@ fn a_failure_is_told_without_roles_terms_and_logs_and_with_the_programs_own_name
         let exported = printed(&["export", trace, "--to", format]);
         is_about_no_log(&exported);
     }
+    let when = printed(&[
+        "explain",
+        trace,
+        "--when",
+        "--futures",
+        "1",
+        "--within",
+        "50ms",
+        "--time",
+        "5m",
+        "--format",
+        "json",
+    ]);
+    assert!(when.contains("\"same\": 1"), "its runs can be forked: {when}");
     let junit = printed(&["run", "calm", "--seed", "1", "--format", "junit"]);
     assert!(junit.contains(r#"name="abd-register run""#), "{junit}");
 }

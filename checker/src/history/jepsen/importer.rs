@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::clients::{Clients, Process};
 use super::event::{Event, Line, Problem, event_of, passed_over, process_of, word};
-use super::values::{accesses, filled_in, has_null, is_transaction, items, pair, registers, transfer, value_of};
+use super::values::{
+    accesses, filled_in, has_null, is_transaction, items, pair, registers, transfer, value_of, with_hints,
+};
 use crate::history::edn::Form;
 use crate::history::import::ReadVersion;
 use crate::history::independent::Shape;
@@ -372,11 +374,14 @@ impl Importer {
                 self.history.import.read_versions.extend(read_version(Some(read)));
                 return Ok(());
             }
-            Op::Txn { .. } => {
-                answer = OwnedValue::List(match registers(event.function, value) {
-                    Some(registers) => registers?.1,
-                    None => accesses(value)?.1,
-                });
+            Op::Txn { key, value: asked } => {
+                let (completed, read) = registers(event.function, value).unwrap_or_else(|| accesses(value))?;
+                if let Some(hinted) = with_hints(self.history.value(asked), completed.as_value()) {
+                    let key = OwnedValue::from(self.history.value(key));
+                    let op = Op::txn(key.as_value(), hinted.as_value());
+                    self.history.try_ask_instead(id, op).ok_or_else(full)?;
+                }
+                answer = OwnedValue::List(read);
                 Output::Value(answer.as_value())
             }
             // Whoever gets a lock without a token has it, and that is all.

@@ -29,7 +29,9 @@ fn access(name: &str) -> Option<&'static str> {
 pub(super) fn is_transaction(value: &Form<'_>) -> bool {
     let is_access = |form: &Form<'_>| match form {
         Form::Sequence(parts) => match &parts[..] {
-            [name @ (Form::Keyword(_) | Form::Text(_)), _, _] => word(name).and_then(access).is_some(),
+            [name @ (Form::Keyword(_) | Form::Text(_)), _, _] | [name, _, _, Form::Map(_)] => {
+                word(name).and_then(access).is_some()
+            }
             _ => false,
         },
         _ => false,
@@ -49,7 +51,7 @@ pub(super) fn accesses(value: &Form<'_>) -> Result<(OwnedValue, Vec<OwnedValue>)
         let Form::Sequence(parts) = form else {
             return Err(problem().inside(place));
         };
-        let [name, key, value] = &parts[..] else {
+        let ([name, key, value] | [name, key, value, Form::Map(_)]) = &parts[..] else {
             return Err(problem().inside(place));
         };
         let Some(name) = word(name).and_then(access) else {
@@ -64,9 +66,32 @@ pub(super) fn accesses(value: &Form<'_>) -> Result<(OwnedValue, Vec<OwnedValue>)
         } else {
             access.push(value);
         }
+        access.extend(parts.get(3).map(value_of).transpose().map_err(inside(3))?);
         asked.push(OwnedValue::List(access));
     }
     Ok((OwnedValue::List(asked), read))
+}
+
+/// The accesses of an invocation with the hints of its completion, since only that can know them; `None` if neither has any.
+pub(super) fn with_hints(asked: Value<'_>, completed: Value<'_>) -> Option<OwnedValue> {
+    const HINTS: usize = 3;
+    let (Value::List(asked), Value::List(completed)) = (asked, completed) else {
+        return None;
+    };
+    let hints = |access: Value<'_>| match access {
+        Value::List(parts) => parts.get(HINTS).map(OwnedValue::from),
+        _ => None,
+    };
+    asked.iter().chain(completed.iter()).find_map(hints)?;
+    let hinted = |(place, access)| {
+        let mut access = OwnedValue::from(access);
+        if let OwnedValue::List(parts) = &mut access {
+            parts.truncate(HINTS);
+            parts.extend(completed.get(place).and_then(hints));
+        }
+        access
+    };
+    Some(OwnedValue::List(asked.iter().enumerate().map(hinted).collect()))
 }
 
 /// The accesses and the answers of a read or write of several registers at once, as a map {register value}; `None`: it is none.

@@ -2,8 +2,8 @@
 //! failure's capsule, which needs no seed that means the same on all of them.
 
 use super::book::Book;
-use super::commit::{git, short};
 use crate::campaign::{Bisected, Entry, Known, Ledger};
+use crate::cli::commit::{git, short};
 use crate::cli::error::CliError;
 use crate::cli::output;
 use crate::cli::signals::{self, interruption};

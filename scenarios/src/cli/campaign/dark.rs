@@ -9,8 +9,8 @@ use crate::campaign::{Batch, Entry};
 use crate::cli::journal::Header;
 use crate::cli::subject::Subject;
 use crate::cli::sweep::Kept;
-use crate::cli::{Global, isolate, output};
-use crate::clock::Stopwatch;
+use crate::cli::{Global, artefacts, corpus, isolate, output};
+use crate::clock::{self, Stopwatch};
 use crate::shrink::Options;
 use crate::sweep::journal::Record;
 use crate::sweep::{Group, Seeds, Sweep, SweepReport, sweep};
@@ -38,6 +38,11 @@ pub struct Dark<'a> {
     /// Set by a signal.
     pub interrupted: Arc<AtomicBool>,
     watch: Stopwatch,
+    /// How long the night may take by the clock.
+    length: Option<Duration>,
+    corpus: Vec<corpus::Entry>,
+    /// The failures of tonight that the corpus has: signature and file.
+    pub in_corpus: BTreeMap<String, String>,
     /// What is remembered.
     pub book: Book,
     /// What came of each stretch, with the place of its scenario.
@@ -54,6 +59,7 @@ impl<'a> Dark<'a> {
         subjects: &'a [Subject],
         interrupted: Arc<AtomicBool>,
         book: Book,
+        corpus: Vec<corpus::Entry>,
     ) -> Self {
         Self {
             args,
@@ -61,6 +67,15 @@ impl<'a> Dark<'a> {
             subjects,
             interrupted,
             watch: Stopwatch::start(),
+            length: args
+                .budget
+                .until
+                .map(clock::until)
+                .into_iter()
+                .chain(args.budget.time)
+                .min(),
+            corpus,
+            in_corpus: BTreeMap::new(),
             book,
             reports: Vec::new(),
             kept: BTreeMap::new(),
@@ -74,8 +89,10 @@ impl<'a> Dark<'a> {
 
     /// The time that is left; `None` where only the runs are counted.
     fn left(&self) -> Option<Duration> {
-        let time = self.args.budget.time;
-        time.map(|time| time.saturating_sub(self.watch.elapsed()))
+        let (elapsed, jobs) = (self.watch.elapsed(), self.args.jobs() as u32);
+        let by_cpu = |budget: Duration| budget.saturating_sub(self.watch.cpu().unwrap_or(elapsed * jobs)) / jobs;
+        let by_clock = self.length.map(|length| length.saturating_sub(elapsed));
+        self.args.budget.cpu_time.map(by_cpu).into_iter().chain(by_clock).min()
     }
 
     /// Runs new seeds until the night is over.
@@ -191,8 +208,18 @@ impl<'a> Dark<'a> {
             attempts: u64::MAX,
         };
         let (of, out) = (group.seed.unwrap_or_default(), &self.args.folder);
-        let how = (Some(&shrink), &*self.interrupted);
+        let (bug, signature) = (subject.bug.map(|bug| bug.id), &group.failure.signature);
+        let known = self.corpus.iter().find(|entry| entry.shows(bug, signature));
+        let how = (known.is_none().then_some(&shrink), &*self.interrupted);
         let kept = isolate::kept(self.global, subject, (group, of), out, how);
+        if let Some(entry) = known {
+            // Later nights and `campaign bisect` run this copy.
+            if let Err(error) = artefacts::write_capsule(out, signature, &entry.capsule) {
+                output::lost(&error);
+            }
+            self.in_corpus
+                .insert(signature.clone(), entry.path.display().to_string());
+        }
         self.kept.insert(group.failure.signature.clone(), (of, kept));
     }
 

@@ -4,9 +4,9 @@
 mod again;
 mod bisect;
 mod book;
-mod commit;
 mod dark;
 mod night;
+mod outlook;
 mod page;
 mod shown;
 mod told;
@@ -39,7 +39,7 @@ pub struct CampaignArgs {
 #[derive(Debug, Subcommand)]
 enum What {
     /// Run a night: what failed before, and then new seeds until the time is up
-    Run(night::NightArgs),
+    Run(Box<night::NightArgs>),
     /// Say what is open, and write the page of all nights
     Report(ReportArgs),
     /// Find the commit that brought a failure

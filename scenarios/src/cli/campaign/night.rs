@@ -2,10 +2,13 @@
 
 use super::book::Book;
 use super::dark::Dark;
+use super::outlook::Outlook;
 use super::told::{NightResult, Tried, Weight, head, weight};
-use super::{commit, page, write_page};
+use super::{page, write_page};
 use crate::campaign::{Entry, Ledger, Night, Now};
 use crate::cli::ci::{self, Reports};
+use crate::cli::commit;
+use crate::cli::corpus;
 use crate::cli::error::CliError;
 use crate::cli::isolate::IsolateArgs;
 use crate::cli::journal::build;
@@ -14,10 +17,12 @@ use crate::cli::subject::{Changes, Subject};
 use crate::cli::sweep::{self, FailureGroup, SweepResult, processors};
 use crate::cli::{Done, Global, exit, output, seed};
 use crate::clock;
+use crate::program;
 use crate::scenario::Scenario;
 use crate::sweep::merge::in_turn;
 use crate::sweep::{Group, SweepReport};
 use crate::verdict::FailureKind;
+use chrono::NaiveTime;
 use clap::Args;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -46,6 +51,9 @@ pub struct NightArgs {
     /// The commit of the code under test; what Git says of this folder if not given
     #[arg(long, value_name = "COMMIT")]
     pub commit: Option<String>,
+    /// A folder of capsules (`squall corpus`): a failure that one of them shows is not new, and is not shrunk again
+    #[arg(long, value_name = "DIR")]
+    pub corpus: Option<PathBuf>,
     /// Threads; as many as there are processors if not given
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     pub jobs: Option<u16>,
@@ -60,13 +68,19 @@ pub struct NightArgs {
     pub changes: Changes,
 }
 
-/// How long a night is.
+/// How long a night is: the first of these limits ends it.
 #[derive(Args, Debug)]
 #[group(required = true, multiple = true)]
 pub struct Budget {
     /// How long the night is (500ms, 60s, 10m, 8h)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     pub time: Option<Duration>,
+    /// End the night when the local clock next shows this time (07:00)
+    #[arg(long, value_name = "HH:MM", value_parser = parse_time_of_day)]
+    pub until: Option<NaiveTime>,
+    /// End it after this much processor time, of all threads together (90m, 100h)
+    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
+    pub cpu_time: Option<Duration>,
     /// Make so many runs, or as many as there is --time for
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,
@@ -77,6 +91,10 @@ impl NightArgs {
     pub fn jobs(&self) -> usize {
         self.jobs.map_or_else(processors, usize::from)
     }
+}
+
+fn parse_time_of_day(text: &str) -> Result<NaiveTime, String> {
+    NaiveTime::parse_from_str(text, "%H:%M").map_err(|_| "write a time of day from 00:00 to 23:59".to_owned())
 }
 
 fn parse_weight(text: &str) -> Result<(String, u64), String> {
@@ -102,6 +120,7 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         subject.warn(global);
         subject.isolated = args.isolate.limits();
     }
+    let corpus = args.corpus.as_deref().map(corpus::entries).transpose()?;
     let drafts = args.reports.drafts();
     let mut book = Book::open(&args.folder)?;
     let of = |subject: &Subject| weight(&book.ledger, subject, &args.weight);
@@ -116,18 +135,19 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         commit: args.commit.clone().or_else(commit::here),
         build: build(),
         bug: bug.map(|bug| bug.id.to_owned()),
+        host: program::host(),
     };
     let before = book.ledger.clone();
     book.add(Entry::Night(code.clone()));
     let number = book.ledger.nights.len();
     output::notice(global, &head(number, &code, &weights));
-    let mut dark = Dark::new(args, global, &subjects, interrupted, book);
+    let mut dark = Dark::new(args, global, &subjects, interrupted, book, corpus.unwrap_or_default());
     let retried = dark.try_again();
     dark.sweep(&weights);
     let reports = std::mem::take(&mut dark.reports);
     let (ran, mut report) = all_of(&subjects, reports, dark.interrupted.load(Ordering::Relaxed));
     if ran.is_empty() && retried.is_empty() {
-        let what = "--time was up before the first run began: nothing was tested".to_owned();
+        let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
     }
     if !report.interrupted {
@@ -145,8 +165,8 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
     let failures = sweep::failures(&ran, &report, keep);
     let known = still_failing(&dark, &before, &retried, &report);
     let result = SweepResult::new(&ran, &report, failures, args.jobs()).with_known(known, exit_code);
-    let seen = dark.book.ledger.seen();
     let found = dark.book.ledger.known[before.known.len()..].iter();
+    let found = found.filter(|known| !dark.in_corpus.contains_key(&known.failure.signature));
     let night = NightResult {
         schema: "squall-night/1",
         night: number,
@@ -157,8 +177,8 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         new: found.map(|known| known.failure.signature.clone()).collect(),
         back,
         retried,
-        unseen: seen.unseen(),
-        forecast: seen.forecast(seen.runs),
+        in_corpus: &dark.in_corpus,
+        outlook: Outlook::of(&dark.book.ledger),
         sweep: &result,
     };
     let suite = result.suite(&ran);

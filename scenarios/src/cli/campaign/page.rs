@@ -1,20 +1,19 @@
 //! What a campaign has come to: `campaign.html`, a badge, and the same in a few lines.
 
-use super::commit;
+use super::outlook::Outlook;
 use super::told::said;
-use crate::campaign::risk::{Forecast, Unseen};
 use crate::campaign::{Known, Ledger, Now, Past};
+use crate::cli::commit;
 use crate::cli::output::{BAD, GOOD, Table, grouped, labelled, span};
-use crate::cli::sweep::STYLE;
+use crate::cli::sweep::{STYLE, pair_map};
 use crate::cli::{artefacts, seed};
+use crate::pairs::Pairs;
 use crate::plain;
 use crate::view::{escaped, hash_of};
 use serde::Serialize;
 use std::fmt::Write;
 use std::path::Path;
 
-/// After fewer runs there is no word of what nobody has seen.
-const RUNS_LEAST: u64 = 30;
 /// Most nights in the table and the chart, the last ones.
 const NIGHTS_MAX: usize = 100;
 
@@ -35,10 +34,8 @@ pub struct Standing {
     nights: Vec<Row>,
     /// All failures, as they were found.
     failures: Vec<Failed>,
-    /// How likely the next run on the last night's build shows a failure that none has shown.
-    unseen: Option<Unseen>,
-    /// How many such as many runs again would show.
-    forecast: Forecast,
+    #[serde(flatten)]
+    outlook: Outlook,
 }
 
 /// A night.
@@ -62,6 +59,12 @@ struct Row {
     runs_per_1000_cpu_seconds: Option<u64>,
     /// How many situations its runs reached.
     situations: usize,
+    /// How many classes of faults fired in them.
+    fault_classes: usize,
+    /// How many pairs of features met in them.
+    pairs: usize,
+    /// The machine that ran it; null where that is not known.
+    host: Option<String>,
 }
 
 /// A failure.
@@ -104,6 +107,9 @@ impl Row {
                 .filter(|ms| *ms > 0)
                 .map(|ms| (total.runs + total.verified).saturating_mul(1_000_000) / ms),
             situations: total.runs_with_situation.iter().filter(|(_, runs)| *runs > 0).count(),
+            fault_classes: total.runs_with_fault.iter().filter(|(_, runs)| *runs > 0).count(),
+            pairs: total.pairs.reached(),
+            host: past.night.host.clone(),
         }
     }
 }
@@ -127,7 +133,6 @@ impl Failed {
 impl Standing {
     /// Of all nights so far.
     pub fn of(ledger: &Ledger) -> Self {
-        let seen = ledger.seen();
         Self {
             schema: "squall-campaign-report/1",
             nights: (0..ledger.nights.len())
@@ -135,8 +140,7 @@ impl Standing {
                 .map(|place| Row::of(ledger, place))
                 .collect(),
             failures: ledger.known.iter().map(Failed::of).collect(),
-            unseen: seen.unseen(),
-            forecast: seen.forecast(seen.runs),
+            outlook: Outlook::of(ledger),
         }
     }
 
@@ -174,37 +178,8 @@ impl Standing {
         let nights = self.nights.len();
         let nights = format!("{nights} night{}", if nights == 1 { "" } else { "s" });
         text += &labelled("campaign", &[nights, format!("{} runs", grouped(runs)), open]);
-        text + &risk(self.unseen, self.forecast).map_or_else(String::new, |words| labelled("unseen", &words))
+        text + &self.outlook.text()
     }
-}
-
-/// What can be said of failures that nobody has seen, in words; `None` if nothing has run.
-pub fn risk(unseen: Option<Unseen>, forecast: Forecast) -> Option<Vec<String>> {
-    // Of few runs nothing can be said.
-    let unseen = unseen.filter(|_| forecast.runs >= RUNS_LEAST)?;
-    let chance = match (unseen.one_in, unseen.at_least_one_in) {
-        (Some(one_in), Some(least)) => format!(
-            "about one run in {} shows a failure that none has shown (with 95 % confidence, one in {} to {})",
-            grouped(one_in),
-            grouped(unseen.at_most_one_in),
-            grouped(least)
-        ),
-        _ => format!(
-            "fewer than one run in {} shows a failure that none has shown (with 95 % confidence)",
-            grouped(unseen.at_most_one_in)
-        ),
-    };
-    let next = match (forecast.least, forecast.most) {
-        (0, most) => format!("at most {most}"),
-        (least, most) => format!("{least} to {most}"),
-    };
-    Some(vec![
-        chance,
-        format!(
-            "{} more runs would show {next} such, if the code stays as it is",
-            grouped(forecast.runs)
-        ),
-    ])
 }
 
 /// The page of a campaign in this folder.
@@ -229,7 +204,7 @@ pub fn page(ledger: &Ledger, folder: &Path) -> Page {
         grouped(runs),
         standing.nights.len()
     );
-    for words in risk(standing.unseen, standing.forecast).into_iter().flatten() {
+    for words in standing.outlook.sentences() {
         let mut letters = words.chars();
         let first = letters.next().into_iter().flat_map(char::to_uppercase);
         let _ = writeln!(html, "<p>{}.</p>", text(&first.chain(letters).collect::<String>()));
@@ -237,6 +212,9 @@ pub fn page(ledger: &Ledger, folder: &Path) -> Page {
     html += &standing.failed(folder);
     html += &standing.chart();
     html += &standing.nights(ledger);
+    let mut pairs = Pairs::default();
+    ledger.nights.iter().for_each(|past| pairs.merge(&past.total().pairs));
+    html += &pair_map(&pairs);
     html += "</html>\n";
     Page {
         html,
@@ -297,7 +275,7 @@ impl Standing {
         let most = shown.iter().map(|night| night.runs).max().unwrap_or(0).max(1);
         let mut svg = format!(
             "<h2>Nights</h2>\n<p class=\"soft\">Runs of each night; the numbers are failures that were new.</p>\n\
-             <svg viewBox=\"0 0 {} {}\" style=\"max-width:100%\" height=\"{}\" role=\"img\" aria-label=\"runs by night\">",
+             <svg viewBox=\"0 0 {} {}\" height=\"{}\" role=\"img\" aria-label=\"runs by night\">",
             (shown.len() * WIDTH).max(1),
             HEIGHT + 14,
             HEIGHT + 14
@@ -330,7 +308,8 @@ impl Standing {
 
     fn nights(&self, ledger: &Ledger) -> String {
         let mut html = "<div class=\"wide\"><table><thead><tr><th>night</th><th>began</th><th>commit</th><th>runs</th><th>failed</th><th>new</th>\
-                        <th>situations reached</th><th>runs per CPU second</th><th>took</th></tr></thead>\n"
+                        <th>fault classes</th><th>situations</th><th>pairs of features</th><th>runs per CPU second</th>\
+                        <th>took</th><th>machine</th></tr></thead>\n"
             .to_owned();
         for night in self.nights.iter().take(NIGHTS_MAX) {
             let commit = night.commit.as_deref().map_or_else(|| "–".to_owned(), commit::short);
@@ -342,7 +321,8 @@ impl Standing {
             let took = span(u128::from(ledger.nights[night.night - 1].wall_ms) * 1_000_000);
             let _ = writeln!(
                 html,
-                "<tr><th>{}{}</th><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{rate}</td><td>{took}</td></tr>",
+                "<tr><th>{}{}</th><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td><td>{}</td>\
+                 <td>{}</td><td>{}</td><td>{rate}</td><td>{took}</td><td>{}</td></tr>",
                 night.night,
                 if night.is_over { "" } else { " (cut short)" },
                 text(&night.began),
@@ -350,7 +330,10 @@ impl Standing {
                 grouped(night.runs),
                 grouped(night.failed),
                 grouped(night.new),
-                night.situations
+                night.fault_classes,
+                night.situations,
+                night.pairs,
+                text(night.host.as_deref().unwrap_or("–"))
             );
         }
         html += "</table></div>\n";

@@ -1,9 +1,9 @@
 //! What a night says: before it begins, in the end as a document, and in words.
 
-use super::{commit, page};
+use super::outlook::Outlook;
 use crate::campaign::choice::{self, Reason};
-use crate::campaign::risk::{Forecast, Unseen};
 use crate::campaign::{Ledger, Night, Now};
+use crate::cli::commit;
 use crate::cli::output::{BAD, GOOD, labelled};
 use crate::cli::subject::Subject;
 use crate::cli::sweep::SweepResult;
@@ -36,10 +36,11 @@ pub struct NightResult<'a> {
     pub new: Vec<String>,
     /// Those that had been mended, and that new seeds have shown again.
     pub back: Vec<String>,
-    /// How likely the next run shows a failure that none has shown; null if there was no run.
-    pub unseen: Option<Unseen>,
-    /// How many such as many runs again will show.
-    pub forecast: Forecast,
+    /// Those that no night before had, but that a capsule of the corpus shows: signature and file.
+    pub in_corpus: &'a BTreeMap<String, String>,
+    /// What no run has shown yet.
+    #[serde(flatten)]
+    pub outlook: Outlook,
     /// What the runs came to.
     pub sweep: &'a SweepResult,
 }
@@ -175,6 +176,9 @@ impl NightResult<'_> {
         if !self.back.is_empty() {
             text += &labelled("back again", &self.back);
         }
-        text + &page::risk(self.unseen, self.forecast).map_or_else(String::new, |words| labelled("unseen", &words))
+        for (signature, capsule) in self.in_corpus {
+            text += &labelled("in corpus", &[signature.clone(), capsule.clone()]);
+        }
+        text + &self.outlook.text()
     }
 }

@@ -59,9 +59,9 @@ pub struct CheckArgs {
     /// `strong-session-snapshot-isolation`, `strong-session-serializable`
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", value_parser = consistency)]
     pub(super) consistency: Consistency,
-    /// Most steps of the search; then the verdict is unknown
-    #[arg(long, value_name = "STEPS", default_value_t = Options::default().steps_max)]
-    pub(super) budget: u64,
+    /// Most steps of the search; then the verdict is unknown. If not given, 10000000 or 50 for each operation, whichever is more
+    #[arg(long, value_name = "STEPS")]
+    budget: Option<u64>,
     /// Give up after so many seconds; then the verdict is unknown
     #[arg(long, value_name = "SECONDS")]
     pub(super) time: Option<u64>,
@@ -71,12 +71,19 @@ pub struct CheckArgs {
     /// Do not search: verify the order in this file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["witness", "svg", "html", "budget", "time", "consistency"])]
     pub(super) verify: Option<PathBuf>,
-    /// Draw a refusal into this file
+    /// Draw a refusal, or the cycles that a level of isolation forbids, into this file
     #[arg(long, value_name = "FILE")]
     pub(super) svg: Option<PathBuf>,
     /// Draw the whole history into this file: a page with clients as lanes, and when each operation took effect
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
+}
+
+impl CheckArgs {
+    /// The most steps that a search of `history` may take.
+    pub(super) fn budget(&self, history: &History) -> u64 {
+        self.budget.unwrap_or_else(|| Options::steps_for(history))
+    }
 }
 
 /// Where the keys of a Jepsen file are.

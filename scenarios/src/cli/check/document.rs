@@ -1,18 +1,35 @@
 //! What `squall check --format json` writes.
 
 use super::args::{CheckArgs, Consistency};
-use super::isolation::AnomalyPart;
+use super::isolation::{AnomalyPart, IsolationResult};
 use super::store::Store;
 use crate::TOOL;
 use crate::cli::exit;
 use crate::cli::output::width;
+use crate::cli::schema;
 use crate::verdict::FailureKind;
 use checker::history::{Clock, Disturbance, Import};
 use checker::linearizability::{Attempt, Method, OperationLine, Refusal, Report, Verdict};
+use schemars::JsonSchema;
 use serde::Serialize;
 
+/// The JSON Schema of every document that the command writes.
+pub fn verdict_schema() -> serde_json::Value {
+    /// What `squall check --format json` writes. The key `schema` says which of these it is.
+    #[derive(JsonSchema)]
+    #[schemars(untagged)]
+    #[expect(dead_code, reason = "only its schema is used")]
+    enum CheckVerdict {
+        Linearizability(Box<CheckResult>),
+        Isolation(IsolationResult),
+        Sequential(SequentialResult),
+        Witness(VerifyResult),
+    }
+    schema::written::<CheckVerdict>()
+}
+
 /// The document of `squall check --consistency sequential`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct SequentialResult {
     /// `squall-sequential/1`.
     pub(super) schema: &'static str,
@@ -35,7 +52,7 @@ pub(super) struct SequentialResult {
 }
 
 /// The document of `squall check --verify`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct VerifyResult {
     /// `squall-verify/1`.
     pub(super) schema: &'static str,
@@ -56,7 +73,7 @@ pub(super) struct VerifyResult {
 }
 
 /// What a file has beside the operations that were checked.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct LeftOut {
     /// Operations that failed.
     pub(super) failed_operations: usize,
@@ -86,7 +103,7 @@ impl From<&Import> for LeftOut {
 }
 
 /// The document of `squall check`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct CheckResult {
     /// `squall-check/1`.
     pub(super) schema: &'static str,
@@ -136,7 +153,7 @@ pub(super) struct CheckResult {
 }
 
 /// A refusal in parts, for programs.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct RefusalPart {
     /// The reason in a sentence or two.
     pub(super) sentence: String,
@@ -163,7 +180,7 @@ pub(super) struct RefusalPart {
     pub(super) legal_prefix: Vec<usize>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct OperationPart {
     pub(super) operation: usize,
     pub(super) client: u32,
@@ -173,7 +190,7 @@ pub(super) struct OperationPart {
     pub(super) returned: Option<u64>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct DisturbancePart {
     pub(super) name: String,
     pub(super) from: u64,
@@ -181,7 +198,7 @@ pub(super) struct DisturbancePart {
     pub(super) until: Option<u64>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct AttemptPart {
     /// Its last operations.
     pub(super) last: Vec<usize>,

@@ -2,21 +2,22 @@
 
 use super::args::CheckArgs;
 use super::document::LeftOut;
-use super::{counted, left_out};
+use super::{counted, left_out, write_picture};
 use crate::TOOL;
 use crate::cli::error::CliError;
-use crate::cli::output::{self, BAD, GOOD, notice};
+use crate::cli::output::{self, BAD, GOOD, Table, indented, notice};
 use crate::cli::{Done, Global, exit};
 use crate::verdict::FailureKind;
 use checker::history::{History, OwnedValue};
 use checker::linearizability::{self, CheckError};
 use checker::models::{Model, ModelError, Transactions};
 use checker::transactions::{self, Anomaly, Level, Report, Verdict};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The document of `squall check --consistency` with a level of isolation.
-#[derive(Debug, Serialize)]
-struct IsolationResult {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct IsolationResult {
     /// `squall-isolation/1`.
     schema: &'static str,
     /// What wrote it, with its version.
@@ -41,14 +42,14 @@ struct IsolationResult {
     keys: usize,
     /// What was left out when the history was read.
     left_out: LeftOut,
-    /// What is forbidden and was found: at most eight, each with a shortest cycle.
+    /// What is forbidden and was found: at most eight.
     anomalies: Vec<AnomalyPart>,
     /// Why nothing can be said; null otherwise.
     reason: Option<String>,
 }
 
 /// Something that a level of isolation forbids.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct AnomalyPart {
     /// The name in the literature: `G0`, `G1a`, `G-single` and so on.
     name: &'static str,
@@ -58,6 +59,10 @@ pub(super) struct AnomalyPart {
     transactions: Vec<usize>,
     /// Why each comes before the next, and the last before the first.
     edges: Vec<&'static str>,
+    /// The key that each edge is about; null for the order of a client and for real time.
+    keys: Vec<Option<String>>,
+    /// Whether the cycle is known to be the shortest of its kind among the transactions that it is entangled with.
+    is_shortest: bool,
     /// The reason.
     sentence: String,
 }
@@ -68,9 +73,36 @@ impl From<&Anomaly> for AnomalyPart {
             name: anomaly.name,
             about: anomaly.about,
             transactions: anomaly.transactions.iter().map(|id| id.index()).collect(),
-            edges: anomaly.edges.clone(),
+            edges: anomaly.cycle.iter().map(|link| link.edge).collect(),
+            keys: anomaly.cycle.iter().map(|link| link.key.clone()).collect(),
+            is_shortest: anomaly.is_shortest,
             sentence: anomaly.sentence.clone(),
         }
+    }
+}
+
+impl AnomalyPart {
+    /// The cycle with a row for each edge; nothing where there is no cycle.
+    fn table(&self) -> String {
+        if self.edges.is_empty() {
+            return String::new();
+        }
+        let mut table = Table::new(4, ["from", "edge", "to", "key"]);
+        for (from, (edge, key)) in (1..).zip(self.edges.iter().zip(&self.keys)) {
+            let to = from % self.edges.len() + 1;
+            table.row([
+                &format!("T{from}"),
+                *edge,
+                &format!("T{to}"),
+                key.as_deref().unwrap_or_default(),
+            ]);
+        }
+        let doubt = if self.is_shortest {
+            ""
+        } else {
+            "  There may be a shorter cycle.\n"
+        };
+        indented(&table.text(), 4) + doubt
     }
 }
 
@@ -89,7 +121,7 @@ pub(super) fn named(
         return Vec::new();
     };
     let (registers, level) = (Model::registers(&database), Level::StrictSerializable);
-    let report = transactions::check_until(history, &registers, level, args.budget, Some(should_stop));
+    let report = transactions::check_until(history, &registers, level, args.budget(history), Some(should_stop));
     match report.map(|report| report.verdict) {
         Ok(Verdict::Inconsistent(anomalies)) => anomalies.iter().map(AnomalyPart::from).collect(),
         _ => Vec::new(),
@@ -100,7 +132,12 @@ pub(super) fn named(
 pub(super) fn told(anomalies: &[AnomalyPart]) -> String {
     let one = |anomaly: &AnomalyPart| {
         let sentence = anomaly.sentence.replace(". T", ".\n  T").replace("; T", ";\n  T");
-        format!("{} ({}):\n  {sentence}\n", anomaly.name, anomaly.about)
+        format!(
+            "{} ({}):\n  {sentence}\n{}",
+            anomaly.name,
+            anomaly.about,
+            anomaly.table()
+        )
     };
     anomalies.iter().map(one).collect()
 }
@@ -130,14 +167,14 @@ pub(super) fn isolation(
         history,
         &Model::registers(&database),
         level,
-        args.budget,
+        args.budget(history),
         Some(should_stop),
     )
     .map_err(CheckError::from)?;
-    if args.witness.is_some() || args.svg.is_some() || args.html.is_some() {
+    if args.witness.is_some() || args.html.is_some() {
         notice(
             global,
-            &"--witness, --svg and --html are for linearizability; nothing is written",
+            &"--witness and --html are for linearizability; neither is written",
         );
     }
     let (verdict, exit_code, reason) = match &report.verdict {
@@ -175,6 +212,11 @@ pub(super) fn isolation(
         reason,
     };
     output::verdict(global, &document, &verdict, || text(&document, &report, history));
+    let draw = match &report.verdict {
+        Verdict::Inconsistent(anomalies) => Some(|| transactions::picture(anomalies)),
+        Verdict::Consistent | Verdict::Unknown(_) => None,
+    };
+    write_picture(args, global, draw);
     Ok(exit_code)
 }
 

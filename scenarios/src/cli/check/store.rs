@@ -8,6 +8,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use checker::history::{Format, History, HistoryError, Keys, OwnedValue, jepsen};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::cli::error::CliError;
@@ -22,7 +23,7 @@ const DEPTH_MAX: usize = 3;
 const RESULTS_BYTES_MAX: u64 = 16 << 20;
 
 /// What a folder holds.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub(super) struct Store {
     /// The files of the history.
     pub(super) files: Vec<PathBuf>,

@@ -1,6 +1,6 @@
 //! `squall fleet kubernetes`: an indexed Job with a shard for each index, and one that puts the shards together.
 
-use super::{Parted, Parting};
+use super::{JOB_TIME, Parting, counted};
 use crate::cli::subject::quoted;
 use crate::cli::{Done, Global, exit, output};
 use crate::program;
@@ -82,10 +82,14 @@ fn parse_quantity(text: &str) -> Result<String, String> {
 
 /// Carries out `squall fleet kubernetes`.
 pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
-    let parted = args.parting.parted(SHARDS_MAX, str::to_owned)?;
-    let folder = format!("{VOLUME}/{}/{}", args.name, parted.id);
-    let manifest = args.manifest(&parted, &folder);
-    output::notice(global, &parted.extent);
+    let whole = args.parting.whole(global, str::to_owned)?;
+    let shards = args.parting.shards(&whole, SHARDS_MAX, JOB_TIME)?;
+    let folder = format!("{VOLUME}/{}/{}-{shards}", args.name, whole.id);
+    let manifest = args.manifest(&whole.arguments, shards, &folder);
+    output::notice(
+        global,
+        &format_args!("{} for {}", counted(shards, "job"), whole.extent()),
+    );
     output::result(global, &manifest, || format!("{manifest:#}\n"))?;
     output::notice(
         global,
@@ -95,8 +99,7 @@ pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
 }
 
 impl KubernetesArgs {
-    fn manifest(&self, parted: &Parted, folder: &str) -> Value {
-        let Parted { what, shards, .. } = parted;
+    fn manifest(&self, what: &str, shards: u64, folder: &str) -> Value {
         let program = quoted(self.program.as_deref().unwrap_or(program::name()));
         // What a sweep says of the code is a result, and so the pod has done its work; a merge with a part missing has not.
         let done = |kinds: &[FailureKind]| {
@@ -118,7 +121,6 @@ impl KubernetesArgs {
             "{program} merge {folder}/shard-* --out {folder}/report\n{}",
             done(&verdicts[..4])
         );
-        let shards = *shards;
         let jobs = json!({
             "completionMode": "Indexed",
             "completions": shards,

@@ -1,6 +1,6 @@
 //! `squall fleet slurm`: an array of jobs, and one that puts the shards together.
 
-use super::Parting;
+use super::{JOB_TIME, Parting, counted};
 use crate::cli::error::CliError;
 use crate::cli::files::Draft;
 use crate::cli::subject::quoted;
@@ -34,6 +34,9 @@ pub struct SlurmArgs {
     /// An option of sbatch without its dashes, as in partition=ci; may be repeated
     #[arg(long, value_name = "NAME=VALUE")]
     option: Vec<String>,
+    /// Start no more shards after this many distinct failure signatures; 0 for never
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    max_fail: u32,
     /// Submit the scripts with sbatch
     #[arg(long)]
     submit: bool,
@@ -46,19 +49,24 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     if let Some(what) = bad_option.or(bad_folder.then(|| "--out: a path in a script is one line".to_owned())) {
         return Err(CliError::Usage(what));
     }
-    let parted = args.parting.parted(SHARDS_MAX, absolute)?;
+    let whole = args.parting.whole(global, absolute)?;
+    // A new sample would cut the seeds in other places, and no shard that is there would count.
+    let shards = match shards_before(&args.out, &whole.id).filter(|_| args.parting.shards.is_none()) {
+        Some(shards) => shards,
+        None => args.parting.shards(&whole, SHARDS_MAX, JOB_TIME)?,
+    };
     artefacts::folder(&args.out.join("log"))?;
     let out = std::path::absolute(&args.out).unwrap_or_else(|_| args.out.clone());
     let program = std::env::current_exe().map_err(CliError::NoProcess)?;
     let jobs = Jobs {
         program: quoted(&program.display().to_string()),
         out: quoted(&out.display().to_string()),
-        id: &parted.id,
+        id: &format!("{}-{shards}", whole.id),
         options: &args.option,
     };
     let (array, after) = (out.join("sweep.sbatch"), out.join("merge.sbatch"));
     for (path, text) in [
-        (&array, jobs.array(parted.shards, &parted.what)),
+        (&array, jobs.array(shards, &whole.arguments, args.max_fail)),
         (&after, jobs.merge()),
     ] {
         Draft::create(path)?.write(|file| file.write_all(text.as_bytes()))?;
@@ -67,7 +75,7 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     let submitted = args.submit.then(|| submit(&array, &after)).transpose()?;
     let told = json!({
         "schema": "squall-fleet/1",
-        "jobs": parted.shards,
+        "jobs": shards,
         "scripts": scripts,
         "submitted": submitted,
         "report": out.join("report"),
@@ -75,17 +83,27 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     output::result(global, &told, || match &submitted {
         None => {
             let [array, after] = scripts.map(|path| quoted(&path));
-            let extent = &parted.extent;
+            let extent = format!("{} for {}", counted(shards, "job"), whole.extent());
             format!("{extent}\n\nid=$(sbatch --parsable {array})\nsbatch --dependency=afterany:$id {after}\n")
         }
         Some([id, merge]) => {
-            let jobs = parted.shards;
-            format!("submitted: array {id} of {jobs} jobs, and {merge} to put them together\n")
+            let jobs = counted(shards, "job");
+            format!("submitted: array {id} of {jobs}, and {merge} to put them together\n")
         }
     })?;
     let report = out.join("report/report.html");
     output::notice(global, &format_args!("the report will be {}", report.display()));
     Ok(exit::PASSED)
+}
+
+/// The number of shards with which the sweep `id` was begun in this folder, if it was.
+fn shards_before(out: &Path, id: &str) -> Option<u64> {
+    let names = std::fs::read_dir(out)
+        .ok()?
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    names
+        .filter_map(|name| name.strip_prefix(id)?.strip_prefix('-')?.parse().ok())
+        .max()
 }
 
 /// Submits the array, and what follows it; the numbers of both.
@@ -161,7 +179,7 @@ impl Jobs<'_> {
     }
 
     /// A shard for each job of an array.
-    fn array(&self, shards: u64, what: &str) -> String {
+    fn array(&self, shards: u64, what: &str, max_fail: u32) -> String {
         let Self { program, out, id, .. } = self;
         let more = [
             format!("array=1-{shards}"),
@@ -169,17 +187,29 @@ impl Jobs<'_> {
             "requeue".to_owned(),
         ];
         let head = self.head("sweep", "%a.log", &more);
+        let limit = match max_fail {
+            0 => String::new(),
+            _ => format!(
+                r#"signatures=$(find {out}/{id}/shard-*/failures -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/dev/null | sort -u | wc -l)
+if [ "$signatures" -ge {max_fail} ]; then echo "not run: the sweep has reached --max-fail {max_fail}"; exit 0; fi
+"#
+            ),
+        };
         format!(
-            "{head}
+            r#"{head}
 shard={out}/{id}/shard-$SLURM_ARRAY_TASK_ID
-# What is there is not made again.
-for journal in \"$shard\"-*/journal.jsonl; do
-    if [ -e \"$journal\" ] && tail -n 1 \"$journal\" | grep -q '^{{\"kind\":\"end\"'; then exit 0; fi
+# A shard whose journal has its last line, newline included, is not run again.
+for journal in "$shard"-*/journal.jsonl; do
+    if [ -e "$journal" ] && [ -z "$(tail -c 1 "$journal")" ] && tail -n 1 "$journal" | grep -q '^{{"kind":"end"'; then exit 0; fi
 done
-# A job that was started again has a folder of its own: its first attempt may still be running where nobody sees it.
-exec {program} sweep {what} --shard \"$SLURM_ARRAY_TASK_ID/{shards}\" --jobs 1 --progress plain \\
-    --out \"$shard-$SLURM_JOB_ID-${{SLURM_RESTART_COUNT:-0}}\"
-"
+{limit}# Each attempt has a folder of its own, since an earlier one may still be running where nobody sees it.
+folder=$shard-$SLURM_JOB_ID-${{SLURM_RESTART_COUNT:-0}}
+longest=$(ls -S "$shard"-*/journal.jsonl 2>/dev/null | head -n 1)
+if [ -n "$longest" ] && [ "$(wc -l <"$longest")" -gt 1 ] && mkdir -p "$folder" && cp "$longest" "$folder"; then
+    exec {program} sweep --resume "$folder" --jobs 1 --progress plain
+fi
+exec {program} sweep {what} --shard "$SLURM_ARRAY_TASK_ID/{shards}" --jobs 1 --progress plain --out "$folder"
+"#
         )
     }
 

@@ -13,11 +13,13 @@ use crate::cli::shrink::Smallest;
 use crate::cli::signals;
 use crate::cli::subject::Subject;
 use crate::expectation::{self, What};
+use crate::pairs::Pairs;
 use crate::program;
 use crate::scenario::Scenario;
 use crate::sweep::{Group, SweepReport, Tally};
 use crate::tally::Recoveries;
 use crate::verdict::{Failure, FailureKind};
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -25,7 +27,7 @@ use std::time::Duration;
 
 /// The document of `squall sweep`. All but `time` is the same for any number of threads, unless a limit on time or an
 /// interruption ended the sweep.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct SweepResult {
     /// `squall-sweep/1`.
     schema: &'static str,
@@ -46,6 +48,8 @@ pub struct SweepResult {
     pub(super) missing: Vec<String>,
     /// All scenarios together.
     pub(super) total: Row,
+    /// Which changed settings met in the same runs, and which faults they met.
+    pub(super) pairs: Pairs,
     /// Each scenario.
     pub(super) scenarios: Vec<Row>,
     /// Failures by signature, in the order in which they came up.
@@ -60,13 +64,16 @@ pub struct SweepResult {
     pub(super) thin_coverage: Vec<Thin>,
     /// What it took.
     pub(super) time: Cost,
+    /// Whether it was put together from parts. Nobody knows then how long all of them took by the clock.
+    #[serde(skip)]
+    pub(super) is_merged: bool,
     /// The fault classes that the scenarios switch on.
     #[serde(skip)]
     pub(super) due: BTreeSet<&'static str>,
 }
 
 /// The runs of one scenario, or of all.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Row {
     /// The scenario's name, or `total`.
     pub(super) name: String,
@@ -108,7 +115,7 @@ pub(super) struct Row {
 }
 
 /// Failures of one signature.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct FailureGroup {
     /// What they share.
     pub(super) signature: String,
@@ -131,7 +138,7 @@ pub struct FailureGroup {
 }
 
 /// A failure of a run that does not belong to the sweep any more.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Beyond {
     /// Property and place.
     pub(super) signature: String,
@@ -144,11 +151,11 @@ pub(super) struct Beyond {
 }
 
 /// What a sweep took.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Cost {
     /// Threads, or parts that were put together.
     pub(super) jobs: usize,
-    /// Wall time, in milliseconds.
+    /// Wall time, in milliseconds; of parts that were put together, the longest.
     pub(super) wall_ms: u64,
     /// Processor time, in milliseconds; wall time times threads where the system does not tell.
     pub(super) cpu_ms: u64,
@@ -196,6 +203,8 @@ impl SweepResult {
                 .collect(),
             failures,
             known: Vec::new(),
+            is_merged: false,
+            pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
             thin_coverage: Thin::of(report, subjects.iter().map(|subject| &subject.scenario)),
             time: Cost::new(&total, report, jobs),
@@ -221,6 +230,7 @@ impl SweepResult {
             result.exit_code = FailureKind::Inconclusive.exit_code();
         }
         result.missing = missing;
+        result.is_merged = true;
         result
     }
 

@@ -8,13 +8,14 @@ use crate::cli::subject::{Changes, Subject};
 use crate::cli::{Global, isolate, seed};
 use crate::sweep::isolate::{Limits, PROCESS};
 use crate::sweep::{Seeds, Sweep, SweepReport, sweep};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 /// What it takes to find a failure's run again, in `results.json`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub(super) struct Run {
     /// The scenario as it was named: a built-in name or a path.
     scenario: String,

@@ -4,10 +4,12 @@ use super::document::{FailureGroup, Row, SweepResult};
 use crate::cli::artefacts;
 use crate::cli::output::{grouped, span};
 use crate::cli::results::Counts;
+use crate::pairs::{Feature, Pairs};
 use crate::plain;
 use crate::recovery::Milestone;
 use crate::tally::{RECOVERY_BOUNDS, Recoveries};
 use crate::view::{escaped, hash_of};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::io::Read;
 use std::path::Path;
@@ -19,6 +21,9 @@ const ROWS_MAX: usize = 500;
 const FAILURES_MAX: usize = 100;
 /// Longest story of a failure, in bytes.
 const STORY_MAX: u64 = 100 << 10;
+/// The legend of [`shade`].
+const SHADES: &str = "<span class=\"h1\"></span>any<span class=\"h2\"></span>5 %<span class=\"h3\"></span>25 %\
+                      <span class=\"h4\"></span>60 %<span class=\"h5\"></span>95 %";
 
 impl SweepResult {
     /// The page, for a file in the folder `out`.
@@ -35,6 +40,11 @@ impl SweepResult {
             hash_of(STYLE),
             text(self.tool)
         );
+        page.extend(
+            self.missing
+                .iter()
+                .map(|missing| format!("<p class=\"bad\">Missing: {}</p>\n", text(missing))),
+        );
         page += &self.numbers();
         page += &self
             .risk()
@@ -47,7 +57,7 @@ impl SweepResult {
         page += &self.heat("Situations", "was reached", |row| {
             (&row.runs_with_situation, &row.situations)
         });
-        page + "</html>\n"
+        page + &pair_map(&self.pairs) + "</html>\n"
     }
 
     fn numbers(&self) -> String {
@@ -61,7 +71,10 @@ impl SweepResult {
             ("operations of clients", grouped(total.operations)),
         ];
         let took = [
-            ("took", span(u128::from(time.wall_ms) * 1_000_000)),
+            (
+                if self.is_merged { "longest shard" } else { "took" },
+                span(u128::from(time.wall_ms) * 1_000_000),
+            ),
             ("CPU time", span(u128::from(time.cpu_ms) * 1_000_000)),
         ];
         let took = took.into_iter().filter(|_| time.is_whole);
@@ -158,8 +171,7 @@ impl SweepResult {
             return String::new();
         }
         let mut page = format!(
-            "<h2>{title}</h2>\n<p class=\"soft key\">In which share of a scenario's runs each {verb}:<span class=\"h1\"></span>any\
-             <span class=\"h2\"></span>5 %<span class=\"h3\"></span>25 %<span class=\"h4\"></span>60 %<span class=\"h5\"></span>95 %\
+            "<h2>{title}</h2>\n<p class=\"soft key\">In which share of a scenario's runs each {verb}:{SHADES}\
              <span class=\"never\"></span>expected, and never</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
         );
         page.extend(columns.iter().map(|at| format!("<th>{}</th>", text(all[*at].0))));
@@ -184,6 +196,62 @@ impl SweepResult {
         }
         page + "</table></div>\n"
     }
+}
+
+/// Two heat maps: features against each other, and against classes of faults.
+pub fn pair_map(pairs: &Pairs) -> String {
+    if pairs.is_empty() {
+        return String::new();
+    }
+    let features = pairs.iter().map(|(name, _)| name).collect();
+    let faults = pairs
+        .iter()
+        .flat_map(|(_, feature)| feature.faults.keys().map(String::as_str))
+        .collect();
+    format!(
+        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a setting that a run has changed from its default.</p>\n\
+         <p class=\"soft key\">The share of a feature's runs that also had another, or a fault:{SHADES}\
+         <span class=\"never\"></span>none</p>\n{}{}",
+        pair_table(pairs, &features, |name, _, other| pairs.together(name, other)),
+        pair_table(pairs, &faults, |_, feature, fault| Some(
+            feature.faults.get(fault).copied().unwrap_or(0)
+        ))
+    )
+}
+
+/// A row for each feature. `together` counts the runs of a cell, or leaves it blank.
+fn pair_table(
+    pairs: &Pairs,
+    columns: &BTreeSet<&str>,
+    together: impl Fn(&str, &Feature, &str) -> Option<u64>,
+) -> String {
+    if columns.is_empty() {
+        return String::new();
+    }
+    let mut page = "<div class=\"wide\"><table class=\"heat\"><thead><tr><th>feature</th>".to_owned();
+    page.extend(columns.iter().map(|column| format!("<th>{}</th>", text(column))));
+    page += "</tr></thead>\n";
+    for (name, feature) in pairs.iter() {
+        let _ = write!(page, "<tr><th>{}</th>", text(name));
+        for column in columns {
+            let Some(runs) = together(name, feature, column) else {
+                page += "<td></td>";
+                continue;
+            };
+            let class = if runs == 0 {
+                "never".to_owned()
+            } else {
+                format!("h{}", shade(runs, feature.runs))
+            };
+            let (column, all) = (text(column), feature.runs);
+            let _ = write!(
+                page,
+                "<td class=\"{class}\" title=\"{column}: in {runs} of {all} runs\"></td>"
+            );
+        }
+        page += "</tr>\n";
+    }
+    page + "</table></div>\n"
 }
 
 impl FailureGroup {

@@ -59,10 +59,7 @@ impl SweepResult {
                 let failed = grouped(self.total.failed);
                 format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed\n")
             }
-            "incomplete" => {
-                let parts = counted(self.missing.len() as u64, "part");
-                format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; {parts} missing\n")
-            }
+            "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing\n"),
             _ => format!("{BAD}FAIL{BAD:#} {}{more}\n", self.reasons()),
         }
     }
@@ -97,7 +94,10 @@ impl SweepResult {
         let events = format!("{} events", grouped(total.events));
         // A speed needs the time of all that ran.
         let ran = if time.is_whole {
-            let took = span(u128::from(time.wall_ms) * 1_000_000);
+            let took = match self.is_merged {
+                true => span(u128::from(time.cpu_ms) * 1_000_000) + " of CPU time",
+                false => span(u128::from(time.wall_ms) * 1_000_000),
+            };
             let rate = format!("{}.{} runs per CPU second", grouped(rate / 1000), rate % 1000 / 100);
             vec![format!("{simulated} simulated in {took}"), events, rate]
         } else {

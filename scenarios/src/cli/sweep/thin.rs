@@ -3,6 +3,7 @@
 use crate::cli::output::{grouped, indented, width, wrapped};
 use crate::scenario::Scenario;
 use crate::sweep::SweepReport;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Most scenarios that are named one by one.
@@ -13,7 +14,7 @@ const FEW: usize = 2;
 const NAMES_MAX: usize = 12;
 
 /// What has not come about in the runs of one scenario.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Thin {
     /// The scenario.
     scenario: String,
@@ -23,7 +24,7 @@ pub(super) struct Thin {
     missing: Vec<Missing>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Missing {
     /// A fault class, a situation, or the number of a `[[fault]]`.
     what: String,

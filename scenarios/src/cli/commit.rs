@@ -38,7 +38,10 @@ pub fn here() -> Option<String> {
 /// The first digits of a commit, as people name it.
 pub fn short(commit: &str) -> String {
     const DIGITS: usize = 10;
-    let is_hash = commit.len() >= 40 && commit[..40].bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_hash = commit
+        .as_bytes()
+        .get(..40)
+        .is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit));
     if is_hash {
         format!("{}{}", &commit[..DIGITS], &commit[40..])
     } else {

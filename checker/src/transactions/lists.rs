@@ -1,0 +1,202 @@
+//! The order of the versions of each list.
+//!
+//! The longest read of a list gives the order of its appends, and every other read must be a prefix of that one. What
+//! nobody has read was appended after all that somebody has (Kingsbury and Alvaro 2020).
+
+use super::database::{Database, Did, START, Unfit, Writer};
+use super::graph::Edge;
+use super::infer::{Dependency, Inferred, UNREAD, View, several};
+use super::report::{Direct, DirectKind};
+use crate::history::Atom;
+
+/// The longest read of one list so far, without what the reader had appended itself.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Longest<'d> {
+    txn: u32,
+    items: &'d [Atom],
+    /// Whether two reads disagree. The length of a read then says nothing of its writer.
+    is_disputed: bool,
+}
+
+/// A list after one more append.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Version {
+    pub(super) writer: u32,
+    /// Whether its writer appended nothing more to the list.
+    is_final: bool,
+}
+
+const INITIAL: Version = Version {
+    writer: START,
+    is_final: true,
+};
+
+impl<'d> Longest<'d> {
+    /// Takes in a read. Its view gets its writer in [`resolve`].
+    pub(super) fn read(&mut self, txn: u32, key: u32, items: &'d [Atom], inferred: &mut Inferred) {
+        let common = items.len().min(self.items.len());
+        // A history keeps a list and its prefixes in the same place where it can.
+        if items.as_ptr() != self.items.as_ptr() && items[..common] != self.items[..common] {
+            self.is_disputed = true;
+            inferred.direct.push(Direct {
+                kind: DirectKind::Orders,
+                txn,
+                key,
+                value: None,
+                other: Some(self.txn),
+            });
+        }
+        if items.len() > self.items.len() {
+            (self.txn, self.items) = (txn, items);
+        }
+        inferred.views.push(View {
+            txn,
+            key,
+            writer: START,
+            length: items.len() as u32,
+        });
+    }
+
+    /// Finds the writer of each version, by its length, and notes where each append stands.
+    pub(super) fn versions(
+        &self,
+        database: &Database<'_>,
+        key: u32,
+        inferred: &mut Inferred,
+    ) -> Result<Vec<Version>, Unfit> {
+        let Inferred {
+            direct,
+            positions,
+            is_committed,
+            ..
+        } = inferred;
+        let mut wrong = |kind, value, other| {
+            direct.push(Direct {
+                kind,
+                txn: self.txn,
+                key,
+                value: Some(value),
+                other,
+            });
+            INITIAL
+        };
+        let mut versions = Vec::with_capacity(self.items.len() + 1);
+        versions.push(INITIAL);
+        for (place, &item) in self.items.iter().enumerate() {
+            versions.push(match database.writer(key, item) {
+                _ if database.is_initial_item(key, place, item) => INITIAL,
+                _ if place < database.initial_items(key) => wrong(DirectKind::InitialMissing, item, None),
+                None => wrong(DirectKind::Unwritten, item, None),
+                Some(Writer::Failed(source)) => wrong(DirectKind::Aborted(source), item, None),
+                Some(Writer::Several) => return Err(several(database, key, item)),
+                Some(Writer::Txn { step, .. }) if positions[step] != UNREAD => wrong(DirectKind::Duplicate, item, None),
+                Some(Writer::Txn { txn, step, is_last }) => {
+                    let before = database.writes(txn, key).take_while(|(other, _)| *other < step).last();
+                    if let Some((_, skipped)) = before.filter(|(other, _)| positions[*other] == UNREAD) {
+                        let is_there = self.items[place..].contains(&skipped);
+                        wrong(
+                            if is_there {
+                                DirectKind::Orders
+                            } else {
+                                DirectKind::Missing
+                            },
+                            skipped,
+                            Some(txn),
+                        );
+                    }
+                    is_committed[txn as usize] = true;
+                    positions[step] = place as u32 + 1;
+                    Version {
+                        writer: txn,
+                        is_final: is_last,
+                    }
+                }
+            });
+        }
+        Ok(versions)
+    }
+}
+
+/// Gives the views of lists their writers.
+pub(super) fn resolve(database: &Database<'_>, longest: &[Longest<'_>], inferred: &mut Inferred) {
+    for view in inferred
+        .views
+        .iter_mut()
+        .filter(|view| database.is_list[view.key as usize])
+    {
+        let (View { txn, key, .. }, length) = (*view, view.length as usize);
+        let longest = &longest[key as usize];
+        let Version { writer, is_final } = inferred.versions[key as usize][length];
+        view.writer = writer;
+        let (kind, other) = if length < database.initial_items(key) {
+            (DirectKind::InitialMissing, None)
+        } else if longest.is_disputed || is_final && writer != txn {
+            continue;
+        } else if writer == txn {
+            (DirectKind::Future, None)
+        } else {
+            (DirectKind::Intermediate, Some(writer))
+        };
+        let value = longest.items[..length].last().copied();
+        inferred.direct.push(Direct {
+            kind,
+            txn,
+            key,
+            value,
+            other,
+        });
+    }
+}
+
+/// Puts what nobody has read after the last version that somebody has, and after its readers.
+pub(super) fn order_unread(database: &Database<'_>, inferred: &mut Inferred) {
+    let mut last_readers: Vec<Vec<u32>> = vec![Vec::new(); database.keys.len()];
+    for view in &inferred.views {
+        let key = view.key as usize;
+        if view.length as usize + 1 == inferred.versions[key].len() && !inferred.unread[key].is_empty() {
+            last_readers[key].push(view.txn);
+        }
+    }
+    for ((key, unread), readers) in (0..).zip(&inferred.unread).zip(last_readers) {
+        let Some(&Version { writer, .. }) = inferred.versions[key as usize].last() else {
+            continue;
+        };
+        // Who has read the last version and appends too is before all others that append.
+        let (both, others): (Vec<u32>, Vec<u32>) = unread.iter().partition(|txn| readers.binary_search(txn).is_ok());
+        if let [txn] = both[..]
+            && reads_own_append(database, txn, key)
+        {
+            let after = |&other| Dependency::UnderSnapshots(txn, other, Edge::WriteWrite(key));
+            inferred.dependencies.extend(others.iter().map(after));
+        }
+        let mut depend = |from: Vec<u32>, to: Vec<u32>, edge| {
+            if !from.is_empty() && !to.is_empty() {
+                inferred.dependencies.push(Dependency::All(from, to, edge));
+            }
+        };
+        if writer != START {
+            let after = unread.iter().copied().filter(|&txn| txn != writer).collect();
+            depend(vec![writer], after, Edge::WriteWrite(key));
+        }
+        let edge = Edge::ReadWrite(key);
+        let only_read = readers
+            .iter()
+            .copied()
+            .filter(|txn| both.binary_search(txn).is_err())
+            .collect();
+        depend(readers, others, edge);
+        depend(only_read, both.clone(), edge);
+        // Two of them exclude each other; of many, it is enough to say so of the first and each other one.
+        for &txn in both.iter().skip(1) {
+            depend(vec![both[0]], vec![txn], edge);
+            depend(vec![txn], vec![both[0]], edge);
+        }
+    }
+}
+
+/// Whether `txn` read the list after it had appended to it, and so saw where its own items stand.
+fn reads_own_append(database: &Database<'_>, txn: u32, key: u32) -> bool {
+    let mut steps = database.steps(txn);
+    steps.any(|did| matches!(did, Did::Append(of) if of == key))
+        && steps.any(|did| matches!(did, Did::Read(of, _) if of == key))
+}

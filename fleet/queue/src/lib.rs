@@ -1,0 +1,37 @@
+//! The shards of sweeps as jobs in a database, and their results as tables beside them.
+//!
+//! There is no server: every process opens the database, which is PostgreSQL for many hosts or an SQLite file for one.
+//! Leases, heartbeats and retries belong to [`apalis`]. A job is delivered at least once, and a result is keyed by its
+//! shard, so each shard counts exactly once. This crate runs nothing: plans and journals are opaque to it.
+//!
+//! | module | owns |
+//! |---|---|
+//! | `database` | addresses, connections, the schema and its version |
+//! | `sweeps` | submitting, pausing and listing sweeps |
+//! | `results` | the journals of shards, and failures |
+//! | `jobs` | everything that touches the job table of `apalis` |
+//! | `worker` | taking leases, also across outages of the database |
+//!
+//! All calls block. The asynchronous runtime stays inside.
+//!
+//! ```
+//! use squall_queue::{Address, Queue};
+//!
+//! let folder = tempfile::tempdir()?;
+//! let address: Address = folder.path().join("queue.db").display().to_string().parse()?;
+//! assert!(Queue::open(&address).is_err(), "only `create` sets a database up");
+//! assert!(Queue::create(&address)?.sweeps()?.is_empty());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod database;
+mod jobs;
+mod results;
+mod sweeps;
+mod worker;
+
+pub use database::{Address, Error, Queue};
+pub use jobs::{ATTEMPTS_MAX, Backlog, Job};
+pub use results::{Finding, Host, ShardResult};
+pub use sweeps::{State, Sweep};
+pub use worker::{Event, Lease, Worker};

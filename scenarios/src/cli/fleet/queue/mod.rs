@@ -1,0 +1,165 @@
+//! The commands of the queue: sweeps wait in a database, and workers on any number of hosts take their shards.
+//!
+//! The crate `squall_queue` owns the database. Here are the arguments, and the commands that only change a sweep.
+
+mod report;
+mod status;
+mod stored;
+mod submit;
+mod work;
+
+use crate::cli::error::CliError;
+use crate::cli::subject::quoted;
+use crate::cli::{Done, Global, output};
+use crate::program;
+use clap::{Args, Subcommand};
+use squall_queue::{Address, Queue, Sweep};
+
+/// The queue of a single machine.
+const DATABASE_DEFAULT: &str = "target/squall/queue.db";
+
+#[derive(Debug, Subcommand)]
+pub enum QueueCommand {
+    /// Put a sweep into a queue in PostgreSQL or SQLite
+    Submit(submit::SubmitArgs),
+    /// Run shards from the queue until none are left
+    Work(work::WorkArgs),
+    /// Show the progress and the failures of the sweeps in the queue
+    Status(status::StatusArgs),
+    /// Merge the results of a sweep in the queue, finished or not
+    Report(report::ReportArgs),
+    /// Hand out no more shards of a sweep
+    Pause(Selection),
+    /// Continue a paused or stopped sweep, and retry the shards that were given up
+    Resume(Selection),
+    /// Set the priority of a sweep: higher ones run first
+    Priority {
+        /// From 0 to 65535; sweeps are submitted with 100
+        #[arg(value_name = "N")]
+        priority: u16,
+        #[command(flatten)]
+        selection: Selection,
+    },
+}
+
+impl QueueCommand {
+    /// Carries the command out.
+    pub fn run(&self, global: &Global) -> Done {
+        match self {
+            Self::Submit(args) => submit::submit(args, global),
+            Self::Work(args) => work::work(args, global),
+            Self::Status(args) => status::status(args, global),
+            Self::Report(args) => report::report(args, global),
+            Self::Pause(selection) => selection.change(global, Queue::pause),
+            Self::Resume(selection) => selection.change(global, |queue, id| {
+                let revived = queue.revive(id)?;
+                if revived > 0 {
+                    output::notice(
+                        global,
+                        &format_args!("queued {} again", super::counted(revived, "shard")),
+                    );
+                }
+                queue.resume(id)
+            }),
+            Self::Priority { priority, selection } => {
+                selection.change(global, |queue, id| queue.prioritize(id, *priority))
+            }
+        }
+    }
+}
+
+#[derive(Args, Debug)]
+struct DatabaseArgs {
+    /// The queue: `postgres://USER@HOST/NAME`, or the path of an SQLite file on a local disk
+    // Parsed later: clap would repeat a wrong value, password included.
+    #[arg(long, value_name = "URL", env = "SQUALL_DATABASE", hide_env_values = true, default_value = DATABASE_DEFAULT)]
+    database: String,
+}
+
+impl DatabaseArgs {
+    /// Connects with [`Queue::open`] or [`Queue::create`].
+    fn connect(&self, how: fn(&Address) -> Result<Queue, squall_queue::Error>) -> Result<Database, CliError> {
+        let address = self
+            .database
+            .parse()
+            .map_err(|error| CliError::Usage(format!("--database: {error}")))?;
+        let queue = how(&address).map_err(|error| failed(&address, &error))?;
+        Ok(Database { queue, address })
+    }
+}
+
+/// An open queue whose errors name it.
+struct Database {
+    queue: Queue,
+    address: Address,
+}
+
+impl Database {
+    fn call<T>(&self, call: impl FnOnce(&Queue) -> Result<T, squall_queue::Error>) -> Result<T, CliError> {
+        call(&self.queue).map_err(|error| failed(&self.address, &error))
+    }
+
+    /// Finds the sweep whose id begins with `prefix`, or the last one submitted.
+    fn sweep(&self, prefix: Option<&str>) -> Result<Sweep, CliError> {
+        let mut sweeps = self.call(Queue::sweeps)?;
+        let Some(prefix) = prefix else {
+            return sweeps
+                .pop()
+                .ok_or_else(|| CliError::Nothing(format!("{}: the queue has no sweep", self.address)));
+        };
+        sweeps.retain(|sweep| sweep.id.starts_with(prefix));
+        let problem = match sweeps.len() {
+            1 => return Ok(sweeps.remove(0)),
+            0 => "no sweep has",
+            _ => "more than one sweep has",
+        };
+        let list = self.line("status");
+        Err(CliError::Usage(format!(
+            "{problem} an id that begins with `{prefix}`; `{list}` lists them"
+        )))
+    }
+
+    /// A command for this queue, as a user would type it. A URL may hold secrets, so it is not repeated.
+    fn line(&self, command: &str) -> String {
+        let option = match self.address.file().map(|path| path.display().to_string()) {
+            Some(path) if path == DATABASE_DEFAULT => String::new(),
+            Some(path) => format!(" --database {}", quoted(&path)),
+            None => " --database URL".to_owned(),
+        };
+        format!("{} fleet {command}{option}", program::name())
+    }
+}
+
+fn failed(address: &Address, error: &squall_queue::Error) -> CliError {
+    use squall_queue::Error::{NoQueue, OtherVersion, Unreachable};
+    let message = format!("{address}: {error}");
+    match error {
+        Unreachable(_) | NoQueue | OtherVersion(_) => CliError::BadDatabase(message),
+        _ => CliError::Database(message),
+    }
+}
+
+/// One sweep of a queue.
+#[derive(Args, Debug)]
+pub struct Selection {
+    /// The id of the sweep, or its first digits; the last one submitted if not given
+    #[arg(value_name = "SWEEP")]
+    sweep: Option<String>,
+    #[command(flatten)]
+    database: DatabaseArgs,
+}
+
+impl Selection {
+    fn open(&self) -> Result<(Database, Sweep), CliError> {
+        let database = self.database.connect(Queue::open)?;
+        let sweep = database.sweep(self.sweep.as_deref())?;
+        Ok((database, sweep))
+    }
+
+    /// Changes the sweep, and shows how it stands then.
+    fn change(&self, global: &Global, change: impl FnOnce(&Queue, &str) -> Result<(), squall_queue::Error>) -> Done {
+        let (database, sweep) = self.open()?;
+        database.call(|queue| change(queue, &sweep.id))?;
+        status::show(&database, vec![database.sweep(Some(&sweep.id))?], global)
+    }
+}

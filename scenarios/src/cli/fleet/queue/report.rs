@@ -1,0 +1,122 @@
+//! `squall fleet report`: merges the results of a sweep in the queue.
+//!
+//! Workers store counts and seeds only. Traces, stories and capsules are made here, once for each signature, by running
+//! the seed again.
+
+use super::{Database, Selection, stored};
+use crate::cli::ci::{self, Reports};
+use crate::cli::error::CliError;
+use crate::cli::fleet::counted;
+use crate::cli::journal::{Header, build};
+use crate::cli::output::grouped;
+use crate::cli::shard::Shard;
+use crate::cli::signals::interruption;
+use crate::cli::sweep::{self, ShrinkArgs, SweepResult};
+use crate::cli::{Done, Global, commit, isolate};
+use crate::sweep::merge::Merged;
+use clap::Args;
+use squall_queue::{State, Sweep};
+use std::path::PathBuf;
+
+/// Arguments of `squall fleet report`.
+#[derive(Args, Debug)]
+pub struct ReportArgs {
+    #[command(flatten)]
+    selection: Selection,
+    /// The folder for report.html, results.json and failures/SIGNATURE/
+    #[arg(long, value_name = "DIR", default_value = "target/squall")]
+    out: PathBuf,
+    #[command(flatten)]
+    shrink: ShrinkArgs,
+    #[command(flatten)]
+    reports: Reports,
+}
+
+/// Carries out `squall fleet report`.
+pub fn report(args: &ReportArgs, global: &Global) -> Done {
+    let (database, queued) = args.selection.open()?;
+    let id = &queued.id;
+    if queued.build != build() {
+        return Err(CliError::Usage(format!(
+            "sweep {id} was submitted by another build (commit {}), and only that binary can run its seeds again; `{}` \
+             shows its failures with any build",
+            commit::short(&queued.revision),
+            database.line(&format!("status {id}"))
+        )));
+    }
+    let header = stored::header(&database, id, &database.call(|queue| queue.plan(id))?)?;
+    let subjects = header.subjects()?;
+    let (merged, missing) = read(&database, &queued, &header, subjects.len())?;
+    let parts = merged.parts();
+    let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let report = merged.report(&scenarios);
+    let (drafts, interrupted) = (args.reports.drafts(), interruption());
+    sweep::announce(global, &subjects, &report.groups);
+    let shrinking = args.shrink.options(true, sweep::processors());
+    let failures = sweep::failures(&subjects, &report, |subject, group, seed| {
+        isolate::kept(
+            global,
+            subject,
+            (group, seed),
+            &args.out,
+            (shrinking.as_ref(), &interrupted),
+        )
+    });
+    let result = SweepResult::of_parts(&subjects, &report, failures, parts, missing);
+    ci::result(global, drafts, &result, &result.suite(&subjects), || {
+        result.text(global.verbose)
+    });
+    sweep::write(global, &args.out, &result);
+    Ok(result.exit_code)
+}
+
+/// Adds up the results in the order of their seeds, and says what is missing.
+fn read(
+    database: &Database,
+    sweep: &Sweep,
+    header: &Header,
+    scenarios: usize,
+) -> Result<(Merged, Vec<String>), CliError> {
+    let resume = database.line(&format!("resume {}", sweep.id));
+    let (mut merged, mut missing) = (Merged::new(scenarios), Vec::new());
+    let (mut after, mut unfinished) = (0, sweep.shards);
+    loop {
+        let page = database.call(|queue| queue.results(&sweep.id, after))?;
+        let Some(last) = page.last() else { break };
+        after = last.shard;
+        for result in &page {
+            let shard = Shard::new(result.shard, sweep.shards);
+            let Some(seeds) = shard.and_then(|shard| shard.part(&header.seeds).ok()) else {
+                continue;
+            };
+            match stored::unpack(&result.journal, scenarios) {
+                Ok(part) => {
+                    unfinished -= u64::from(part.took.is_some());
+                    merged.add(&seeds, part);
+                }
+                Err(error) => {
+                    unfinished -= 1;
+                    missing.push(format!(
+                        "the result of shard {} is damaged ({error}): delete its row in squall_shards, and `{resume}` \
+                         queues it again",
+                        result.shard
+                    ));
+                }
+            }
+        }
+    }
+    if unfinished > 0 {
+        let backlog = database.call(|queue| queue.backlog(&sweep.id))?;
+        let work = database.line("work");
+        let remedy = match sweep.state == State::Active && backlog.waiting + backlog.leased > 0 && backlog.dead == 0 {
+            true => format!("`{work}` runs the rest"),
+            false => format!("`{resume}` queues the rest, and `{work}` runs it"),
+        };
+        missing.push(format!(
+            "{} of {}: {remedy}",
+            grouped(unfinished),
+            counted(sweep.shards, "shard")
+        ));
+    }
+    Ok((merged, missing))
+}

@@ -1,0 +1,46 @@
+//! What the engine keeps in the queue: a sweep's plan is the header of its journal, and a shard's result is the rest.
+
+use super::Database;
+use crate::cli::error::CliError;
+use crate::cli::journal::{self, Header};
+use crate::sweep::Begun;
+use crate::sweep::journal::Record;
+use crate::sweep::merge::Part;
+use std::io::{self, Read};
+
+/// The most bytes that the records of one shard may unpack to.
+const UNPACKED_MAX: u64 = 1 << 30;
+
+/// Reads the plan of the sweep `id`.
+pub fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+    let damaged = |what| CliError::BadDatabase(format!("{}: the plan of sweep {id}: {what}", database.address));
+    journal::header(plan.as_bytes()).map_err(damaged)
+}
+
+/// Writes records as a JSON array, compressed and checksummed.
+pub fn pack(records: &[Record]) -> Vec<u8> {
+    let packed = || {
+        let mut encoder = zstd::Encoder::new(Vec::new(), 0)?;
+        encoder.include_checksum(true)?;
+        io::Write::write_all(&mut encoder, &serde_json::to_vec(records)?)?;
+        encoder.finish()
+    };
+    packed().expect("writing to memory does not fail")
+}
+
+/// Adds up what [`pack`] wrote for a sweep of this many scenarios.
+pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<Part> {
+    let mut json = Vec::new();
+    zstd::Decoder::new(packed)?.take(UNPACKED_MAX).read_to_end(&mut json)?;
+    let mut part = Part {
+        begun: Begun::new(scenarios),
+        took: None,
+    };
+    for record in serde_json::from_slice::<Vec<Record>>(&json)? {
+        if let Record::End(took) = record {
+            part.took = Some(took);
+        }
+        part.begun.add(record).map_err(io::Error::other)?;
+    }
+    Ok(part)
+}
