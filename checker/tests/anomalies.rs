@@ -205,3 +205,49 @@ fn read_committed_forbids_reading_any_own_write_but_the_latest() {
     assert_eq!(of("['w','x',1],['r','x'],['w','x',2]", "2"), ["future-read 0"]);
     assert_eq!(of("['w','x',1],['w','x',2],['r','x']", "1"), ["internal 0"]);
 }
+
+#[test]
+fn no_write_comes_between_a_version_and_the_write_that_replaced_it() {
+    let revisions = [
+        "['w','x',1,[['revision',1]]]",
+        "['w','x',2,[['revision',2]]]",
+        "['w','x',3,[['revision',3],['prev',1]]]",
+    ];
+    assert_eq!(
+        names(Level::ReadCommitted, &revisions.map(|txn| (0, txn, ""))),
+        ["G0 2"]
+    );
+    let in_turn = ["['w','x',1]", "['w','x',2]", "['w','x',3,[['prev',1]]]"].map(|txn| (0, txn, ""));
+    assert!(names(Level::Serializable, &in_turn).is_empty());
+    assert_eq!(names(Level::StrictSerializable, &in_turn).len(), 1);
+    let intermediate = [
+        (0, "['w','x',1],['w','x',2,[['prev',1]]]", ""),
+        (1, "['w','x',3,[['prev',1]]]", ""),
+    ];
+    assert_eq!(names(Level::ReadCommitted, &intermediate), ["dirty-update 0"]);
+}
+
+#[test]
+fn an_own_item_that_is_read_twice_is_a_duplicate() {
+    let txn = (0, "['append','x',1],['append','x',2],['r','x']", "[2,2,1]");
+    assert_eq!(names(Level::ReadCommitted, &[txn]), ["duplicate-elements 0"]);
+}
+
+#[test]
+fn nothing_and_the_empty_list_are_one_value() {
+    assert!(names(Level::Serializable, &[(0, "['r','x'],['r','x']", "null,[]")]).is_empty());
+}
+
+#[test]
+fn a_list_that_a_lost_transaction_may_have_overwritten_is_not_refused() {
+    let lost = r#"{"client":0,"op":"txn","key":null,"value":[["w","x",[7]]],"call":1,"return":null}"#;
+    let mut history = History::read(lost.as_bytes()).unwrap();
+    plant(
+        &mut history,
+        &[(0, "['append','x',1],['r','x']".to_owned(), "[7,1]".to_owned())],
+    );
+    assert!(matches!(
+        check(&history, &[], Level::Serializable, 1_000).unwrap().verdict,
+        Verdict::Unknown(_)
+    ));
+}

@@ -416,6 +416,9 @@ impl Brute<'_> {
                 },
             };
         }
+        if BTreeSet::from_iter(read).len() < read.len() {
+            return None;
+        }
         let own = own.get(&key).cloned().unwrap_or_default();
         let outside = if read.ends_with(&own) {
             read[..read.len() - own.len()].to_vec()

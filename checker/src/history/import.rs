@@ -26,8 +26,10 @@ pub(super) struct ReadVersion {
 pub struct Import {
     /// Whether the values of the file were `[key value]`, and each key is an object of its own.
     pub has_keys_in_values: bool,
-    /// Reads that returned nil, transactions' single reads among them: what they saw is not known, so they constrain nothing.
+    /// How many reads returned nil: what they saw is not known, so they constrain nothing.
     pub nil_reads: usize,
+    /// Those reads.
+    pub(super) nil: Vec<Operation>,
     /// Clients that have a name in the file which does not end in their number here, by that.
     pub client_names: Vec<(u32, String)>,
     /// Versions of registers, `[version value]`, that no operation has.

@@ -273,6 +273,18 @@ impl History {
         self.clock = clock;
     }
 
+    /// Takes the reads of nil that were left out of a Jepsen file for reads of null, and adds them behind the other operations.
+    /// Knossos lets nil match any value, but many tests record a key that is absent that way.
+    pub fn keep_nil_reads(&mut self) {
+        self.import.nil_reads = 0;
+        self.import.read_versions.retain(|read| read.nil.is_none());
+        for read in std::mem::take(&mut self.import.nil) {
+            let key = OwnedValue::from(self.value(read.op.key()));
+            let id = self.invoke(read.client, read.call, Op::Read { key: key.as_value() });
+            self.complete(id, read.returned.unwrap_or(read.call), Output::Value(Value::Null));
+        }
+    }
+
     /// The earliest call; 0 in an empty history.
     pub fn earliest(&self) -> u64 {
         self.events().min().unwrap_or(0)

@@ -276,7 +276,9 @@ pub fn nearest_misfit(history: &History) -> Option<Misfit> {
     let first = |name: &&str| visit(name, None, First(history)).ok().flatten();
     let misfits = GUESSES.iter().filter_map(first);
     // Of equals the first, as they are guessed.
-    misfits.rev().max_by_key(|misfit| misfit.id)
+    let knows_it =
+        |misfit: &Misfit| misfit.model == "transactions" && matches!(history.operation(misfit.id).op, Op::Txn { .. });
+    misfits.rev().max_by_key(|misfit| (misfit.id, knows_it(misfit)))
 }
 
 /// Whether everything that was read is a list of accounts with their balances.

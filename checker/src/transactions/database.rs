@@ -55,6 +55,7 @@ const SEVERAL: u32 = u32::MAX;
 pub(super) struct Hinted {
     pub(super) txn: u32,
     pub(super) key: u32,
+    pub(super) step: usize,
     pub(super) hint: Hint,
 }
 
@@ -209,6 +210,10 @@ impl<'h> Database<'h> {
             };
             let key = self.key(object, register, places, initial);
             let Some(value) = value else { continue };
+            // A register that holds the empty list reads like one that holds nothing.
+            let is_empty =
+                verb != Verb::Append && matches!(value, Atom::List(list) if self.history.list(list).is_empty());
+            let value = if is_empty { Atom::Null } else { value };
             self.is_list[key as usize] |= verb == Verb::Append;
             if verb != Verb::Read {
                 self.wrote(txn, start, key, value);
@@ -220,8 +225,12 @@ impl<'h> Database<'h> {
                 value: PackedAtom::new(value),
             });
             if operation.output.is_some() {
-                self.hints
-                    .extend(hints.into_iter().map(|hint| Hinted { txn, key, hint }));
+                self.hints.extend(hints.into_iter().map(|hint| Hinted {
+                    txn,
+                    key,
+                    step: self.steps.len() - 1,
+                    hint,
+                }));
             }
         }
         self.txns.push(Txn {

@@ -1,14 +1,14 @@
 //! The order of the writes to a register, as far as the database itself has told it.
 //!
 //! A write may name the value that it replaced (`prev`), or its place among the versions of its key (`revision`). Either
-//! orders two writes, and puts the readers of the earlier one before the later one. A write without a hint may still fall
-//! anywhere, also between two that have one.
+//! orders two writes, and puts the readers of the earlier one before the later one. From snapshot isolation up, the value that a write replaced is also one that it has read, so no other write comes in between.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::database::{Database, Hinted, START, Unfit, Writer};
 use super::graph::Edge;
-use super::infer::{Dependency, Inferred, several};
+use super::infer::{Dependency, Inferred, View, several};
+use super::level::Level;
 use super::report::{Direct, DirectKind};
 use crate::models::Hint;
 
@@ -16,12 +16,25 @@ use crate::models::Hint;
 type Successions = BTreeSet<(u32, u32, u32)>;
 
 /// Adds the dependencies that hints imply. The views are complete by now.
-pub(super) fn add(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), Unfit> {
+pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred) -> Result<(), Unfit> {
     if database.hints.is_empty() {
         return Ok(());
     }
-    let mut successions = by_previous(database, inferred)?;
-    successions.append(&mut by_revision(database)?);
+    let (replacements, revisions) = (by_previous(database, inferred)?, by_revision(database)?);
+    let mut successions = &replacements | &revisions;
+    for &(key, writer, txn) in &replacements {
+        // What came after a version did not come before the write that replaced it.
+        let later = after(&revisions, key, writer).filter(|later| *later != writer);
+        successions.extend(later.map(|later| (key, txn, later)));
+        if level.has_anti_dependencies() {
+            inferred.views.push(View {
+                txn,
+                key,
+                writer,
+                length: 0,
+            });
+        }
+    }
     successions.retain(|(_, earlier, later)| earlier != later);
     for &(key, earlier, later) in &successions {
         inferred
@@ -29,19 +42,30 @@ pub(super) fn add(database: &Database<'_>, inferred: &mut Inferred) -> Result<()
             .push(Dependency::One(earlier, later, Edge::WriteWrite(key)));
     }
     for view in &inferred.views {
-        for &(key, _, later) in successions.range((view.key, view.writer, 0)..=(view.key, view.writer, u32::MAX)) {
+        for later in after(&successions, view.key, view.writer) {
             inferred
                 .dependencies
-                .push(Dependency::One(view.txn, later, Edge::ReadWrite(key)));
+                .push(Dependency::One(view.txn, later, Edge::ReadWrite(view.key)));
         }
     }
     Ok(())
 }
 
+/// The transactions that are known to have written `key` after `writer`.
+fn after(successions: &Successions, key: u32, writer: u32) -> impl Iterator<Item = u32> {
+    successions
+        .range((key, writer, 0)..=(key, writer, u32::MAX))
+        .map(|(.., later)| *later)
+}
+
 fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Successions, Unfit> {
     let (mut successions, mut replaced_by) = (Successions::new(), BTreeMap::new());
-    for &Hinted { txn, key, hint } in &database.hints {
+    for &Hinted { txn, key, step, hint } in &database.hints {
         let Hint::Previous(value) = hint else { continue };
+        let own = database.writes(txn, key).take_while(|(other, _)| *other < step).last();
+        if own.is_some_and(|(_, written)| written == value) {
+            continue;
+        }
         let mut direct = |kind, other| {
             inferred.direct.push(Direct {
                 kind,
@@ -53,16 +77,18 @@ fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Succe
         };
         let earlier = match (database.writer(key, value), database.is_initial(key, value)) {
             (None | Some(Writer::Failed(_)), true) => START,
-            (None | Some(Writer::Failed(_)), false) => {
+            (
+                Some(Writer::Txn {
+                    txn: writer, is_last, ..
+                }),
+                false,
+            ) if is_last && writer != txn => writer,
+            (None | Some(Writer::Failed(_) | Writer::Txn { .. }), false) => {
                 direct(DirectKind::ReplacedUncommitted, None);
                 continue;
             }
-            (Some(Writer::Txn { txn, .. }), false) => txn,
             _ => return Err(several(database, key, value)),
         };
-        if earlier == txn {
-            continue;
-        }
         if let Some(other) = replaced_by.insert((key, value), txn).filter(|other| *other != txn) {
             direct(DirectKind::ReplacedTwice, Some(other));
         }
@@ -73,21 +99,23 @@ fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Succe
 }
 
 fn by_revision(database: &Database<'_>) -> Result<Successions, Unfit> {
-    let revision = |&Hinted { txn, key, hint }| match hint {
-        Hint::Revision(revision) => Some((key, revision, txn)),
+    let revision = |&Hinted { txn, key, step, hint }| match hint {
+        Hint::Revision(revision) => Some((key, revision, txn, step)),
         Hint::Previous(_) => None,
     };
     let writes: BTreeSet<_> = database.hints.iter().filter_map(revision).collect();
     let (mut successions, mut last) = (Successions::new(), None);
-    for (key, revision, txn) in writes {
-        let earlier = match last.replace((key, revision, txn)) {
-            Some((of, same, _)) if (of, same) == (key, revision) => {
+    for (key, revision, txn, step) in writes {
+        let earlier = match last.replace((key, revision, txn, step)) {
+            Some((of, before, other, at))
+                if of == key && (other != txn && before == revision || other == txn && at > step) =>
+            {
                 return Err(Unfit(format!(
-                    "two transactions wrote revision {revision} of key {}, so revisions do not order its writes",
+                    "the revisions of key {} do not order its writes: two transactions have {revision}, or one goes back from it",
                     database.name(key)
                 )));
             }
-            Some((of, _, earlier)) if of == key => earlier,
+            Some((of, _, earlier, _)) if of == key => earlier,
             _ => START,
         };
         successions.insert((key, earlier, txn));

@@ -6,6 +6,7 @@
 use super::database::{Database, Did, START, Unfit, Writer};
 use super::graph::Edge;
 use super::hints;
+use super::level::Level;
 use super::lists::{self, Longest, Version};
 use super::report::{Direct, DirectKind};
 use crate::history::Atom;
@@ -39,7 +40,7 @@ pub(super) enum Dependency {
 pub(super) struct Inferred {
     pub(super) direct: Vec<Direct>,
     pub(super) dependencies: Vec<Dependency>,
-    /// By transaction.
+    /// By transaction, and behind them those that hints add.
     pub(super) views: Vec<View>,
     /// Whether a transaction took effect.
     pub(super) is_committed: Vec<bool>,
@@ -76,7 +77,7 @@ struct Local<'d> {
     items: Option<&'d [Atom]>,
 }
 
-pub(super) fn infer(database: &Database<'_>) -> Result<Inferred, Unfit> {
+pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, Unfit> {
     let mut inferred = Inferred {
         is_committed: database.txns.iter().map(|txn| txn.is_certain).collect(),
         writers: vec![Vec::new(); database.keys.len()],
@@ -93,7 +94,7 @@ pub(super) fn infer(database: &Database<'_>) -> Result<Inferred, Unfit> {
         inferred.versions[key] = longest.versions(database, key as u32, &mut inferred)?;
     }
     lists::resolve(database, &longest, &mut inferred);
-    hints::add(database, &mut inferred)?;
+    hints::add(database, level, &mut inferred)?;
     list_writers(database, &mut inferred)?;
     lists::order_unread(database, &mut inferred);
     // One bad read disagrees with all others, and must not crowd out what is wrong with it.
@@ -105,7 +106,7 @@ pub(super) fn infer(database: &Database<'_>) -> Result<Inferred, Unfit> {
 
 /// Fills in [`Inferred::writers`] and [`Inferred::unread`], once it is known which transactions took effect.
 fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), Unfit> {
-    for txn in (1..database.txns.len() as u32).filter(|&txn| inferred.is_committed[txn as usize]) {
+    for txn in 1..database.txns.len() as u32 {
         for (step, did) in database.range(txn).zip(database.steps(txn)) {
             let writers = match did {
                 Did::Write(key, _) if database.is_list[key as usize] => {
@@ -118,7 +119,7 @@ fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), 
                 Did::Append(key) if inferred.positions[step] == UNREAD => &mut inferred.unread[key as usize],
                 Did::Read(..) | Did::Append(..) => continue,
             };
-            if writers.last() != Some(&txn) {
+            if inferred.is_committed[txn as usize] && writers.last() != Some(&txn) {
                 writers.push(txn);
             }
         }
@@ -164,7 +165,20 @@ fn read<'d>(
                 };
                 let before = database.writes(txn, key).take_while(|(other, _)| *other < step);
                 let own: Vec<Atom> = before.map(|(_, item)| item).collect();
-                if let Some(outside) = read_list(txn, local, items, &own, inferred) {
+                let appended = items.iter().skip(database.initial_items(key));
+                let is_twice = |&&item: &&Atom| {
+                    appended.clone().filter(|read| **read == item).count() > 1
+                        && database.writer(key, item) != Some(Writer::Several)
+                };
+                if let Some(&item) = own.iter().find(is_twice) {
+                    inferred.direct.push(Direct {
+                        kind: DirectKind::Duplicate,
+                        txn,
+                        key,
+                        value: Some(item),
+                        other: None,
+                    });
+                } else if let Some(outside) = read_list(txn, local, items, &own, inferred) {
                     longest[key as usize].read(txn, key, outside, inferred);
                 }
             }

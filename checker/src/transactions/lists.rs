@@ -86,6 +86,9 @@ impl<'d> Longest<'d> {
             versions.push(match database.writer(key, item) {
                 _ if database.is_initial_item(key, place, item) => INITIAL,
                 _ if place < database.initial_items(key) => wrong(DirectKind::InitialMissing, item, None),
+                None if self.items[..database.initial_items(key)].contains(&item) => {
+                    wrong(DirectKind::Duplicate, item, None)
+                }
                 None => wrong(DirectKind::Unwritten, item, None),
                 Some(Writer::Failed(source)) => wrong(DirectKind::Aborted(source), item, None),
                 Some(Writer::Several) => return Err(several(database, key, item)),

@@ -162,7 +162,7 @@ enum Decision {
 }
 
 fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Decision {
-    let inferred = match infer::infer(database) {
+    let inferred = match infer::infer(database, level) {
         Ok(inferred) => inferred,
         Err(Unfit(why)) => return Decision::Unknown(why),
     };

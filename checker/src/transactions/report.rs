@@ -151,7 +151,9 @@ impl Direct {
             }
             DirectKind::ReplacedTwice => format!("{txn} and {other} both replaced {value} at key {key}."),
             DirectKind::ReplacedUncommitted => {
-                format!("{txn} replaced {value} at key {key}, which no committed transaction wrote.")
+                format!(
+                    "{txn} replaced {value} at key {key}, which was neither a committed version nor its own latest write."
+                )
             }
             DirectKind::Internal | DirectKind::OwnOverwritten => format!(
                 "{txn} read something at key {key} that contradicts what it had read or written there itself before."
@@ -352,7 +354,7 @@ pub(super) fn no_order() -> Anomaly {
         transactions: Vec::new(),
         cycle: Vec::new(),
         is_shortest: false,
-        sentence: "Every order of the transactions that wrote one register was tried, and none explains what was read."
+        sentence: "Every order of the transactions that wrote one register was tried, and none explains their answers."
             .to_owned(),
     }
 }

@@ -50,13 +50,21 @@ impl FromStr for Address {
         let bad = |why: &str| Error::BadAddress(why.to_owned());
         let path = match text.split_once(':') {
             Some(("postgres" | "postgresql", rest)) if rest.starts_with("//") => {
+                // Otherwise a part of the password would be taken for the host or the name, which errors show.
+                let (place, query) = rest[2..].split_once('?').unwrap_or((&rest[2..], ""));
+                let name = place.split_once(['/', '#']).map_or("", |(_, name)| name);
+                if name.contains(['@', '=']) || query.contains('@') {
+                    return Err(bad(
+                        "the characters @ / ? # in a password must be percent-encoded, and `?` begins the options",
+                    ));
+                }
                 let options = text.parse().map_err(|error: sqlx::Error| bad(&error.to_string()))?;
                 return Ok(Self(Location::Postgres(Box::new(options))));
             }
             Some(("postgres" | "postgresql", _)) => return Err(bad("`//` must follow the scheme")),
             Some(("sqlite", path)) => path.strip_prefix("//").unwrap_or(path),
             _ if text.contains("://") => return Err(bad("its scheme is not supported")),
-            _ if text.starts_with("host=") || text.contains("dbname=") => return Err(bad("it is not a URL")),
+            _ if looks_like_a_server(text) => return Err(bad("it is not a URL")),
             _ => text,
         };
         if path.is_empty() || path == ":memory:" {
@@ -64,6 +72,12 @@ impl FromStr for Address {
         }
         Ok(Self(Location::Sqlite(path.into())))
     }
+}
+
+/// Whether a text without a scheme was meant for a server, and must not be shown or become the name of a file.
+fn looks_like_a_server(text: &str) -> bool {
+    let has_login = text.split_once('@').is_some_and(|(login, _)| login.contains(':'));
+    has_login || ["host=", "dbname=", "password="].iter().any(|key| text.contains(key))
 }
 
 impl fmt::Display for Address {
@@ -216,7 +230,14 @@ impl Queue {
     fn set_up(&self) -> Result<(), Error> {
         self.wait(async {
             match &self.pool {
-                Pool::Postgres(pool) => PostgresStorage::setup(pool).await?,
+                // A migration that fails keeps its lock, so its connection must not go back to the pool.
+                Pool::Postgres(pool) => {
+                    let mut connection = pool.acquire().await?.detach();
+                    PostgresStorage::migrations()
+                        .run(&mut connection)
+                        .await
+                        .map_err(sqlx::Error::from)?;
+                }
                 // `SqliteStorage::setup` would switch syncs off.
                 Pool::Sqlite(pool) => {
                     sqlx::query("PRAGMA journal_mode = WAL").execute(pool).await?;

@@ -33,6 +33,9 @@ pub struct Finding {
     pub message: String,
     /// The command that runs it again.
     pub replay: String,
+    /// The whole failure in the caller's format, for a report whose shards do not show it any more.
+    #[serde(skip)]
+    pub record: String,
 }
 
 /// What one machine has contributed to a sweep.
@@ -98,7 +101,7 @@ impl Queue {
 
     /// Stores a failure unless the sweep has shown its signature, and stops the sweep if that reaches its limit.
     pub fn add_finding(&self, sweep: &str, finding: &Finding) -> Result<(), Error> {
-        const FINDING: &str = "INSERT INTO squall_findings VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+        const FINDING: &str = "INSERT INTO squall_findings VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
         const FAILURE: &str = "INSERT INTO squall_failures SELECT $2, revision, id FROM squall_sweeps WHERE id = $1
             ON CONFLICT DO NOTHING";
         // The code under test writes these texts, and PostgreSQL refuses a NUL in one.
@@ -110,6 +113,7 @@ impl Queue {
             insert(FINDING)
                 .bind(message)
                 .bind(replay)
+                .bind(&finding.record)
                 .execute(&mut *transaction)
                 .await?;
             insert(FAILURE).execute(&mut *transaction).await?;

@@ -4,7 +4,7 @@ CREATE TABLE squall_schema (version BIGINT NOT NULL);
 
 CREATE TABLE squall_sweeps (
     id        TEXT PRIMARY KEY,
-    position  BIGINT NOT NULL, -- the order of submission
+    position  BIGINT NOT NULL, -- the order of the latest submissions
     build     TEXT NOT NULL,
     revision  TEXT NOT NULL,
     title     TEXT NOT NULL,
@@ -33,6 +33,7 @@ CREATE TABLE squall_findings (
     signature TEXT NOT NULL,
     message   TEXT NOT NULL,
     replay    TEXT NOT NULL,
+    record    TEXT NOT NULL,
     PRIMARY KEY (sweep, signature)
 );
 

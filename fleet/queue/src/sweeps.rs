@@ -66,11 +66,12 @@ impl TryFrom<String> for State {
 }
 
 impl Queue {
-    /// Adds a sweep with all its jobs, or nothing. Workers read `plan`. Returns `false` if its id is there already.
+    /// Adds a sweep with all its jobs, or nothing. Workers read `plan`. Returns `false` if its id is there already; it then only becomes the last one submitted.
     pub fn submit(&self, sweep: &Sweep, plan: &str) -> Result<bool, Error> {
         const INSERT: &str = "INSERT INTO squall_sweeps
-            VALUES ($1, (SELECT COUNT(*) FROM squall_sweeps), $2, $3, $4, $5, $6, $7, $8, $9, $10)
-            ON CONFLICT DO NOTHING";
+            VALUES ($1, 0, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING";
+        const LAST: &str =
+            "UPDATE squall_sweeps SET position = (SELECT MAX(position) + 1 FROM squall_sweeps) WHERE id = $1";
         with_pool!(self, |pool| {
             let mut transaction = pool.begin().await?;
             let insert = sqlx::query(INSERT)
@@ -88,12 +89,13 @@ impl Queue {
             if is_new {
                 transaction.push_jobs(sweep).await?;
             }
+            sqlx::query(LAST).bind(&sweep.id).execute(&mut *transaction).await?;
             transaction.commit().await?;
             is_new
         })
     }
 
-    /// Lists all sweeps, the oldest first.
+    /// Lists all sweeps, the last one submitted last.
     pub fn sweeps(&self) -> Result<Vec<Sweep>, Error> {
         const SELECT: &str = "SELECT id, build, revision, title, shards, max_fail, priority, state, submitted
             FROM squall_sweeps ORDER BY position, id";

@@ -71,6 +71,11 @@ fn shards_come_by_priority_and_in_order_and_only_to_their_own_build() {
     };
     let (_folder, queue) = queue_of(&[foreign, sweep("a", 2), sweep("b", 2), sweep("p", 1)]);
     assert!(!queue.submit(&sweep("a", 5), "plan").unwrap());
+    assert_eq!(
+        queue.sweeps().unwrap().pop(),
+        Some(sweep("a", 2)),
+        "it is the last one submitted"
+    );
     queue.prioritize("b", 2).unwrap();
     queue.pause("p").unwrap();
     queue.prioritize("p", 9).unwrap();
@@ -168,6 +173,7 @@ fn failures_are_unique_on_signature_and_commit_and_enough_of_them_stop_a_sweep()
             signature: signature.to_owned(),
             message: String::new(),
             replay: String::new(),
+            record: String::new(),
         };
         queue.add_finding(sweep, &finding).unwrap();
         queue.sweeps().unwrap()[0].state

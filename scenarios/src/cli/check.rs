@@ -85,6 +85,13 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     if model == "versioned-register" {
         history = history.with_versions();
         checked = "the versions of reads are checked";
+    } else if args.keep_nil_reads {
+        history.keep_nil_reads();
+    } else if history.import().nil_reads > 0 {
+        notice(
+            global,
+            &"reads of nil: they match any value, as in Knossos (`--keep-nil-reads` overrules)",
+        );
     }
     if has_versions {
         notice(

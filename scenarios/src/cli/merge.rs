@@ -129,6 +129,11 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     // Of a job that ran twice, what went farthest.
     let farthest = |shard: &Shard| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
     shards.sort_by_key(|shard| (shard.first, shard.count, farthest(shard)));
+    let found: Vec<Group> = shards
+        .iter()
+        .flat_map(|shard| shard.kept.begun.groups())
+        .cloned()
+        .collect();
     shards.dedup_by_key(|shard| (shard.first, shard.count));
     let mut missing = missing(&shards)?;
     // Shards know the seeds of the whole. Without that, nobody can tell that an empty folder stood for nothing more.
@@ -150,6 +155,7 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
             },
         );
     }
+    rescue(global, &mut merged, &found);
     let report = merged.report(&scenarios);
     let interrupted = interruption();
     let shrinking = args.shrink.options(shards[0].kept.header.shrinks, sweep::processors());
@@ -171,6 +177,17 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     ci::result(global, drafts, &result, &suite, || result.text(global.verbose));
     sweep::write(global, &args.out, &result);
     Ok(result.exit_code)
+}
+
+/// Adds those of all failures ever `found` that the merged parts do not show, and says so.
+pub fn rescue(global: &Global, merged: &mut Merged, found: &[Group]) {
+    for group in found.iter().filter(|group| merged.rescue(group)) {
+        let signature = &group.failure.signature;
+        output::notice(
+            global,
+            &format_args!("{signature}: no result that counts shows this failure, so it is added as one more run"),
+        );
+    }
 }
 
 /// Whether all are parts of one sweep.

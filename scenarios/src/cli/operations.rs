@@ -169,11 +169,10 @@ pub fn json_schema() -> Value {
         "allOf": all().into_iter().map(of).collect::<Vec<_>>(),
         "$defs": {
             "value": {
-                "description": "Null, an integer of 64 bits, a text, or a list of these.",
+                "description": "Any JSON value. An object stands for the list of its entries.",
                 "anyOf": [
-                    { "type": "null" },
-                    { "type": "integer", "minimum": i64::MIN, "maximum": i64::MAX },
-                    { "type": "string" },
+                    { "type": ["null", "boolean", "number", "string"] },
+                    { "type": "object", "additionalProperties": { "$ref": "#/$defs/value" } },
                     { "type": "array", "items": { "$ref": "#/$defs/value" } },
                 ],
             },

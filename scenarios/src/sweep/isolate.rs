@@ -27,6 +27,8 @@ use std::time::Duration;
 
 /// The property that a run does not end, or have to be ended, with its process.
 pub const PROCESS: &str = "process";
+/// The rule of that property for a run whose process could not be started.
+pub const NOT_STARTED: &str = "not-started";
 /// How often the limit of time is looked at.
 const TICK: Duration = Duration::from_millis(100);
 /// How many times its limit of processor time a run may take by the clock on the wall: it may have to wait for a processor.
@@ -185,7 +187,7 @@ impl Ended {
         let (kind, place, what, lines): (_, _, _, &[String]) = match self {
             Self::NotStarted(error) => {
                 let what = format!("no process could be started for this run: {error}");
-                (FailureKind::Inconclusive, "not-started", what, &[])
+                (FailureKind::Inconclusive, NOT_STARTED, what, &[])
             }
             Self::Late => {
                 let what = format!(

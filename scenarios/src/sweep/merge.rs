@@ -62,6 +62,26 @@ impl Merged {
         }
     }
 
+    /// Adds a failure from an attempt that does not count, as one more run, unless the parts have its signature. Returns whether
+    /// it was added. So a failure that depends on the machine is not lost when its shard is run again.
+    pub fn rescue(&mut self, group: &Group) -> bool {
+        let is_known = self
+            .all
+            .groups
+            .iter()
+            .any(|known| known.failure.signature == group.failure.signature);
+        let Some(tally) = self.all.tallies.get_mut(group.scenario).filter(|_| !is_known) else {
+            return false;
+        };
+        tally.runs += 1;
+        tally.failed += 1;
+        self.all.groups.push(Group {
+            count: 1,
+            ..group.clone()
+        });
+        true
+    }
+
     /// How many parts were added.
     pub fn parts(&self) -> usize {
         self.parts

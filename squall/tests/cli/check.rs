@@ -628,3 +628,16 @@ fn a_cycle_of_transactions_is_drawn_and_has_a_schema() {
     let keys = |object: &Value| Vec::from_iter(object.as_object().unwrap().keys().cloned());
     assert_eq!(keys(&verdict), keys(&schema["$defs"]["IsolationResult"]["properties"]));
 }
+
+#[test]
+fn a_read_of_nil_shows_a_lost_write_if_it_is_kept() {
+    let events = "{:process 3 :type :invoke :f :write :value [4 9]} {:process 3 :type :ok :f :write :value [4 9]}
+        {:process 3 :type :invoke :f :read :value [4 nil]} {:process 3 :type :ok :f :read :value [4 nil]}";
+    let history = super::file("check-nil", "history.edn", events);
+    let lenient = squall(&["check", &history]);
+    assert!(
+        lenient.code == Some(0) && lenient.err.contains("--keep-nil-reads"),
+        "{lenient:?}"
+    );
+    assert_eq!(squall(&["check", &history, "--keep-nil-reads"]).code, Some(100));
+}

@@ -116,6 +116,8 @@ fn a_wrong_database_is_refused_without_its_password() {
         ("mysql://me:secret@host/db", 2, "write postgres://"),
         ("postgres://me:secret@host:port/db", 2, "invalid port"),
         ("postgres://me:secret@127.0.0.1:1/db", 3, "cannot be opened"),
+        ("postgres://me:12/secret@host/db", 2, "percent-encoded"),
+        ("me:secret@host/db", 2, "not a URL"),
         (&text, 3, "not a database"),
         (&absent, 3, "there is no queue"),
     ] {

@@ -300,3 +300,22 @@ fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
         assert!(schema["properties"][key]["description"].is_string(), "{key}");
     }
 }
+
+#[test]
+fn a_failure_that_only_one_attempt_at_a_shard_had_is_kept() {
+    let all = folder("shards-flaky");
+    let (first, second) = (all.join("first"), all.join("second"));
+    sweep(&["leader-isolation", "--seeds", "0..3", "--bug", "L2"], &first);
+    sweep(&["leader-isolation", "--seeds", "0..3"], &second);
+    let journal = first.join("journal.jsonl");
+    let as_if_healthy = std::fs::read_to_string(&journal)
+        .unwrap()
+        .replace(r#""bug":"L2""#, r#""bug":null"#);
+    std::fs::write(journal, as_if_healthy).unwrap();
+    let merged = merge(&[&first, &second], &all.join("merged"));
+    assert_eq!(
+        (merged.code, &merged.json()["total"]["failed"]),
+        (Some(100), &1.into()),
+        "{merged:?}"
+    );
+}

@@ -93,7 +93,8 @@ impl Terminal {
 
 /// What a command printed, without times, speeds and sizes that differ from one machine, or one build, to the next.
 fn lasting(printed: &str) -> String {
-    const VARYING: [(&str, &str); 3] = [
+    const VARYING: [(&str, &str); 4] = [
+        (r"sweep [0-9a-f]{12}\b", "sweep …"),
         (r"(simulated|operations|attempts|states) in [\d.,]+ \w+", "$1 in …"),
         (r"[\d.,]+ runs per CPU second", "… runs per CPU second"),
         (r"[\d,]+ bytes", "… bytes"),

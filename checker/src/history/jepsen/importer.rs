@@ -371,6 +371,7 @@ impl Importer {
                 self.history.import.nil_reads += 1;
                 let mut read = self.history.operation(id);
                 (read.returned, read.output) = (Some(self.time), Some(Output::Value(Atom::Null)));
+                self.history.import.nil.push(read);
                 self.history.import.read_versions.extend(read_version(Some(read)));
                 return Ok(());
             }

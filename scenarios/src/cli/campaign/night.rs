@@ -121,6 +121,12 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         subject.isolated = args.isolate.limits();
     }
     let corpus = args.corpus.as_deref().map(corpus::entries).transpose()?;
+    if corpus.as_ref().is_some_and(Vec::is_empty) {
+        output::notice(
+            global,
+            &program::named("--corpus: the folder has no capsule; `squall corpus add` puts one there"),
+        );
+    }
     let drafts = args.reports.drafts();
     let mut book = Book::open(&args.folder)?;
     let of = |subject: &Subject| weight(&book.ledger, subject, &args.weight);

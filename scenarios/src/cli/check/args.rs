@@ -50,6 +50,9 @@ pub struct CheckArgs {
     /// Where the keys of a Jepsen file are; JSON Lines name them
     #[arg(long, value_enum, value_name = "WHERE", default_value_t = KeysIn::Auto)]
     pub(super) keys: KeysIn,
+    /// Take a read of nil in a Jepsen file for a key that is absent. Without this it matches any value, as in Knossos
+    #[arg(long)]
+    pub(super) keep_nil_reads: bool,
     /// What the times of the history count; `auto`: nanoseconds where the last of them is a millisecond at least. Only how they are shown
     #[arg(long, value_enum, value_name = "UNIT", default_value_t = Unit::Auto)]
     pub(super) unit: Unit,

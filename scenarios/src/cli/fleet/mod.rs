@@ -151,7 +151,7 @@ impl Parting {
             limits.map(isolate::options_of).unwrap_or_default()
         );
         let header = Header::new(&subjects, &self.seeds, (VERIFY_DEFAULT, 0), limits);
-        let id = format!("{:012x}", xxh3_64((line_of(&header) + &arguments).as_bytes()) >> 16);
+        let id = short_hash(&(line_of(&header) + &arguments));
         Ok(Whole {
             subjects,
             header,
@@ -175,6 +175,11 @@ impl Parting {
             None => Ok(sized(whole, self.shard_time.unwrap_or(usual))?.clamp(1, most)),
         }
     }
+}
+
+/// Twelve hexadecimal digits that stand for a text.
+fn short_hash(text: &str) -> String {
+    format!("{:012x}", xxh3_64(text.as_bytes()) >> 16)
 }
 
 /// A number with its noun.

@@ -30,7 +30,7 @@ pub enum QueueCommand {
     Report(report::ReportArgs),
     /// Hand out no more shards of a sweep
     Pause(Selection),
-    /// Continue a paused or stopped sweep, and retry the shards that were given up
+    /// Continue a paused sweep, or a stopped one without its --max-fail, and retry the shards that were given up
     Resume(Selection),
     /// Set the priority of a sweep: higher ones run first
     Priority {
@@ -84,7 +84,12 @@ impl DatabaseArgs {
             .parse()
             .map_err(|error| CliError::Usage(format!("--database: {error}")))?;
         let queue = how(&address).map_err(|error| failed(&address, &error))?;
-        Ok(Database { queue, address })
+        let usual = std::env::var_os("SQUALL_DATABASE").unwrap_or_else(|| DATABASE_DEFAULT.into());
+        Ok(Database {
+            queue,
+            address,
+            is_usual: usual == *self.database,
+        })
     }
 }
 
@@ -92,6 +97,8 @@ impl DatabaseArgs {
 struct Database {
     queue: Queue,
     address: Address,
+    /// Whether commands find it without `--database`.
+    is_usual: bool,
 }
 
 impl Database {
@@ -122,7 +129,7 @@ impl Database {
     /// A command for this queue, as a user would type it. A URL may hold secrets, so it is not repeated.
     fn line(&self, command: &str) -> String {
         let option = match self.address.file().map(|path| path.display().to_string()) {
-            Some(path) if path == DATABASE_DEFAULT => String::new(),
+            _ if self.is_usual => String::new(),
             Some(path) => format!(" --database {}", quoted(&path)),
             None => " --database URL".to_owned(),
         };
@@ -132,7 +139,14 @@ impl Database {
 
 fn failed(address: &Address, error: &squall_queue::Error) -> CliError {
     use squall_queue::Error::{NoQueue, OtherVersion, Unreachable};
-    let message = format!("{address}: {error}");
+    let mut message = format!("{address}: {error}");
+    // The driver appends a line number of PostgreSQL's own source.
+    if let Some((said, rest)) = message.rsplit_once(" at line ") {
+        message = said.to_owned() + rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    }
+    if message.contains("permission denied") {
+        message += "; connect as the owner of the database, or as a member of that role";
+    }
     match error {
         Unreachable(_) | NoQueue | OtherVersion(_) => CliError::BadDatabase(message),
         _ => CliError::Database(message),

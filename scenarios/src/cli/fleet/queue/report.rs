@@ -12,7 +12,7 @@ use crate::cli::output::grouped;
 use crate::cli::shard::Shard;
 use crate::cli::signals::interruption;
 use crate::cli::sweep::{self, ShrinkArgs, SweepResult};
-use crate::cli::{Done, Global, commit, isolate};
+use crate::cli::{Done, Global, commit, isolate, merge, output};
 use crate::sweep::merge::Merged;
 use clap::Args;
 use squall_queue::{State, Sweep};
@@ -46,10 +46,22 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
     }
     let header = stored::header(&database, id, &database.call(|queue| queue.plan(id))?)?;
     let subjects = header.subjects()?;
-    let (merged, missing) = read(&database, &queued, &header, subjects.len())?;
+    output::notice(global, &format_args!("sweep {id}  {}", queued.title));
+    let findings = database.call(|queue| queue.findings(id))?;
+    let found: Result<Vec<_>, _> = findings
+        .iter()
+        .map(|finding| serde_json::from_str(&finding.record))
+        .collect();
+    let found = found.map_err(|error| damaged(&database, &queued, &format!("a failure cannot be read: {error}")))?;
+    let (mut merged, missing) = read(&database, &queued, &header, subjects.len())?;
+    merge::rescue(global, &mut merged, &found);
     let parts = merged.parts();
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let report = merged.report(&scenarios);
+    let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
+    if missing.is_empty() && Some(runs) < header.runs() {
+        return Err(damaged(&database, &queued, "its shards have fewer runs than its plan"));
+    }
     let (drafts, interrupted) = (args.reports.drafts(), interruption());
     sweep::announce(global, &subjects, &report.groups);
     let shrinking = args.shrink.options(true, sweep::processors());
@@ -87,7 +99,11 @@ fn read(
         for result in &page {
             let shard = Shard::new(result.shard, sweep.shards);
             let Some(seeds) = shard.and_then(|shard| shard.part(&header.seeds).ok()) else {
-                continue;
+                return Err(damaged(
+                    database,
+                    sweep,
+                    &format!("it has a result for shard {}, and no such shard", result.shard),
+                ));
             };
             match stored::unpack(&result.journal, scenarios) {
                 Ok(part) => {
@@ -119,4 +135,11 @@ fn read(
         ));
     }
     Ok((merged, missing))
+}
+
+fn damaged(database: &Database, sweep: &Sweep, what: &str) -> CliError {
+    CliError::BadDatabase(format!(
+        "{}: sweep {} is damaged: {what}; submit it to another database",
+        database.address, sweep.id
+    ))
 }

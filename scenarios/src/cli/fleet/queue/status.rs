@@ -86,7 +86,7 @@ impl Status {
         match self.sweep.state {
             _ if self.complete == self.sweep.shards => "finished",
             State::Paused => "paused",
-            State::Stopped => "stopped (--max-fail)",
+            State::Stopped => "stopped",
             State::Active if self.backlog.leased > 0 => "leased to workers",
             State::Active if self.backlog.waiting > 0 => "waiting for a worker",
             State::Active => "incomplete",
@@ -101,6 +101,7 @@ impl Status {
             format!("priority {}", sweep.priority),
             format!("commit {}", plain::line(&commit::short(&sweep.revision))),
         ];
+        state.extend((sweep.max_fail > 0).then(|| format!("--max-fail {}", sweep.max_fail)));
         state.extend((sweep.build != build()).then(|| "of another build than this program".to_owned()));
         text += &labelled("state", &state);
         let mut shards = vec![format!(

@@ -1,7 +1,7 @@
 //! `squall fleet submit`: puts a sweep into the queue.
 
 use super::DatabaseArgs;
-use crate::cli::fleet::{Parting, counted};
+use crate::cli::fleet::{Parting, counted, short_hash};
 use crate::cli::journal::{build, line_of};
 use crate::cli::{Done, Global, commit, exit, output};
 use crate::clock;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const EXAMPLES: &str = "\
 The scenarios are stored with the sweep. A worker needs only the database and a copy of this very binary.
-Submitting the same sweep again adds nothing.
+Submitting the same sweep of the same commit again adds nothing.
 
 Examples:
   squall fleet submit --seeds 0..10000             into an SQLite file, for workers on this machine
@@ -48,7 +48,7 @@ pub fn submit(args: &SubmitArgs, global: &Global) -> Done {
     let database = args.database.connect(Queue::create)?;
     let commit = args.commit.clone().or_else(commit::here);
     let sweep = Sweep {
-        id: whole.id.clone(),
+        id: short_hash(&format!("{} {commit:?}", whole.id)),
         build: build(),
         revision: commit.unwrap_or_else(|| format!("build-{}", build())),
         title: whole.arguments.clone(),
@@ -66,9 +66,12 @@ pub fn submit(args: &SubmitArgs, global: &Global) -> Done {
         let what = if is_new {
             "submitted"
         } else {
-            "is in the queue already, and stays as it is"
+            "is in the queue already, and keeps its shards, --priority and --max-fail"
         };
-        let (work, report) = (database.line("work"), database.line(&format!("report {id}")));
+        let (mut work, report) = (database.line("work"), database.line(&format!("report {id}")));
+        if sweep.state != State::Active {
+            work = format!("{} && {work}", database.line(&format!("resume {id}")));
+        }
         format!("sweep {id} {what}: {shards} for {extent}\nrun it:     {work}\nits report: {report}\n")
     })?;
     Ok(exit::PASSED)

@@ -6,7 +6,7 @@
 use super::{Database, DatabaseArgs, stored};
 use crate::cli::error::CliError;
 use crate::cli::fleet::counted;
-use crate::cli::journal::{Header, build};
+use crate::cli::journal::{Header, build, line_of};
 use crate::cli::output::{self, grouped, span};
 use crate::cli::progress::Display;
 use crate::cli::shard::Shard;
@@ -17,6 +17,7 @@ use crate::cli::{Done, Global, ProgressStyle, exit, isolate, seed};
 use crate::clock::{self, Stopwatch};
 use crate::program;
 use crate::scenario::Scenario;
+use crate::sweep::isolate::{NOT_STARTED, PROCESS};
 use crate::sweep::journal::Record;
 use crate::sweep::{Begun, Group, Observer, Progress, Sweep, SweepReport, sweep};
 use crate::verdict::FailureKind;
@@ -250,6 +251,11 @@ impl Shift<'_> {
             _ => last.insert(self.load(job)?),
         };
         let report = self.run(job, loaded, printed)?;
+        if let Some(group) = report.groups.iter().find(|group| is_of_this_host(group)) {
+            return Err(CliError::NoProcess(std::io::Error::other(
+                group.failure.message.clone(),
+            )));
+        }
         let found = || report.groups.iter().filter(|group| group.seed.is_some());
         let runs = report.scenarios.iter().map(|tally| tally.runs).sum();
         let failed = found().map(|group| group.count).sum();
@@ -317,6 +323,11 @@ impl Shift<'_> {
     }
 }
 
+/// Whether a run failed because this host could start no process for it. Such a host must not use the shards up.
+fn is_of_this_host(group: &Group) -> bool {
+    group.failure.property == PROCESS && group.failure.rule() == NOT_STARTED
+}
+
 /// Says why a worker without a shard may still get one; `None` if it will not.
 fn reason_to_wait(queue: &Queue) -> Result<Option<&'static str>, squall_queue::Error> {
     let mut reason = None;
@@ -344,6 +355,7 @@ impl Loaded {
             signature: group.failure.signature.clone(),
             message: group.failure.message.clone(),
             replay: group.seed.map(replay).unwrap_or_default(),
+            record: line_of(group),
         }
     }
 }
@@ -374,7 +386,7 @@ impl Observer for Recorder<'_> {
 
     fn found(&mut self, group: &Group) {
         let sweep = &self.loaded.id;
-        if !self.printed.insert((sweep.clone(), group.failure.signature.clone())) {
+        if is_of_this_host(group) || !self.printed.insert((sweep.clone(), group.failure.signature.clone())) {
             return;
         }
         // Printing comes first, since the database may be away. Then the end of the shard stores it, or its next worker.
