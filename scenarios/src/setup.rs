@@ -17,7 +17,7 @@ pub use crate::draw::Draw;
 
 /// What a world is made of beside a scenario, what a seed drew from it, and the plan of faults.
 #[derive(Clone, Copy, Debug)]
-pub struct Making<'a> {
+pub struct WorldInputs<'a> {
     /// The seed.
     pub seed: u64,
     /// Where the decisions of the world come from.
@@ -30,7 +30,7 @@ pub struct Making<'a> {
     pub trace: bool,
 }
 
-/// Builds the world of one run under this plan of faults. A `sink` gets its trace, whatever `making` says of traces.
+/// Builds the world of one run under this plan of faults. A `sink` gets its trace, whatever `inputs` says of traces.
 ///
 /// # Errors
 /// When the settings make no world; the scenario format rules that out for all that it checks.
@@ -38,12 +38,12 @@ pub fn world<S: System>(
     system: &'static S,
     (scenario, draw): (&Scenario, &Draw),
     plan: Vec<PlannedFault>,
-    making: Making<'_>,
+    inputs: WorldInputs<'_>,
     sink: Option<Box<dyn TraceSink>>,
 ) -> Result<WorldOf<S>, ConfigError> {
-    let Making { seed, course, bug, .. } = making;
+    let WorldInputs { seed, course, bug, .. } = inputs;
     let mut config = WorldConfig::new(seed);
-    config.chance = making.chance.clone();
+    config.chance = inputs.chance.clone();
     config.network = network(scenario);
     config.disk = disk(scenario);
     // Drift is in the plan, so that a fault that changes it can be taken back.
@@ -61,7 +61,7 @@ pub fn world<S: System>(
     if course.is_some_and(Course::replays_old) {
         config.network.links.memory = MEMORY;
     }
-    config.trace = making.trace;
+    config.trace = inputs.trace;
     let cluster = Cluster {
         flips: flips(scenario, course),
         bug,

@@ -4,8 +4,8 @@
 //! streams. Turns the effects of processes and clients into future events, each with the number of the event that caused it.
 //! Sending is in `network`, writing in `disk`; taking events out and handing them on is in [`crate::world`].
 
+mod armed_crash;
 mod disk;
-mod fuse;
 mod hold;
 mod late;
 mod memory;
@@ -31,7 +31,7 @@ use crate::step::Halt;
 use crate::time::{Duration, LocalTime, Time};
 use crate::timer::{Fired, Timer};
 use crate::trace::Recorder;
-pub(crate) use fuse::{Blown, Fuse};
+pub(crate) use armed_crash::{ArmedCrash, FiredCrash};
 use hold::Holds;
 use late::Late;
 use memory::Memory;
@@ -65,7 +65,7 @@ pub(crate) struct NodeState<M, Q, R> {
     /// The trace number of its last crash.
     pub crash_seq: Option<u64>,
     /// A crash that waits for a disk operation.
-    fuse: Option<Fuse>,
+    armed_crash: Option<ArmedCrash>,
     pub crash_loop: Option<CrashLoop>,
     /// Whether its disk was ever taken away, and whether it is then gone for ever.
     pub wiped: bool,
@@ -162,9 +162,9 @@ pub(crate) struct Kernel<M, Q, R> {
     pub late: Late<M, Q, R>,
     /// Old messages, for those that are to be delivered again.
     memory: Memory<M, Q, R>,
-    /// How many nodes have a fuse, and the node of the one that has just blown.
-    fuses: u32,
-    pub blown: Option<Blown>,
+    /// How many nodes have an armed crash, and the crash that has just fired.
+    armed_crashes: u32,
+    pub fired_crash: Option<FiredCrash>,
     pub disk_config: DiskConfig,
     /// How long processes' own work takes.
     pub work: Latency,
@@ -207,7 +207,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 stream: stream(StreamName::Node(NodeId(index))),
                 waiting: VecDeque::new(),
                 crash_seq: None,
-                fuse: None,
+                armed_crash: None,
                 crash_loop: None,
                 wiped: false,
                 retired: false,
@@ -241,8 +241,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             holds: Holds::default(),
             late: Late::default(),
             memory: Memory::new(stream(StreamName::Replay)),
-            fuses: 0,
-            blown: None,
+            armed_crashes: 0,
+            fired_crash: None,
             disk_config: config.disk,
             work: config.work,
             work_stream: stream(StreamName::OwnWork),

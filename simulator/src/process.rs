@@ -278,7 +278,7 @@ impl<'a, P: Process> Context<'a, P> {
     /// gives an object, or what is written as one. Call this whether or not a trace is recorded: event numbers count the calls.
     #[inline]
     pub fn trace<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
-        if self.kernel.blown.is_some() {
+        if self.kernel.fired_crash.is_some() {
             return;
         }
         self.kernel.note(Some(Endpoint::Node(self.node)), kind, fields);

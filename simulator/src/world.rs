@@ -144,9 +144,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// [`Time::MAX`]) and there is no step.
     pub fn step_until(&mut self, until: Time) -> Option<Step> {
         while self.kernel.halt.is_none() {
-            if let Some(blown) = self.kernel.blown.take() {
+            if let Some(fired_crash) = self.kernel.fired_crash.take() {
                 self.steps += 1;
-                return Some(self.cut_power(blown));
+                return Some(self.cut_power(fired_crash));
             }
             if self.kernel.queue.next_time().is_none_or(|time| time > until) {
                 if until != Time::MAX && until > self.kernel.now {

@@ -7,7 +7,7 @@
 //!   operations of the core that ask. Of the writes of one value, one whose interval lies within those of as many others is not needed:
 //!   one of them is idle and can take its place. Of those that had returned before the core began, one of each value is enough: nothing
 //!   of the core lies between them. A value that nobody in the core asks for matters only to a compare-and-set that was refused; where
-//!   there are many of those, they are stood for by [interference](super::wild), which can do more.
+//!   there are many of those, they are stood for by [interference](super::interference), which can do more.
 //! - *Queues, stacks, priority queues.* Leave out an element with all its operations, and what is left is a history of the same type. So
 //!   only elements matter that the core mentions; every free removal may take any of them.
 //! - *Lists.* A read shows all that is in the list, so what no read of the core shows was not there.

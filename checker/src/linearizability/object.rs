@@ -4,9 +4,9 @@
 //! runs for every step of a search or of a replay knows the model's types; everything else sees these three objects.
 
 use super::budget::Budget;
+use super::interference::interfere;
 use super::search::{self, Outcome};
 use super::timeline::Item;
-use super::wild::interfere;
 use super::witness::{self, WitnessError};
 use crate::history::{History, Operation, OperationId};
 use crate::models::{Compiled, DataType, Misfit, Model, Specification};
@@ -65,7 +65,7 @@ pub(super) trait AnyCompiled {
     /// As [`search::search_drawn`].
     fn search_drawn(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>>;
 
-    /// As [`search`](Self::search), where others may [interfere](super::wild) if `is_wild`.
+    /// As [`search`](Self::search), where others may [interfere](super::interference) if `is_wild`.
     fn search_among_others(self: Box<Self>, items: Vec<Item>, is_wild: bool, budget: &mut Budget<'_>) -> Outcome;
 }
 

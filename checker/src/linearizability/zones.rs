@@ -76,7 +76,7 @@ fn order(cells: &Cells) -> Result<Option<Vec<u32>>, Contradiction> {
     };
     zones.build()?;
     let order = zones.arrange()?;
-    super::misses::place(&zones, order)
+    super::failed_cas::place(&zones, order)
 }
 
 impl<'a> Zones<'a> {

@@ -76,11 +76,11 @@ mod dispatch;
 mod elected_by_quorum;
 mod election_restriction;
 mod election_safety;
+mod enabled;
 mod exactly_once;
 mod ghost;
 mod heartbeat_pause;
 mod index_order;
-mod judged;
 mod leader_append_only;
 mod leader_completeness;
 mod leader_progress;
@@ -110,9 +110,9 @@ mod violation;
 
 use serde::Serialize;
 
+use enabled::EnabledProperties;
+pub use enabled::UnknownProperty;
 use ghost::Ghost;
-use judged::Judged;
-pub use judged::UnknownProperty;
 pub use observation::{At, EntryMark, Observation, Role};
 use violation::Step;
 pub use violation::{Verdict, Violation};
@@ -190,7 +190,7 @@ pub struct Timing {
 #[derive(Clone, Debug, Hash)]
 pub struct Properties {
     ghost: Ghost,
-    judged: Judged,
+    judged: EnabledProperties,
     /// The mirror lost the nodes: a property that is not held broke the order of a log.
     lost: bool,
     election_safety: election_safety::ElectionSafety,
@@ -226,7 +226,7 @@ impl Properties {
     pub fn new(voters: u32) -> Self {
         Self {
             ghost: Ghost::new(voters),
-            judged: Judged::ALL,
+            judged: EnabledProperties::ALL,
             lost: false,
             election_safety: election_safety::ElectionSafety::default(),
             election_restriction: election_restriction::ElectionRestriction::default(),
@@ -309,7 +309,7 @@ impl Properties {
     /// assert!(unknown.to_string().starts_with("no property is called `election-safty`"));
     /// ```
     pub fn only(mut self, names: &[&str]) -> Result<Self, UnknownProperty> {
-        self.judged = Judged::of(names)?;
+        self.judged = EnabledProperties::of(names)?;
         Ok(self)
     }
 

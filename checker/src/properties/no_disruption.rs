@@ -27,7 +27,7 @@ pub const INFO: PropertyInfo = PropertyInfo {
 
 /// What one node has heard in this life.
 #[derive(Clone, Debug, Default, Hash)]
-struct Ear {
+struct HeardState {
     /// Term of the leader that spoke last, and when on the node's own clock.
     leader: Option<(u64, u64)>,
     /// The event in which a candidate asked who was not to be heard, and the term that it asked for.
@@ -42,7 +42,7 @@ pub struct NoDisruption {
     pre_vote: bool,
     timing: Option<Timing>,
     /// By node.
-    ears: Vec<Ear>,
+    heard_states: Vec<HeardState>,
 }
 
 impl NoDisruption {
@@ -51,33 +51,33 @@ impl NoDisruption {
         Self {
             pre_vote,
             timing,
-            ears: Vec::new(),
+            heard_states: Vec::new(),
         }
     }
 
-    fn ear(&mut self, node: u32) -> &mut Ear {
+    fn heard_state(&mut self, node: u32) -> &mut HeardState {
         let place = node as usize;
-        if place >= self.ears.len() {
-            self.ears.resize(place + 1, Ear::default());
+        if place >= self.heard_states.len() {
+            self.heard_states.resize(place + 1, HeardState::default());
         }
-        &mut self.ears[place]
+        &mut self.heard_states[place]
     }
 
     /// The node of this step starts anew.
     pub fn restarted(&mut self, step: Step) {
-        *self.ear(step.node) = Ear::default();
+        *self.heard_state(step.node) = HeardState::default();
     }
 
     /// The leader of `term` spoke to the node of this step at `clock`.
     pub fn leader_heard(&mut self, step: Step, term: u64, clock: u64) {
-        self.ear(step.node).leader = Some((term, clock));
+        self.heard_state(step.node).leader = Some((term, clock));
     }
 
     /// A candidate of `term` asked the node of this step for its vote at `clock`.
     pub fn vote_asked(&mut self, ghost: &Ghost, step: Step, term: u64, clock: u64) {
         let on = self.timing.is_some_and(|timing| timing.check_quorum);
         if on && self.has_leader(ghost, step, clock) {
-            self.ear(step.node).unheard = Some((step.at.event, term));
+            self.heard_state(step.node).unheard = Some((step.at.event, term));
         }
     }
 
@@ -87,7 +87,7 @@ impl NoDisruption {
             return Ok(());
         }
         let own = ghost.node(step.node).term;
-        let message = match self.ear(step.node).leader {
+        let message = match self.heard_state(step.node).leader {
             Some((heard, at)) if heard == own => format!(
                 "node {} granted a pre-vote for term {term} {} after the leader of its term {own} had spoken.",
                 step.node,
@@ -105,7 +105,7 @@ impl NoDisruption {
 
     /// A granted pre-vote for `term` from node `from` reached the node of this step.
     pub fn pre_vote_received(&mut self, step: Step, term: u64, from: u32) {
-        let pre_votes = &mut self.ear(step.node).pre_votes;
+        let pre_votes = &mut self.heard_state(step.node).pre_votes;
         if !pre_votes.contains(&(term, from)) {
             pre_votes.push((term, from));
         }
@@ -114,7 +114,10 @@ impl NoDisruption {
     /// The node of this step is about to enter `term`.
     pub fn entered(&mut self, ghost: &Ghost, step: Step, term: u64) -> Verdict {
         let own = ghost.node(step.node).term;
-        let unheard = self.ears.get(step.node as usize).and_then(|ear| ear.unheard);
+        let unheard = self
+            .heard_states
+            .get(step.node as usize)
+            .and_then(|heard_state| heard_state.unheard);
         if term == own || unheard != Some((step.at.event, term)) {
             return Ok(());
         }
@@ -132,7 +135,7 @@ impl NoDisruption {
         if !self.pre_vote || self.timing.is_none() || told {
             return Ok(());
         }
-        let pre_votes = &mut self.ear(step.node).pre_votes;
+        let pre_votes = &mut self.heard_state(step.node).pre_votes;
         pre_votes.retain(|(asked, _)| *asked >= term);
         let granted = || {
             pre_votes
@@ -159,7 +162,7 @@ impl NoDisruption {
     fn has_leader(&mut self, ghost: &Ghost, step: Step, clock: u64) -> bool {
         let Some(timing) = self.timing else { return false };
         let node = ghost.node(step.node);
-        let heard = self.ear(step.node).leader;
+        let heard = self.heard_state(step.node).leader;
         let recent = |at: u64| clock < at.saturating_add(timing.election_timeout_min);
         node.leads_now() || heard.is_some_and(|(term, at)| term == node.term && recent(at))
     }

@@ -9,7 +9,7 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::history::{self, Seen};
 use checker::history::OperationId;
 use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict};
-use simulator::trace::events::{HistoryVerdict, Judged};
+use simulator::trace::events::{EnabledProperties, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 
 /// Most steps of the search.
@@ -65,9 +65,9 @@ impl<'s> Judgement<'s> {
         world.tell(None, None, || self.told());
     }
 
-    fn told(&self) -> Judged {
+    fn told(&self) -> EnabledProperties {
         let lines = |lines: &[OperationLine]| self.calls(lines.iter().map(|line| line.id));
-        let told = Judged {
+        let told = EnabledProperties {
             model: self.model.name().to_owned(),
             verdict: HistoryVerdict::Linearizable,
             operations: self.report.operations as u64,
@@ -80,14 +80,14 @@ impl<'s> Judgement<'s> {
             details: String::new(),
         };
         match &self.report.verdict {
-            Verdict::Linearizable(witness) => Judged {
+            Verdict::Linearizable(witness) => EnabledProperties {
                 orders: witness
                     .orders()
                     .map(|order| self.calls(order.iter().copied()))
                     .collect(),
                 ..told
             },
-            Verdict::NotLinearizable(refusal) => Judged {
+            Verdict::NotLinearizable(refusal) => EnabledProperties {
                 verdict: HistoryVerdict::NotLinearizable,
                 orders: vec![self.calls(refusal.legal_prefix.iter().copied())],
                 stuck: Some(self.seen.call(refusal.stuck.id)),
@@ -97,7 +97,7 @@ impl<'s> Judgement<'s> {
                 details: refusal.to_string(),
                 ..told
             },
-            Verdict::Unknown(unfinished) => Judged {
+            Verdict::Unknown(unfinished) => EnabledProperties {
                 verdict: HistoryVerdict::Undecided,
                 sentence: unfinished.to_string(),
                 ..told

@@ -4,7 +4,7 @@ use super::{Alone, Given, LINEARIZABLE, Phase, Run, RunOptions, Steering};
 use crate::draw::Draw;
 use crate::nemesis::{self, Triggers};
 use crate::scenario::{Flip, Flips, Scenario};
-use crate::setup::{self, Making};
+use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
 use crate::system::{self as registered, Cluster, System};
 use crate::workloads::history::Effects;
@@ -32,14 +32,14 @@ pub(super) fn prepared<'a, S: System>(
         (None, None) => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
     let is_own = steering.plan.is_none() && course.is_none();
-    let making = Making {
+    let inputs = WorldInputs {
         seed,
         chance,
         course,
         bug: options.bug,
         trace: options.trace,
     };
-    let world = setup::world(system, (scenario, draw), plan, making, steering.sink.take())?;
+    let world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
     let info = registered::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
     let mut triggers = match course {

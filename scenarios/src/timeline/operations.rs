@@ -8,7 +8,7 @@ use super::{Row, Timeline};
 use checker::history::{History, Op, Output, Value as Text};
 use serde_json::Value;
 use simulator::TraceEvent;
-use simulator::trace::events::{HistoryVerdict, Judged, Meaning};
+use simulator::trace::events::{EnabledProperties, HistoryVerdict, Meaning};
 use std::collections::BTreeMap;
 
 /// Longest text of a value, in characters.
@@ -283,7 +283,12 @@ fn fits(op: &Op<Text<'_>>, output: &Output<Text<'_>>) -> bool {
 
 /// Marks the operations as the run judged them.
 fn place(timeline: &Timeline<'_>, found: &mut Operations) {
-    let Some(judged) = timeline.events.iter().rev().find_map(|event| Judged::read(event)) else {
+    let Some(judged) = timeline
+        .events
+        .iter()
+        .rev()
+        .find_map(|event| EnabledProperties::read(event))
+    else {
         return;
     };
     let calls = found.list.iter().enumerate();

@@ -61,7 +61,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             "process: the main file of {node} keeps its name"
         );
         // Nothing that the process does any more happens, and it must not notice.
-        if self.blown.is_some() {
+        if self.fired_crash.is_some() {
             return true;
         }
         if self.nodes[node.index()].files.get(from).is_none() {
@@ -92,22 +92,23 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     /// Whether the power fails at what the node does with its disk now, or has failed before.
     fn is_cut(&mut self, node: NodeId) -> bool {
-        self.blown.is_some() || self.fuses > 0 && self.burn(node).is_some_and(|fuse| fuse.part == 0)
+        self.fired_crash.is_some()
+            || self.armed_crashes > 0 && self.count_operation(node).is_some_and(|crash| crash.part == 0)
     }
 
     /// How much of a write is made: all of it, unless the power fails at it or has failed before.
     #[inline]
     fn made<'b>(&mut self, node: NodeId, bytes: &'b [u8]) -> Option<&'b [u8]> {
-        if self.blown.is_some() {
+        if self.fired_crash.is_some() {
             return None;
         }
-        if self.fuses == 0 {
+        if self.armed_crashes == 0 {
             return Some(bytes);
         }
-        let Some(fuse) = self.burn(node) else {
+        let Some(crash) = self.count_operation(node) else {
             return Some(bytes);
         };
-        let kept = fuse.of(bytes.len());
+        let kept = crash.of(bytes.len());
         if kept > 0 && kept < bytes.len() {
             self.exposure.add(FaultClass::CutWrite);
         }
@@ -154,12 +155,16 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     /// Completes the oldest sync under way of a file, fails it, or lets it lie; nothing to tell if the power fails at that.
     pub fn end_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {
-        let fuse = if self.fuses > 0 { self.burn(node) } else { None };
-        if fuse.is_some_and(|fuse| fuse.part == 0) {
+        let crash = if self.armed_crashes > 0 {
+            self.count_operation(node)
+        } else {
+            None
+        };
+        if crash.is_some_and(|crash| crash.part == 0) {
             return None;
         }
         let done = self.conclude_sync(node, file)?;
-        fuse.is_none().then_some(done)
+        crash.is_none().then_some(done)
     }
 
     fn conclude_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {

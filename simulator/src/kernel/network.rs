@@ -40,7 +40,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     #[inline]
     fn transmit(&mut self, parcel: Parcel<M, Q, R>) {
-        if self.blown.is_some() {
+        if self.fired_crash.is_some() {
             return;
         }
         let (from, to) = parcel.ends();

@@ -12,7 +12,7 @@ use serde_json::json;
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     /// Starts a piece of work; it is done after those that were started before it.
     pub fn start_work(&mut self, node: NodeId, token: u64) {
-        if self.blown.is_some() {
+        if self.fired_crash.is_some() {
             return;
         }
         let cause = self.note(Some(node.into()), "work", || json!({ "token": token }));

@@ -318,7 +318,7 @@ vocabulary! {
     }
 
     /// What clients saw was held against a model, and this came of it.
-    Judged = "history" {
+    EnabledProperties = "history" {
         /// The model.
         pub model: String,
         /// What came of it.

@@ -303,7 +303,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.restore(None);
         self.kernel.forget();
         self.mend_disks();
-        self.kernel.take_fuses();
+        self.kernel.disarm_crashes();
         self.kernel.work = Latency::default();
         for node in self.nodes() {
             self.kernel.nodes[node.index()].crash_loop = None;

@@ -8,7 +8,7 @@ use crate::event::Event;
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
 use crate::id::NodeId;
-use crate::kernel::{Blown, CrashLoop, Fuse};
+use crate::kernel::{ArmedCrash, CrashLoop, FiredCrash};
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::Duration;
@@ -23,18 +23,18 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         restart_after: Option<Duration>,
         action: &FaultAction,
     ) -> Step {
-        let fuse = Fuse {
+        let crash = ArmedCrash {
             skip,
             part,
             restart_after,
         };
-        self.kernel.put_fuse(node, fuse);
+        self.kernel.arm_crash(node, crash);
         self.record(Some(node), "disk", StepKind::DiskStruck, || describe(action))
     }
 
     /// The power of a node has failed at a disk operation: its process is killed before anything else happens.
     #[cold]
-    pub(in crate::world) fn cut_power(&mut self, Blown { node, restart_after }: Blown) -> Step {
+    pub(in crate::world) fn cut_power(&mut self, FiredCrash { node, restart_after }: FiredCrash) -> Step {
         self.kernel.exposure.add(FaultClass::Crash);
         self.fold(Entry::PowerCut, Some(node));
         let fields = || json!({ "action": "crash-at-disk", "restart_after": restart_after });

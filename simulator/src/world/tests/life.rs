@@ -17,13 +17,13 @@ fn cut_at(skip: u32, part: u32) -> World<Probe, Teller> {
     let mut config = config(3);
     config.disk.sync = Latency::fixed(ms(2));
     config.disk.lost = Ratio::ZERO;
-    let fuse = FaultAction::CrashAtDisk {
+    let crash = FaultAction::CrashAtDisk {
         target: TARGET,
         skip,
         part,
         restart_after: Some(ms(20)),
     };
-    plan(&mut config, 1, fuse);
+    plan(&mut config, 1, crash);
     let ops = [
         write(0, b"abcd"),
         write(4, b"efgh"),
@@ -75,13 +75,13 @@ fn a_completion_that_nobody_was_told_of_is_durable_and_one_before_it_is_not() {
     let durable = |part| {
         let mut config = config(3);
         config.disk.lost = Ratio::ONE;
-        let fuse = FaultAction::CrashAtDisk {
+        let crash = FaultAction::CrashAtDisk {
             target: TARGET,
             skip: 2,
             part,
             restart_after: None,
         };
-        plan(&mut config, 1, fuse);
+        plan(&mut config, 1, crash);
         let mut world = world(config, 1, &[(5, 0, &[write(0, b"abcd"), Op::Sync(1)])]);
         world.run_until(at(100));
         world.disk(N0).len()

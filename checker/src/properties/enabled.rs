@@ -20,9 +20,9 @@ fn names() -> String {
 
 /// The properties that are held: bit `i` stands for `PROPERTIES[i]`.
 #[derive(Clone, Copy, Debug, Hash)]
-pub struct Judged(u64);
+pub struct EnabledProperties(u64);
 
-impl Judged {
+impl EnabledProperties {
     pub const ALL: Self = Self(u64::MAX);
 
     pub fn of(names: &[&str]) -> Result<Self, UnknownProperty> {

@@ -4,11 +4,11 @@
 //! grows with its call; a value that is written once holds one stretch of the order, so at most one stretch is jumped over;
 //! and a miss put as early as possible leaves the most room to those called after it has returned.
 //!
-//! Owns the gaps; what happens when there is none is decided by the caller's contradictions, or by [`windows`](super::windows).
+//! Owns the gaps; what happens when there is none is decided by the caller's contradictions, or by [`local_repair`](super::local_repair).
 
+use super::local_repair::{self, UnplacedCas};
 use super::lower::{Cells, NONE, What};
 use super::portfolio::Contradiction;
-use super::windows::{self, Homeless};
 use super::zones::Zones;
 
 /// `order` with the misses in it. `None`: some miss has no gap, although no three operations contradict each other.
@@ -32,7 +32,7 @@ pub(super) fn place(zones: &Zones<'_>, order: Vec<u32>) -> Result<Option<Vec<u32
             return Err(contradiction);
         }
     }
-    Ok(windows::arrange(cells, &order, &placed, &homeless))
+    Ok(local_repair::arrange(cells, &order, &placed, &homeless))
 }
 
 /// The gaps of an order: gap `p` is before its `p`-th operation.
@@ -82,7 +82,7 @@ impl<'a> Gaps<'a> {
     }
 
     /// `(gap, miss)` by call, and the misses without a gap.
-    fn fill(&self, misses: &[u32]) -> (Vec<(u32, u32)>, Vec<Homeless>) {
+    fn fill(&self, misses: &[u32]) -> (Vec<(u32, u32)>, Vec<UnplacedCas>) {
         let (mut placed, mut homeless) = (Vec::with_capacity(misses.len()), Vec::new());
         let mut earliest = 0;
         // No miss called after another had returned comes before it. Only those that had to jump can be in the way.
@@ -112,7 +112,7 @@ impl<'a> Gaps<'a> {
             }
             if gap > self.order.len() || self.called[gap] > op.returned {
                 let last = self.called.partition_point(|&called| called <= op.returned);
-                homeless.push(Homeless {
+                homeless.push(UnplacedCas {
                     miss,
                     first: earliest,
                     last: last.saturating_sub(1).max(earliest),

@@ -27,30 +27,35 @@ const STEPS_MAX: u64 = 1 << 16;
 
 /// A miss without a gap, and the gaps that real time allows it.
 #[derive(Clone, Copy)]
-pub(super) struct Homeless {
+pub(super) struct UnplacedCas {
     pub(super) miss: u32,
     pub(super) first: usize,
     pub(super) last: usize,
 }
 
-/// `order` with all misses: those `placed` as `(gap, miss)`, sorted, and the homeless ones. `None` when that was not found.
-pub(super) fn arrange(cells: &Cells, order: &[u32], placed: &[(u32, u32)], homeless: &[Homeless]) -> Option<Vec<u32>> {
+/// `order` with all misses: those `placed` as `(gap, miss)`, sorted, and the unplaced ones. `None` when that was not found.
+pub(super) fn arrange(
+    cells: &Cells,
+    order: &[u32],
+    placed: &[(u32, u32)],
+    unplaced: &[UnplacedCas],
+) -> Option<Vec<u32>> {
     let mut merged = Vec::with_capacity(cells.ops.len());
     let mut breakers = breakers(cells, order);
-    let mut homeless: Vec<Homeless> = homeless.to_vec();
-    homeless.sort_unstable_by_key(|homeless| homeless.first);
+    let mut unplaced: Vec<UnplacedCas> = unplaced.to_vec();
+    unplaced.sort_unstable_by_key(|unplaced| unplaced.first);
     let mut misses = placed.iter().peekable();
     let mut copied = 0;
     let mut next = 0;
-    while next < homeless.len() {
+    while next < unplaced.len() {
         let mut reach = REACH;
         let (piece, start, end, after) = loop {
-            let start = block_start(cells, order, homeless[next].first.saturating_sub(reach)).max(copied);
-            let mut end = homeless[next].last;
+            let start = block_start(cells, order, unplaced[next].first.saturating_sub(reach)).max(copied);
+            let mut end = unplaced[next].last;
             let mut after = next;
             // Others that want to be in the same piece.
-            while after < homeless.len() && homeless[after].first <= end + reach {
-                end = end.max(homeless[after].last);
+            while after < unplaced.len() && unplaced[after].first <= end + reach {
+                end = end.max(unplaced[after].last);
                 after += 1;
             }
             let end = block_end(cells, order, (end + reach).min(order.len()));
@@ -59,7 +64,7 @@ pub(super) fn arrange(cells: &Cells, order: &[u32], placed: &[(u32, u32)], homel
                 .take_while(|&&(gap, _)| (gap as usize) < end);
             let with = own
                 .map(|&(_, miss)| miss)
-                .chain(homeless[next..after].iter().map(|homeless| homeless.miss));
+                .chain(unplaced[next..after].iter().map(|unplaced| unplaced.miss));
             let ops: Vec<u32> = order[start..end].iter().copied().chain(with).collect();
             match arranged(cells, held(cells, order, start), &ops, &breakers) {
                 Some(piece) => break (piece, start, end, after),
