@@ -1,13 +1,14 @@
-//! What a check costs on large histories: CPU time and peak memory of the check alone, the history in memory and parsing apart.
+//! What a check costs on large histories: CPU time and peak memory of the check alone, the history in memory and
+//! parsing apart.
 //!
-//! `make bench-checker` runs every row; `cargo bench -p checker --bench linearizability -- WORD…` those whose names contain one of
-//! the words, and `smoke` stands for those of at most 10,000 operations. Each row is a process of its own. A row that ends as
-//! *unknown* ran out of its default budget; its time is that of the whole budget. `--seeds N` makes each row N times, of N seeds, and
-//! gives the median and the worst time, and how many were unknown.
+//! `make bench-checker` runs every row; `cargo bench -p checker --bench linearizability -- WORD…` those whose names
+//! contain one of the words, and `smoke` stands for those of at most 10,000 operations. Each row is a process of its
+//! own. A row that ends as *unknown* ran out of its default budget; its time is that of the whole budget. `--seeds N`
+//! makes each row N times, of N seeds, and gives the median and the worst time, and how many were unknown.
 //!
-//! The histories come from `tests/support/long.rs`, the same for everybody: clients take turns at random, and a broken one has a
-//! single stale answer. Names: `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`, and `isolation-LEVEL-TRANSACTIONS` for transactions
-//! over lists at a level of isolation, from `tests/support/appends.rs`.
+//! The histories come from `tests/support/long.rs`, the same for everybody: clients take turns at random, and a broken
+//! one has a single stale answer. Names: `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`, and
+//! `isolation-LEVEL-TRANSACTIONS` for transactions over lists at a level of isolation, from `tests/support/appends.rs`.
 
 // A benchmark is about the time that passes, and divides.
 #![allow(clippy::float_arithmetic, missing_docs)]
@@ -222,7 +223,8 @@ fn peak() -> Option<u64> {
 
 fn measure(row: Row, seed: u64) -> String {
     let Long { history, order } = long::history(row.shape, seed);
-    // What the generator took is no part of the peak. Where that cannot be reset, the peak is too high and never too low.
+    // What the generator took is no part of the peak. Where that cannot be reset, the peak is too high and never too
+    // low.
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let guide = Guide {
         order: row.is_guided.then_some(&order[..]),

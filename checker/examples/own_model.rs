@@ -1,7 +1,7 @@
 //! Checks a history file against a model of one's own: `own_model HISTORY`.
 //!
-//! The object is a rate limiter: `acquire` is granted (an integer) at most three times, then refused (null), until `write`
-//! refills it. Nothing but `checker` is needed.
+//! The object is a rate limiter: `acquire` is granted (an integer) at most three times, then refused (null), until
+//! `write` refills it. Nothing but `checker` is needed.
 
 use std::process::ExitCode;
 

@@ -1,7 +1,8 @@
 //! Every order of a few operations, carried out on the plain specification: the judge of the judges.
 //!
-//! Owns the definition of linearizability as one would write it on a blackboard, without a single short cut that would have to
-//! be argued for. It takes time that grows with the factorial of the operations: for tests, and for the few operations of a core.
+//! Owns the definition of linearizability as one would write it on a blackboard, without a single short cut that would
+//! have to be argued for. It takes time that grows with the factorial of the operations: for tests, and for the few
+//! operations of a core.
 
 use crate::history::{History, OperationId};
 use crate::models::Model;
@@ -9,8 +10,8 @@ use crate::models::Model;
 /// Most operations of one key that [`is_linearizable`] takes on.
 pub const OPERATIONS_MAX: usize = 12;
 
-/// Whether some order of the operations of each key, all completed ones and any of the others, respects real time and is one
-/// that `model` can carry out.
+/// Whether some order of the operations of each key, all completed ones and any of the others, respects real time and
+/// is one that `model` can carry out.
 ///
 /// # Panics
 ///

@@ -1,14 +1,17 @@
 //! Less than linearizability, on request: sequential consistency, and reads that may be stale within a bound.
 //!
-//! *Sequential consistency* (Lamport 1979) asks for one order of all operations that answers as the model does and keeps the order of
-//! each client's own operations; real time does not matter. Unlike linearizability it is not local: each key alone may be
-//! consistent and all together not, so the search runs over all keys at once. What is linearizable is sequentially consistent; only
-//! the rest is searched, in the worst case exponentially in the number of clients.
+//! *Sequential consistency* (Lamport 1979) asks for one order of all operations that answers as the model does and
+//! keeps the order of each client's own operations; real time does not matter. Unlike linearizability it is not local:
+//! each key alone may be consistent and all together not, so the search runs over all keys at once. What is
+//! linearizable is sequentially consistent; only the rest is searched, in the worst case exponentially in the number of
+//! clients.
 //!
-//! *Bounded staleness* lets an operation that changes nothing be answered as it might have been up to a bound earlier than its call:
-//! what a follower may answer that lags at most so far. It is linearizability of the history with those calls moved.
+//! *Bounded staleness* lets an operation that changes nothing be answered as it might have been up to a bound earlier
+//! than its call: what a follower may answer that lags at most so far. It is linearizability of the history with those
+//! calls moved.
 //!
-//! An operation of unknown outcome may take effect at any moment after those of its client that came before it, or never.
+//! An operation of unknown outcome may take effect at any moment after those of its client that came before it, or
+//! never.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,8 +29,9 @@ fn is_read(op: Op<Atom>) -> bool {
     matches!(op, Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. })
 }
 
-/// `history`, in which every read may have been answered up to `bound` before its call. Identifiers stay the same. Where the times of the
-/// history are the places of events that have times of their own, as in Jepsen's files, `bound` is in nanoseconds.
+/// `history`, in which every read may have been answered up to `bound` before its call. Identifiers stay the same.
+/// Where the times of the history are the places of events that have times of their own, as in Jepsen's files, `bound`
+/// is in nanoseconds.
 pub fn with_stale_reads(history: &History, bound: u64) -> History {
     let mut stale = history.clone();
     let has_event_times = history.has_event_times();

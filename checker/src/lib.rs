@@ -58,8 +58,8 @@
 //! | `unique-ids` | generate | none is given out | the identifier |
 //! | `versioned-register` | read, write, cas | version 0 of null | a read: the version and the value |
 //!
-//! A model of your own is a type with five short functions, [`models::Sequential`]; with a compact form, for speed, it is a
-//! [`models::Model`].
+//! A model of your own is a type with five short functions, [`models::Sequential`]; with a compact form, for speed, it
+//! is a [`models::Model`].
 
 pub mod brute;
 mod budget;

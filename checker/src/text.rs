@@ -1,7 +1,7 @@
 //! Text for reports and drawings.
 
-/// `text` in lines of at most `width` columns, as far as its words allow, each after `indent`; lines after the first a step
-/// further in when there is an indent.
+/// `text` in lines of at most `width` columns, as far as its words allow, each after `indent`; lines after the first a
+/// step further in when there is an indent.
 pub(crate) fn wrapped(text: &str, width: usize, indent: &str) -> String {
     let mut lines = String::from(indent);
     let mut column = indent.chars().count();

@@ -1,5 +1,5 @@
-//! Anomalies that are planted in correct histories are found at the levels that forbid them, and at no other. Each has its
-//! name and its shortest cycle.
+//! Anomalies that are planted in correct histories are found at the levels that forbid them, and at no other. Each has
+//! its name and its shortest cycle.
 
 mod support;
 
@@ -34,7 +34,8 @@ fn found(history: &History, level: Level) -> Vec<Anomaly> {
     }
 }
 
-/// Transactions in a ring: each depends on the one before it by the edge of its place, through a key of that edge's own.
+/// Transactions in a ring: each depends on the one before it by the edge of its place, through a key of that edge's
+/// own.
 fn ring(edges: &[&str]) -> Vec<Txn> {
     let mut txns = vec![(Vec::new(), Vec::new()); edges.len() + 1];
     for (from, edge) in edges.iter().enumerate() {

@@ -10,7 +10,8 @@ use support::{oracle, small};
 
 const SLICE: u64 = 600;
 
-/// Whether some order of `rest` that begins in `states` answers as `model` does; one that precedes another comes before it.
+/// Whether some order of `rest` that begins in `states` answers as `model` does; one that precedes another comes before
+/// it.
 fn has_order<M: Model>(
     history: &History,
     model: &M,

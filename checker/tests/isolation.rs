@@ -1,4 +1,5 @@
-//! Levels of isolation against brute force: on tiny histories every order of the transactions is tried by the definition of the level.
+//! Levels of isolation against brute force: on tiny histories every order of the transactions is tried by the
+//! definition of the level.
 
 mod support;
 
@@ -31,7 +32,8 @@ struct Txn {
 
 type State = BTreeMap<usize, Vec<i64>>;
 
-/// Transactions of a database that is more or less isolated: each reads at one moment and writes at another, and now and then an answer is bent.
+/// Transactions of a database that is more or less isolated: each reads at one moment and writes at another, and now
+/// and then an answer is bent.
 fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
     let mut draws = Draws::new(seed);
     let count = 2 + draws.below(4) as usize;
@@ -392,7 +394,8 @@ impl Brute<'_> {
         order.iter().all(kept)
     }
 
-    /// What a read has seen of others: `None` where it contradicts what the transaction itself did; `Some(None)`: nothing new.
+    /// What a read has seen of others: `None` where it contradicts what the transaction itself did; `Some(None)`:
+    /// nothing new.
     fn outside(
         &self,
         key: usize,
@@ -438,7 +441,8 @@ impl Brute<'_> {
         }
     }
 
-    /// Who wrote the version `read` of `key` last, within the order of commits; the start wrote the empty one. `None`: nobody did.
+    /// Who wrote the version `read` of `key` last, within the order of commits; the start wrote the empty one. `None`:
+    /// nobody did.
     fn wrote_last(&self, order: &[usize], reader: usize, key: usize, read: &[i64]) -> Option<Option<usize>> {
         let Some(&last) = read.last() else {
             return Some(None);
@@ -525,7 +529,8 @@ fn compare(seeds: std::ops::Range<u64>) {
     }
 }
 
-/// The names and sentences of what is wrong with transactions, each of one client after another: `(client, steps, answer)`.
+/// The names and sentences of what is wrong with transactions, each of one client after another:
+/// `(client, steps, answer)`.
 fn anomalies(level: Level, txns: &[(u32, &str, &str)]) -> Vec<(&'static str, String)> {
     let line = |(place, (client, steps, answer)): (usize, &(u32, &str, &str))| {
         let (call, end) = (2 * place, 2 * place + 1);

@@ -1,6 +1,8 @@
-//! Real histories, recorded from etcd, RethinkDB, MongoDB and a key-value lab, with the verdicts of their own test suites.
+//! Real histories, recorded from etcd, RethinkDB, MongoDB and a key-value lab, with the verdicts of their own test
+//! suites.
 //!
-//! They are not part of the repository: the test looks for them beside the workspace, and says so when they are not there.
+//! They are not part of the repository: the test looks for them beside the workspace, and says so when they are not
+//! there.
 
 use std::fs;
 use std::io::BufReader;

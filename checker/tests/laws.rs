@@ -1,7 +1,7 @@
 //! Every part of every refusal against brute force, of all models, on histories of all sizes.
 //!
-//! The suite checks a slice; `make fuzz-checker` holds 10,000 small and as many large refusals of each model to the laws of
-//! `support/laws.rs`.
+//! The suite checks a slice; `make fuzz-checker` holds 10,000 small and as many large refusals of each model to the
+//! laws of `support/laws.rs`.
 
 mod support;
 
@@ -26,7 +26,8 @@ struct Seen {
     refused: u64,
     linearizable: u64,
     unknown: u64,
-    /// Refusals of which every question was answered; cores that are said to be minimal; moments that are said to be the first.
+    /// Refusals of which every question was answered; cores that are said to be minimal; moments that are said to be
+    /// the first.
     whole: u64,
     minimal: u64,
     first: u64,
@@ -208,7 +209,8 @@ fn refusals_of_larger_histories_obey_the_laws() {
     }
 }
 
-/// Where the first impossible return is not found out within the budget, a core may be complete before the one that was reached.
+/// Where the first impossible return is not found out within the budget, a core may be complete before the one that was
+/// reached.
 #[test]
 fn what_is_stuck_is_in_the_core_wherever_the_search_ended() {
     for (model, seed) in [("queue", 4_294_974_103), ("mutex", 4_294_973_897)] {
@@ -216,7 +218,8 @@ fn what_is_stuck_is_in_the_core_wherever_the_search_ended() {
     }
 }
 
-/// With hardly any budget nothing can be searched: whatever a fast method proves is refused all the same, and no core is named.
+/// With hardly any budget nothing can be searched: whatever a fast method proves is refused all the same, and no core
+/// is named.
 #[test]
 fn what_a_method_proves_is_refused_without_a_core_that_nobody_could_show() {
     for model in ["register", "cas-register", "queue", "stack", "priority-queue"] {

@@ -1,5 +1,5 @@
-//! Histories that are told call by call: each is refused at the event at which the check of all that is known refuses it first, or
-//! not at all.
+//! Histories that are told call by call: each is refused at the event at which the check of all that is known refuses
+//! it first, or not at all.
 
 mod support;
 
@@ -70,7 +70,8 @@ impl Visitor for Tell<'_> {
     }
 }
 
-/// Checks what was known of a history after each of its returns, as a whole each time: in flight means that no answer is known.
+/// Checks what was known of a history after each of its returns, as a whole each time: in flight means that no answer
+/// is known.
 struct Whole<'h>(&'h History);
 
 impl Visitor for Whole<'_> {

@@ -337,7 +337,8 @@ fn what_was_done_to_the_system_stands_beside_the_core_and_as_bands_in_the_pictur
     assert!(svg.contains("start-&lt;cut&gt; [4, 7]"), "{svg}");
 }
 
-/// Operations of two keys in turn, so many that they are not replayed at one go: what a key holds, and the latest call, go on.
+/// Operations of two keys in turn, so many that they are not replayed at one go: what a key holds, and the latest call,
+/// go on.
 #[test]
 fn a_long_witness_is_verified_key_by_key() {
     let mut history = History::new();
@@ -370,7 +371,8 @@ fn a_long_witness_is_verified_key_by_key() {
         let early = id(2 * place - 1);
         assert_eq!(
             verify(&|[_, order]| order.swap(place - 1, place)),
-            // A read before its write is refused before the write comes; a write before an earlier read comes too early.
+            // A read before its write is refused before the write comes; a write before an earlier read comes too
+            // early.
             Err(if place % 2 == 0 {
                 WitnessError::Late { id: early }
             } else {

@@ -1,5 +1,5 @@
-//! Judges, each state of one once. A judge may be large, so only those are kept whole that a state of the frontier still needs; of the others
-//! their numbers are.
+//! Judges, each state of one once. A judge may be large, so only those are kept whole that a state of the frontier
+//! still needs; of the others their numbers are.
 
 use crate::System;
 use crate::table::{Map, fingerprint, number_of};

@@ -1,8 +1,10 @@
-//! All runs of a few sans-IO nodes, searched to the end: every order in which messages arrive, timers end, disks are done and nodes crash.
+//! All runs of a few sans-IO nodes, searched to the end: every order in which messages arrive, timers end, disks are
+//! done and nodes crash.
 //!
-//! This is model checking of the code itself: the [`System`] says what may happen to a node and runs the real thing, and its judge holds the
-//! real properties. Time is only who may act next. What there is to find within the [`Bounds`] is found, by the shortest way to it; where
-//! nothing is, that is said of all states and not of those that somebody happened to draw.
+//! This is model checking of the code itself: the [`System`] says what may happen to a node and runs the real thing,
+//! and its judge holds the real properties. Time is only who may act next. What there is to find within the [`Bounds`]
+//! is found, by the shortest way to it; where nothing is, that is said of all states and not of those that somebody
+//! happened to draw.
 //!
 //! Two nodes that add up what they are told, and a rule that they break together:
 //!

@@ -1,6 +1,7 @@
 //! The messages under way, as sets that many states share.
 //!
-//! A message that nobody ever delivers is a lost one, so losses need no step of their own. What else a network may do, the [`Repeats`] say.
+//! A message that nobody ever delivers is a lost one, so losses need no step of their own. What else a network may do,
+//! the [`Repeats`] say.
 
 use crate::table::{Map, Table, number_of};
 

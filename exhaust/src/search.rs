@@ -1,7 +1,8 @@
 //! The search: breadth first, so that the first violation has the shortest path that there is.
 //!
-//! A state is a few numbers, by which its parts are found: what each node is, what is under way, what the judge remembers. A node of the
-//! system is run once for each of its own states and each thing that happens to it there, however many states of the whole have both.
+//! A state is a few numbers, by which its parts are found: what each node is, what is under way, what the judge
+//! remembers. A node of the system is run once for each of its own states and each thing that happens to it there,
+//! however many states of the whole have both.
 
 mod path;
 
@@ -30,8 +31,9 @@ pub struct Bounds {
     pub repeats: Repeats,
     /// The most steps of a run.
     pub depth: Option<u32>,
-    /// Whether every step counts. If not, a message that a node sends again and again without any change to itself is under way as soon as
-    /// it can be: there are far fewer states, no violation is missed, and the way to one may be a little longer than it must be.
+    /// Whether every step counts. If not, a message that a node sends again and again without any change to itself is
+    /// under way as soon as it can be: there are far fewer states, no violation is missed, and the way to one may be a
+    /// little longer than it must be.
     pub is_exact: bool,
 }
 
@@ -123,7 +125,8 @@ pub struct Search<'s, S: System> {
     /// (node, cause) → what comes of it.
     changes: Map<(u32, u32), Change>,
     network: Network,
-    /// (node, set of messages) → where `arrivals` has those of them that make a difference to the node or to what is under way.
+    /// (node, set of messages) → where `arrivals` has those of them that make a difference to the node or to what is
+    /// under way.
     effective: Map<(u32, u32), (u32, u32)>,
     arrivals: Vec<u32>,
     judges: Judges<S>,
@@ -200,7 +203,8 @@ impl<'s, S: System> Search<'s, S> {
         self.origins.push((0, 0));
     }
 
-    /// Searches until there is nothing left, something is wrong, or `goes_on` says no; it is asked every few thousand states.
+    /// Searches until there is nothing left, something is wrong, or `goes_on` says no; it is asked every few thousand
+    /// states.
     pub fn run(&mut self, mut goes_on: impl FnMut(&Progress) -> bool) -> Ending<S::Violation> {
         let mut frontier = vec![(0, self.initial)];
         while !frontier.is_empty() {
@@ -277,8 +281,9 @@ impl<'s, S: System> Search<'s, S> {
         Ok(())
     }
 
-    /// The state with all messages under way that the nodes send without any change to themselves, and where it comes from; `None` if that is
-    /// a state which is known. Messages stay under way here, and may be late for ever: whatever can happen without these can happen with them.
+    /// The state with all messages under way that the nodes send without any change to themselves, and where it comes
+    /// from; `None` if that is a state which is known. Messages stay under way here, and may be late for ever: whatever
+    /// can happen without these can happen with them.
     fn with_all_answers(
         &mut self,
         movable: usize,
@@ -314,8 +319,8 @@ impl<'s, S: System> Search<'s, S> {
         Ok(is_new.then_some((origin, state)))
     }
 
-    /// Where `arrivals` has the messages of this set that make a difference when they reach a node in this state. One that makes none, or
-    /// stays away for ever, leads to nothing that is not possible without.
+    /// Where `arrivals` has the messages of this set that make a difference when they reach a node in this state. One
+    /// that makes none, or stays away for ever, leads to nothing that is not possible without.
     fn effective(&mut self, node: usize, state: u32, under_way: u32) -> Range<usize> {
         if let Some((from, to)) = self.effective.get(&(state, under_way)) {
             return *from as usize..*to as usize;
@@ -340,8 +345,8 @@ impl<'s, S: System> Search<'s, S> {
         from..to
     }
 
-    /// The nodes to which something may happen: all, or, where they differ only in their numbers, those that have moved and the first that
-    /// has not. Each run has a twin in which the nodes first move in the order of their numbers.
+    /// The nodes to which something may happen: all, or, where they differ only in their numbers, those that have moved
+    /// and the first that has not. Each run has a twin in which the nodes first move in the order of their numbers.
     fn movable(&self, state: &State) -> usize {
         let nodes = self.system.nodes();
         if !self.system.is_symmetric() {

@@ -4,14 +4,16 @@ use std::hash::Hash;
 
 /// A few nodes that are state machines without input and output of their own, and somebody who judges what they do.
 ///
-/// Equal hashes must mean equal futures: two nodes with the same hash deal alike with whatever comes, and two judges with the same hash
-/// judge alike whatever they hear. What makes no difference should be left out of a hash, since it would make one state into many.
+/// Equal hashes must mean equal futures: two nodes with the same hash deal alike with whatever comes, and two judges
+/// with the same hash judge alike whatever they hear. What makes no difference should be left out of a hash, since it
+/// would make one state into many.
 pub trait System {
     /// All that a node is, in memory and on its disk.
     type Node: Hash;
     /// A message from one node to another.
     type Message: Hash;
-    /// What may happen to a node beside a message that reaches it: its timer ends, its disk is done, it crashes, a client asks.
+    /// What may happen to a node beside a message that reaches it: its timer ends, its disk is done, it crashes, a
+    /// client asks.
     type Act: Copy + Eq + Hash;
     /// What a node lets be seen of one step.
     type Notes: Hash;
@@ -41,8 +43,8 @@ pub trait System {
     /// Who judges, before anything has happened.
     fn judge(&self) -> Self::Judge;
 
-    /// Tells the judge what was seen of `node` in one step. Numbers of events rise along every run, from 0 as the nodes start; along the
-    /// run that is found to be wrong, they are those of its steps.
+    /// Tells the judge what was seen of `node` in one step. Numbers of events rise along every run, from 0 as the nodes
+    /// start; along the run that is found to be wrong, they are those of its steps.
     ///
     /// # Errors
     /// What must not happen, if it has happened.
@@ -54,8 +56,8 @@ pub trait System {
         notes: &Self::Notes,
     ) -> Result<(), Self::Violation>;
 
-    /// Whether the nodes differ in nothing but their numbers. Then of all runs that are the same but for the numbers of the nodes, one is
-    /// enough.
+    /// Whether the nodes differ in nothing but their numbers. Then of all runs that are the same but for the numbers of
+    /// the nodes, one is enough.
     fn is_symmetric(&self) -> bool {
         false
     }

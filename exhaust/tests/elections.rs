@@ -1,5 +1,5 @@
-//! A small election, searched: each node asks the others for their votes, and has one vote. What may be wrong with it is found by the
-//! shortest way, and what is not wrong is known of all runs.
+//! A small election, searched: each node asks the others for their votes, and has one vote. What may be wrong with it
+//! is found by the shortest way, and what is not wrong is known of all runs.
 
 use exhaust::{Bounds, Ending, Happened, Progress, QUOTAS, Quota, Repeats, Search, Step, System};
 

@@ -285,7 +285,8 @@ impl Progress {
             .after(mutate!(self, HeartbeatBackoffUncapped, bounded => pause))
     }
 
-    /// See `same`. Rounds matter where the leader `confirms` reads or a lease by them, unanswered heartbeats where they become rarer.
+    /// See `same`. Rounds matter where the leader `confirms` reads or a lease by them, unanswered heartbeats where they
+    /// become rarer.
     pub(crate) fn distinguish<H: Hasher>(&self, config: &Config, now: Time, confirms: bool, state: &mut H) {
         let Self {
             id,

@@ -1,4 +1,5 @@
-//! When two servers are the same: for a search through all that may happen to a cluster, which goes on from each state once.
+//! When two servers are the same: for a search through all that may happen to a cluster, which goes on from each state
+//! once.
 //!
 //! `Hash` of a [`Raft`] covers what the server may ever act on, and nothing else. Left out are
 //! - the time: only how long ago something was counts, and only where a setting makes the server look at that;
@@ -6,8 +7,8 @@
 //! - the names of writes: they are told apart by their order;
 //! - in which order votes came.
 //!
-//! Each `distinguish` takes its structure apart field by field, so a new field does not compile before somebody has decided whether it
-//! matters.
+//! Each `distinguish` takes its structure apart field by field, so a new field does not compile before somebody has
+//! decided whether it matters.
 
 use crate::config::Config;
 use crate::leader::Leader;

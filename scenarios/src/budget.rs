@@ -1,5 +1,5 @@
-//! The damage budget: which nodes' disks a run may destroy. A protocol that replicates survives the loss of a minority's data and
-//! no more, so a plan names the nodes that may lose something before it strikes any.
+//! The damage budget: which nodes' disks a run may destroy. A protocol that replicates survives the loss of a
+//! minority's data and no more, so a plan names the nodes that may lose something before it strikes any.
 
 use crate::scenario::{Damage, Scenario};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -10,9 +10,9 @@ use simulator::{NodeId, Stream};
 pub struct Damageable(u16);
 
 impl Damageable {
-    /// Draws them, out of `all` nodes of which `nodes` found the cluster: a minority of the smallest number of voters that the
-    /// run can have, so that every configuration keeps a majority whose disks do what they say; or all of them, if the
-    /// scenario lifts the budget.
+    /// Draws them, out of `all` nodes of which `nodes` found the cluster: a minority of the smallest number of voters
+    /// that the run can have, so that every configuration keeps a majority whose disks do what they say; or all of
+    /// them, if the scenario lifts the budget.
     pub fn draw(scenario: &Scenario, nodes: u16, all: u16, seed: u64) -> Self {
         let mut order: Vec<u16> = (0..all).collect();
         if scenario.budget.damage == Damage::Minority {

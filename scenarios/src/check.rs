@@ -1,5 +1,5 @@
-//! Scenarios as property tests of a crate: seeds come from `proptest`, a failure is shrunk by [`crate::shrink`] and kept as a
-//! capsule, and every kept capsule is run first from then on.
+//! Scenarios as property tests of a crate: seeds come from `proptest`, a failure is shrunk by [`crate::shrink`] and
+//! kept as a capsule, and every kept capsule is run first from then on.
 //!
 //! The crate that tests has `squall` and `proptest` among its dev-dependencies, a scenario file of its own, and
 //!
@@ -13,8 +13,9 @@
 //! where `MyRegister` is its [system](crate::system::System): the test runs the crate's own code. Without a name,
 //! `squall::check!(MyRegister, "tests/partitions.toml", cases = 32);` makes one test called `squall_check`.
 //!
-//! A capsule whose failure is gone stays in its folder, `capsules` beside `Cargo.toml`, and must pass: commit it, it is a regression
-//! test. How many seeds are tried can be overridden by `PROPTEST_CASES`, and the choice of seeds by `PROPTEST_RNG_SEED`, as ever.
+//! A capsule whose failure is gone stays in its folder, `capsules` beside `Cargo.toml`, and must pass: commit it, it is
+//! a regression test. How many seeds are tried can be overridden by `PROPTEST_CASES`, and the choice of seeds by
+//! `PROPTEST_RNG_SEED`, as ever.
 
 use crate::Registered;
 use crate::capsule::Capsule;
@@ -170,8 +171,8 @@ impl Check {
 
 /// A test that tries seeds of a scenario: see [`mod@crate::check`].
 ///
-/// `check! { name(System, "path.toml", cases = 32) }`: the path counts from the crate's `Cargo.toml`. The crate needs `proptest` among
-/// its dev-dependencies.
+/// `check! { name(System, "path.toml", cases = 32) }`: the path counts from the crate's `Cargo.toml`. The crate needs
+/// `proptest` among its dev-dependencies.
 #[macro_export]
 macro_rules! check {
     ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
@@ -189,8 +190,8 @@ macro_rules! check {
     };
 }
 
-/// Tries the kept capsules of a [`Check`](crate::check::Check), then so many seeds that `proptest` draws; gives the first failure as
-/// text. What [`check!`] is made of, for a test of one's own.
+/// Tries the kept capsules of a [`Check`](crate::check::Check), then so many seeds that `proptest` draws; gives the
+/// first failure as text. What [`check!`] is made of, for a test of one's own.
 #[macro_export]
 macro_rules! check_seeds {
     ($check:expr, $cases:expr) => {{

@@ -1,8 +1,8 @@
-//! The machine's own time: how long a command took, how much processor it used, and one number that differs from call to
-//! call.
+//! The machine's own time: how long a command took, how much processor it used, and one number that differs from call
+//! to call.
 //!
-//! The only place of the workspace that reads a wall clock. Nothing that a run decides may come from here: a fresh seed is
-//! printed before it is used, and every other figure is only ever shown.
+//! The only place of the workspace that reads a wall clock. Nothing that a run decides may come from here: a fresh seed
+//! is printed before it is used, and every other figure is only ever shown.
 
 // The ban keeps real time out of runs; what is measured here never reaches one.
 #![expect(
@@ -68,14 +68,16 @@ impl ThreadStopwatch {
     }
 }
 
-/// Processor time that this thread has used so far, from `/proc/thread-self/schedstat`: the first number, in nanoseconds.
+/// Processor time that this thread has used so far, from `/proc/thread-self/schedstat`: the first number, in
+/// nanoseconds.
 fn thread_cpu_time() -> Option<Duration> {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     let nanoseconds: u64 = text.split(' ').next()?.parse().ok()?;
     Some(Duration::from_nanos(nanoseconds))
 }
 
-/// Processor time that the process has used so far, user and system, from `/proc/self/stat`; with that of its processes that have ended.
+/// Processor time that the process has used so far, user and system, from `/proc/self/stat`; with that of its processes
+/// that have ended.
 fn cpu_time() -> Option<Duration> {
     ticks(&std::fs::read_to_string("/proc/self/stat").ok()?, 4)
 }
@@ -85,8 +87,8 @@ pub fn cpu_time_of(process: u32) -> Option<Duration> {
     ticks(&std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?, 2)
 }
 
-/// Fields of `stat` (proc(5)) from the 14th on: its own time in user and system mode, and that of the children it has waited for. They are
-/// counted after the command's name, which may hold spaces and parentheses.
+/// Fields of `stat` (proc(5)) from the 14th on: its own time in user and system mode, and that of the children it has
+/// waited for. They are counted after the command's name, which may hold spaces and parentheses.
 fn ticks(stat: &str, fields: usize) -> Option<Duration> {
     let after_name = stat.rsplit_once(") ")?.1;
     let counted = after_name.split(' ').skip(11).take(fields).map(str::parse);

@@ -1,5 +1,5 @@
-//! The course of a run as data: which faults strike when, what each client asks for, and what chance decides. What a seed
-//! stands for, written out, so that it can be kept, changed in one place, and run without the seed.
+//! The course of a run as data: which faults strike when, what each client asks for, and what chance decides. What a
+//! seed stands for, written out, so that it can be kept, changed in one place, and run without the seed.
 
 use crate::budget::Damageable;
 use crate::scenario::Flips;
@@ -58,8 +58,8 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl Course {
-    /// What happened in a world that recorded it: so many faults had `struck` when they ended, if they have. What is settled before a run
-    /// begins, a world does not know: whose disks may be damaged, and what upgrades flip.
+    /// What happened in a world that recorded it: so many faults had `struck` when they ended, if they have. What is
+    /// settled before a run begins, a world does not know: whose disks may be damaged, and what upgrades flip.
     pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
         let is_fault = |action: &FaultAction| *action != FaultAction::Heal;
         let applied = world.applied();

@@ -1,9 +1,10 @@
 //! What a scenario expects, held against how its runs ended.
 //!
-//! Owns the step from how a run ended to whether that counts as a failure: a scenario may expect a violation. And the one from
-//! what all runs of it did to whether something is missing: each thing that a sweep must show has a rate, and that it stayed
-//! away is a finding where so many runs make that less likely than one in a million ([`ACCIDENT`]); in fewer runs the coverage
-//! is thin, and it is said how many would be enough. What a scenario switches on and can have no effect is always a finding.
+//! Owns the step from how a run ended to whether that counts as a failure: a scenario may expect a violation. And the
+//! one from what all runs of it did to whether something is missing: each thing that a sweep must show has a rate, and
+//! that it stayed away is a finding where so many runs make that less likely than one in a million ([`ACCIDENT`]); in
+//! fewer runs the coverage is thin, and it is said how many would be enough. What a scenario switches on and can have
+//! no effect is always a finding.
 
 mod chance;
 mod due;

@@ -1,11 +1,13 @@
 //! Squall: deterministic simulation testing, for any sans-IO system.
 //!
-//! A [system](system::System) runs as processes of the `simulator`'s world under faults drawn from a scenario ([`scenario`], [`setup`],
-//! [`nemesis`]), with clients and operators ([`workloads`]), while the `checker` looks on ([`mod@run`]). Many runs are a [`sweep`]; a failing
-//! one is a [`capsule`], made smaller by [`mod@shrink`], told by [`mod@explain`] and shown by [`view`]; how long it takes to find a planted bug is
-//! measured by [`bugs`]. [`main`] is the whole command line, and [`check!`] a property test.
+//! A [system](system::System) runs as processes of the `simulator`'s world under faults drawn from a scenario
+//! ([`scenario`], [`setup`], [`nemesis`]), with clients and operators ([`workloads`]), while the `checker` looks on
+//! ([`mod@run`]). Many runs are a [`sweep`]; a failing one is a [`capsule`], made smaller by [`mod@shrink`], told by
+//! [`mod@explain`] and shown by [`view`]; how long it takes to find a planted bug is measured by [`bugs`]. [`main`] is
+//! the whole command line, and [`check!`] a property test.
 //!
-//! A system of one's own, complete: every node answers for itself, which is no register at all, and a sweep finds that out.
+//! A system of one's own, complete: every node answers for itself, which is no register at all, and a sweep finds that
+//! out.
 //!
 //! ```
 //! use serde::Serialize;
@@ -128,8 +130,8 @@ pub mod workloads;
 #[cfg(test)]
 extern crate self as squall;
 
-/// The engine's own tests run it under a system: that of `systems/raft-kv`, compiled into the test build, as tests of a crate cannot
-/// depend on a crate that depends on theirs.
+/// The engine's own tests run it under a system: that of `systems/raft-kv`, compiled into the test build, as tests of a
+/// crate cannot depend on a crate that depends on theirs.
 #[cfg(test)]
 #[allow(dead_code, unused_imports, reason = "the tests use a part of it")]
 #[path = "../../systems/raft-kv/src/lib.rs"]
@@ -162,8 +164,8 @@ impl Registered {
     }
 }
 
-/// The whole command line for these systems, of which the first is the one that is meant where none is named: what a program's `main`
-/// is made of. See [`system::System`] for an example.
+/// The whole command line for these systems, of which the first is the one that is meant where none is named: what a
+/// program's `main` is made of. See [`system::System`] for an example.
 ///
 /// # Panics
 /// When there is no system.

@@ -1,9 +1,9 @@
-//! What a node of a replicated log does, told once: for the properties and the situations, which go by [`Observation`]s, and for the trace,
-//! by which stories and pages go.
+//! What a node of a replicated log does, told once: for the properties and the situations, which go by
+//! [`Observation`]s, and for the trace, by which stories and pages go.
 //!
-//! A node of somebody else's library says here what it does as it does it, in the order of the algorithm, and passes everything on from
-//! [`System::observe`](crate::system::System::observe) with [`tell`](Logbook::tell). What needs knowledge of the library (what its
-//! messages mean) it notes itself, with [`note`](Logbook::note).
+//! A node of somebody else's library says here what it does as it does it, in the order of the algorithm, and passes
+//! everything on from [`System::observe`](crate::system::System::observe) with [`tell`](Logbook::tell). What needs
+//! knowledge of the library (what its messages mean) it notes itself, with [`note`](Logbook::note).
 
 use crate::system::Tell;
 use checker::properties::{EntryMark, Observation, Role};
@@ -14,7 +14,8 @@ use simulator::trace::events::{
 use simulator::{Context, Process};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// What a node of a replicated log has done and not told yet, and the part of its state by which changes are recognised.
+/// What a node of a replicated log has done and not told yet, and the part of its state by which changes are
+/// recognised.
 #[derive(Clone, Debug)]
 pub struct Logbook {
     notes: Vec<Note>,
@@ -64,8 +65,8 @@ pub struct Members {
     pub learners: Vec<u32>,
 }
 
-/// A digest of an entry's content, for [`EntryMark`]: of its bytes, and of a number for what sort of entry it is. Also good for chaining the
-/// hash of a state machine over what it has applied.
+/// A digest of an entry's content, for [`EntryMark`]: of its bytes, and of a number for what sort of entry it is. Also
+/// good for chaining the hash of a state machine over what it has applied.
 pub fn digest(content: &[u8], sort: u64) -> u64 {
     xxh3_64_with_seed(content, sort)
 }
@@ -226,8 +227,8 @@ impl Logbook {
         ctx.tell(|| Apply { index, term });
     }
 
-    /// The entry at `index` of the log in memory, or the snapshot that it begins with, holds a configuration: told right behind the entry or
-    /// the snapshot.
+    /// The entry at `index` of the log in memory, or the snapshot that it begins with, holds a configuration: told
+    /// right behind the entry or the snapshot.
     pub fn holds(&mut self, index: u64, members: &Members) {
         self.notes.push(Note::Configuration(index, members.clone()));
     }

@@ -1,8 +1,8 @@
 //! From a scenario's faults and a seed to a plan: an explicit list of timed actions, which is data from then on.
 //!
-//! Each `[[fault]]` draws from a stream of its own, so that one more fault at the end of a file shifts none of the others. Owns
-//! when faults strike by the clock; `trigger` owns those that wait for a situation. What a strike is made of is in the modules
-//! below, one for each domain.
+//! Each `[[fault]]` draws from a stream of its own, so that one more fault at the end of a file shifts none of the
+//! others. Owns when faults strike by the clock; `trigger` owns those that wait for a situation. What a strike is made
+//! of is in the modules below, one for each domain.
 
 mod clock;
 mod clog;

@@ -1,8 +1,8 @@
 //! Which features met in the same runs, and which faults they met.
 //!
-//! A feature is a setting of the system that a run has changed from its default for the whole cluster. Many bugs need two
-//! at once, so a pair that no run had is a gap in what a sweep has tested. Settings of single nodes, and those that an
-//! upgrade flips in the middle of a run, are not counted.
+//! A feature is a setting of the system that a run has changed from its default for the whole cluster. Many bugs need
+//! two at once, so a pair that no run had is a gap in what a sweep has tested. Settings of single nodes, and those that
+//! an upgrade flips in the middle of a run, are not counted.
 
 use crate::scenario::{Scenario, Setting, SettingValue};
 use schemars::JsonSchema;

@@ -1,7 +1,8 @@
 //! Panics of the code under test, caught and told in a failure's words.
 //!
-//! Owns the hook that keeps message and place instead of printing them, the signature of a panic, and whose it is: one whose place is in
-//! the harness is no finding about the code under test. A panic outside of [`caught`] is nobody's finding: it is printed as usual.
+//! Owns the hook that keeps message and place instead of printing them, the signature of a panic, and whose it is: one
+//! whose place is in the harness is no finding about the code under test. A panic outside of [`caught`] is nobody's
+//! finding: it is printed as usual.
 
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
@@ -66,8 +67,8 @@ fn failure_at(place: &str, message: &str) -> Failure {
     Failure::new(FailureKind::Panic, PANIC, place, message)
 }
 
-/// Whether a place is in the harness: in the folder that this very file is in, so that a project under test may have folders of the same
-/// names.
+/// Whether a place is in the harness: in the folder that this very file is in, so that a project under test may have
+/// folders of the same names.
 fn is_ours(place: &str) -> bool {
     let root = file!().strip_suffix("scenarios/src/panics.rs").unwrap_or_default();
     let Some(place) = place.strip_prefix(root) else {

@@ -1,8 +1,9 @@
-//! Text that came from a file, made safe to be shown: names and messages of capsules, traces and scenarios may hold anything.
+//! Text that came from a file, made safe to be shown: names and messages of capsules, traces and scenarios may hold
+//! anything.
 //!
-//! Owns what counts as harmless. Control characters move the cursor or end a line that another program reads; marks of direction make a
-//! text look like another one; both are shown as escapes. A line that begins like a workflow command of GitHub would be carried out
-//! by its runner, and is broken up.
+//! Owns what counts as harmless. Control characters move the cursor or end a line that another program reads; marks of
+//! direction make a text look like another one; both are shown as escapes. A line that begins like a workflow command
+//! of GitHub would be carried out by its runner, and is broken up.
 
 use std::borrow::Cow;
 

@@ -1,8 +1,9 @@
-//! A file of records: what many a process keeps on its disk. Each record is written behind the last, with its length and a checksum that
-//! continues that of the record before it, so that a record which a crash has torn, and whatever lies behind one, is never taken for one.
+//! A file of records: what many a process keeps on its disk. Each record is written behind the last, with its length
+//! and a checksum that continues that of the record before it, so that a record which a crash has torn, and whatever
+//! lies behind one, is never taken for one.
 //!
-//! It survives crashes: what was durable is found again. It does not find out that what was durable has rotted, or was given up by a
-//! disk that lied: then the records end early. A process that must know keeps its own account.
+//! It survives crashes: what was durable is found again. It does not find out that what was durable has rotted, or was
+//! given up by a disk that lied: then the records end early. A process that must know keeps its own account.
 //!
 //! ```
 //! use simulator::DiskImage;
@@ -42,8 +43,8 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     /// Reads all records that are whole, the oldest first, and goes on behind them.
     ///
     /// # Panics
-    /// When a record that is whole is no `T`: `serde` can write types for which `postcard` has no way back, such as enums with
-    /// `#[serde(tag = …)]`, and all records would seem to be lost.
+    /// When a record that is whole is no `T`: `serde` can write types for which `postcard` has no way back, such as
+    /// enums with `#[serde(tag = …)]`, and all records would seem to be lost.
     pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
         let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
         let (mut end, mut chain, mut found) = (0, 0, Vec::new());
@@ -92,8 +93,8 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
         self.is_dirty = true;
     }
 
-    /// Asks for all that was written to be durable, if it is not asked for already. Gives the token of the sync that covers it, for
-    /// [`is_durable`](Self::is_durable).
+    /// Asks for all that was written to be durable, if it is not asked for already. Gives the token of the sync that
+    /// covers it, for [`is_durable`](Self::is_durable).
     pub fn sync<P: Process>(&mut self, ctx: &mut Context<'_, P>) -> SyncToken {
         if std::mem::take(&mut self.is_dirty) {
             self.asked += 1;
@@ -113,7 +114,8 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     }
 }
 
-/// The record at the beginning of these bytes, its length and its checksum, if it is whole and follows a record of checksum `chain`.
+/// The record at the beginning of these bytes, its length and its checksum, if it is whole and follows a record of
+/// checksum `chain`.
 fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
@@ -170,7 +172,8 @@ mod tests {
     #[test]
     fn what_lies_behind_a_lost_record_is_not_taken_for_one_that_follows_another() {
         let old = file(&[5, 6, 7]);
-        // The second record was lost, and another of the same length has been written in its place; the third is the old one.
+        // The second record was lost, and another of the same length has been written in its place; the third is the
+        // old one.
         let mut file = file(&[5, 9]);
         file.extend(&old[file.len()..]);
         assert_eq!(read(&file), [5, 9]);

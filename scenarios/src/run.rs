@@ -1,8 +1,8 @@
 //! One run: a scenario and a seed, from the first boot to the verdict.
 //!
-//! A run has two phases. In the first, faults strike and clients work; every event is held against the safety properties.
-//! Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key and converge. At the
-//! end the clients' history is held against the model.
+//! A run has two phases. In the first, faults strike and clients work; every event is held against the safety
+//! properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key and
+//! converge. At the end the clients' history is held against the model.
 
 mod fork;
 mod judgement;
@@ -86,7 +86,8 @@ pub struct Steering<'a> {
     pub probe: Option<Probe<'a>>,
 }
 
-/// Whoever looks at the world after each of its steps, before anybody judges it. What it sees is what there is; it changes nothing.
+/// Whoever looks at the world after each of its steps, before anybody judges it. What it sees is what there is; it
+/// changes nothing.
 pub struct Probe<'a>(Box<dyn Look + 'a>);
 
 trait Look: FnMut(&dyn Any, &Step) + Send {}
@@ -118,7 +119,8 @@ pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
     run_steered(scenario, seed, options, Steering::default())
 }
 
-/// As [`run`], steered: a function of the steering too. It shifts no draw but those that the faults make which it changes.
+/// As [`run`], steered: a function of the steering too. It shifts no draw but those that the faults make which it
+/// changes.
 pub fn run_steered(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
     match swarm::resolve(scenario, seed) {
         Ok(Cow::Borrowed(scenario)) => run_as_it_is(scenario, seed, options, steering),
@@ -151,8 +153,8 @@ fn run_as_it_is(scenario: &Scenario, seed: u64, options: RunOptions, steering: S
         .expect("the scenario format admits only settings that make a world")
 }
 
-/// Runs a scenario on a course of its own instead of what its seed would draw. The scenario is one of a single choice each, as
-/// [`Draw::fix`] makes it. Where `chance` does not give the decisions, the seed draws those and nothing else.
+/// Runs a scenario on a course of its own instead of what its seed would draw. The scenario is one of a single choice
+/// each, as [`Draw::fix`] makes it. Where `chance` does not give the decisions, the seed draws those and nothing else.
 ///
 /// # Errors
 /// When the course names nodes or clients that the scenario does not have.
@@ -299,7 +301,8 @@ struct Run<'a, S: System> {
     stands: Vec<Option<Stand>>,
 }
 
-/// What goes along with one run alone, and not with its copies: they leave the check of what clients are told to their end.
+/// What goes along with one run alone, and not with its copies: they leave the check of what clients are told to their
+/// end.
 struct Alone<T>(Option<T>);
 
 impl<S: System> Run<'_, S> {

@@ -177,7 +177,8 @@ fn max_down(scenario: &Scenario, nodes: u16) -> u16 {
         .unwrap_or(nodes)
 }
 
-/// The settings that some upgrade of the run flips, if there is one: as the course says, or the scenario where there is none.
+/// The settings that some upgrade of the run flips, if there is one: as the course says, or the scenario where there is
+/// none.
 pub fn flips(scenario: &Scenario, course: Option<&Course>) -> Option<Flips> {
     if let Some(course) = course {
         return course.flips;

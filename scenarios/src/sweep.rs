@@ -1,11 +1,12 @@
 //! Many seeds of several scenarios on all cores, folded into one report.
 //!
-//! The jobs are numbered: seed by seed, and within a seed scenario by scenario. Workers take the next number from a counter;
-//! the caller's thread folds the outcomes *in the order of the numbers*, and what ends a sweep early (enough failures)
-//! ends it at a number. So the report depends on the jobs, never on how many threads there were or which was fastest; only a
-//! limit on time and an interruption make it end wherever they strike.
+//! The jobs are numbered: seed by seed, and within a seed scenario by scenario. Workers take the next number from a
+//! counter; the caller's thread folds the outcomes *in the order of the numbers*, and what ends a sweep early (enough
+//! failures) ends it at a number. So the report depends on the jobs, never on how many threads there were or which was
+//! fastest; only a limit on time and an interruption make it end wherever they strike.
 //!
-//! Owns running, folding and grouping. Leaves to others: what to run, printing (an [`Observer`] hears of progress), files.
+//! Owns running, folding and grouping. Leaves to others: what to run, printing (an [`Observer`] hears of progress),
+//! files.
 
 use crate::clock::Stopwatch;
 use crate::expectation::{self, Thin};
@@ -84,8 +85,8 @@ impl Seeds {
         }
     }
 
-    /// By what the seed at `index` is chosen for a sample: itself in a range, so that parts of it have the same samples, and its place in
-    /// a list.
+    /// By what the seed at `index` is chosen for a sample: itself in a range, so that parts of it have the same
+    /// samples, and its place in a list.
     fn number(&self, index: u64) -> u64 {
         match self {
             Self::Range { .. } => self.at(index),
@@ -109,21 +110,23 @@ pub struct Sweep<'a> {
     pub time: Option<Duration>,
     /// After so many distinct signatures the sweep ends; 0 for never.
     pub max_fail: usize,
-    /// With every seed that this divides, or every so many seeds of a list, each scenario runs twice and must do the same; 0 for never.
+    /// With every seed that this divides, or every so many seeds of a list, each scenario runs twice and must do the
+    /// same; 0 for never.
     pub verify_every: u64,
     /// How runs get processes of their own; `None` if they are made in this one.
     pub isolation: Option<&'a Isolation>,
 }
 
-/// What a sweep came to. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it is the same for any number of threads.
+/// What a sweep came to. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it is the same for any number of
+/// threads.
 #[derive(Clone, Debug)]
 pub struct SweepReport {
     /// In the order of the sweep.
     pub scenarios: Vec<Tally>,
     /// In the order in which their first failures were folded, that is of their jobs.
     pub groups: Vec<Group>,
-    /// Failures that were told while runs before them were still under way, and that belong to runs after the one at which
-    /// [`Sweep::max_fail`] ended the sweep: which there are depends on the machine.
+    /// Failures that were told while runs before them were still under way, and that belong to runs after the one at
+    /// which [`Sweep::max_fail`] ended the sweep: which there are depends on the machine.
     pub beyond: Vec<Group>,
     /// Of each scenario, in the order of the sweep, what has not come about in so few runs that this says nothing.
     pub thin: Vec<Vec<Thin>>,
@@ -420,7 +423,8 @@ pub fn attempt_recorded(
         .unwrap_or_else(|failure| RunReport::without_events(seed, Draw::new(scenario, seed), *failure))
 }
 
-/// The failure of two runs of one seed that differ; both are repeated with their traces on to name the first difference.
+/// The failure of two runs of one seed that differ; both are repeated with their traces on to name the first
+/// difference.
 fn difference(
     scenario: &Scenario,
     seed: u64,

@@ -6,8 +6,8 @@ use crate::situations::Situations;
 use simulator::Exposure;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Election timeouts by which recoveries are told apart: of each milestone, a [`Tally`] counts the runs up to each of them, and those that
-/// took longer.
+/// Election timeouts by which recoveries are told apart: of each milestone, a [`Tally`] counts the runs up to each of
+/// them, and those that took longer.
 pub const RECOVERY_BOUNDS: [u64; 9] = [1, 2, 4, 8, 16, 32, 64, 128, 256];
 /// How many runs reached a milestone within each of [`RECOVERY_BOUNDS`], and how many took longer.
 pub type Recoveries = [u64; RECOVERY_BOUNDS.len() + 1];
@@ -31,14 +31,15 @@ pub struct Tally {
     pub unknown_outcomes: u64,
     /// Log entries committed.
     pub committed: u64,
-    /// The digests of all runs, each hashed with its seed, added up: sweeps with equal ones did the same, run by run, in whatever parts.
+    /// The digests of all runs, each hashed with its seed, added up: sweeps with equal ones did the same, run by run,
+    /// in whatever parts.
     pub digests: u64,
     /// How often each fault fired.
     pub exposure: Exposure,
     /// How often each situation was reached.
     pub situations: Situations,
-    /// The slowest of the runs to each [`Milestone`](crate::recovery::Milestone) after the faults, in thousandths of the longest
-    /// election timeout.
+    /// The slowest of the runs to each [`Milestone`](crate::recovery::Milestone) after the faults, in thousandths of
+    /// the longest election timeout.
     pub slowest: [u64; 4],
     /// How soon the runs reached each milestone.
     pub recoveries: [Recoveries; 4],

@@ -55,7 +55,8 @@ impl<K: Ord + Copy> Timers<K> {
         self.due.values().copied().min()
     }
 
-    /// The timer that is due by now, the one that was due first, and by the order of the timers where several were; it is no longer set.
+    /// The timer that is due by now, the one that was due first, and by the order of the timers where several were; it
+    /// is no longer set.
     pub fn take_due(&mut self, now: LocalTime) -> Option<K> {
         let due = self
             .due

@@ -1,8 +1,9 @@
 //! Files that appear whole or not at all.
 //!
-//! Owns everything that the tool writes to disk: what is to replace a file is written beside it under a name of its own, synced, and
-//! renamed when it is whole. Until then an older file stays as it is, also when the disk is full, the process is killed or the
-//! machine loses its power. Devices, pipes and the like cannot be renamed over and are written directly.
+//! Owns everything that the tool writes to disk: what is to replace a file is written beside it under a name of its
+//! own, synced, and renamed when it is whole. Until then an older file stays as it is, also when the disk is full, the
+//! process is killed or the machine loses its power. Devices, pipes and the like cannot be renamed over and are written
+//! directly.
 //!
 //! Each call to the system passes [`fault::gate`], so that a test can let any one of them fail.
 

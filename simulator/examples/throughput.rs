@@ -1,7 +1,7 @@
 //! How fast the world turns: two nodes hold some balls and throw each back as soon as it arrives, without a trace.
 //!
-//! `time cargo run --release -p simulator --example throughput [EVENTS] [BALLS]` prints the number of events; divide by the
-//! user time. With loss at zero the balls stay in play for ever.
+//! `time cargo run --release -p simulator --example throughput [EVENTS] [BALLS]` prints the number of events; divide by
+//! the user time. With loss at zero the balls stay in play for ever.
 
 use simulator::{ClientId, Context, DiskImage, Never, NodeId, Payload, Process, Stamp, SyncToken, World, WorldConfig};
 

@@ -1,7 +1,7 @@
 //! Clients of the system under test: seeded state machines that send requests and wait for responses.
 //!
-//! A client never crashes and reads true time, so that what it records is a history. Its own timeout makes the outcome of an
-//! operation *unknown*; that is for the client to record, the world does not know of operations.
+//! A client never crashes and reads true time, so that what it records is a history. Its own timeout makes the outcome
+//! of an operation *unknown*; that is for the client to record, the world does not know of operations.
 
 use crate::decision::Topic;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
@@ -111,7 +111,8 @@ impl<'a, C: Client> ClientContext<'a, C> {
         self.host.send(self.client, to, request);
     }
 
-    /// Sets, moves or clears the one timer of this client. A time that has passed fires at once, as an event of its own.
+    /// Sets, moves or clears the one timer of this client. A time that has passed fires at once, as an event of its
+    /// own.
     pub fn set_timer(&mut self, at: Option<Time>) {
         self.host.set_timer(self.client, at);
     }
@@ -135,7 +136,8 @@ impl<'a, C: Client> ClientContext<'a, C> {
         self.stream().range(min, max)
     }
 
-    /// As [`range`](Self::range), for a decision of another topic than the client's work; one that is not given is `min`.
+    /// As [`range`](Self::range), for a decision of another topic than the client's work; one that is not given is
+    /// `min`.
     ///
     /// # Panics
     ///
@@ -149,8 +151,9 @@ impl<'a, C: Client> ClientContext<'a, C> {
         self.host.tracing()
     }
 
-    /// Adds an event to the trace, caused by the event being handled. `fields` is called only when a trace is recorded; it
-    /// gives an object. Call this whether or not a trace is recorded: event numbers count the calls. Gives the event's number.
+    /// Adds an event to the trace, caused by the event being handled. `fields` is called only when a trace is recorded;
+    /// it gives an object. Call this whether or not a trace is recorded: event numbers count the calls. Gives the
+    /// event's number.
     pub fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) -> u64 {
         let mut fields = Some(fields);
         self.host.note(self.client, kind, &mut || {

@@ -1,8 +1,8 @@
 //! A node's own clock: offset, drift and steps against true time.
 //!
 //! Owns the map from true time to local time and back. It is integer maths throughout:
-//! `local = base_local + (t - base_true) * (1_000_000 + ppm) / 1_000_000`, rounded down; a change of drift and a step set new
-//! bases. Timers that hang on a clock are re-derived by `kernel` when it changes.
+//! `local = base_local + (t - base_true) * (1_000_000 + ppm) / 1_000_000`, rounded down; a change of drift and a step
+//! set new bases. Timers that hang on a clock are re-derived by `kernel` when it changes.
 
 use crate::random::Stream;
 use crate::time::{Duration, LocalTime, Time};
@@ -80,8 +80,8 @@ impl Clock {
         LocalTime(self.base_local.0.saturating_add(advance))
     }
 
-    /// The first true time at which the clock reads `local` or later; the time of the last change if it read that before, and the
-    /// end of time if it stands still.
+    /// The first true time at which the clock reads `local` or later; the time of the last change if it read that
+    /// before, and the end of time if it stands still.
     pub fn true_time(&self, local: LocalTime) -> Time {
         let advance = local.since(self.base_local).0;
         let elapsed = if self.ppm == 0 {
@@ -120,8 +120,8 @@ impl Clock {
         }
     }
 
-    /// At `now` a clock that stands still goes on: from where it stands, or with a leap to what it would read if it had not stood
-    /// still.
+    /// At `now` a clock that stands still goes on: from where it stands, or with a leap to what it would read if it had
+    /// not stood still.
     pub fn thaw(&mut self, now: Time, leap: bool) {
         let Some(frozen) = self.frozen.take() else { return };
         (self.base_true, self.ppm) = (frozen.since, frozen.ppm);
@@ -131,7 +131,8 @@ impl Clock {
         self.base_local = if leap { would_read } else { stood };
     }
 
-    /// From `now` on the clock drifts by `ppm`, or from when it goes on if it stands still; the reading itself does not jump.
+    /// From `now` on the clock drifts by `ppm`, or from when it goes on if it stands still; the reading itself does not
+    /// jump.
     ///
     /// # Panics
     ///

@@ -1,14 +1,17 @@
-//! Micro-decisions: what chance decides during a run, each under a key that says what it is about rather than when it was
-//! drawn. With them a run is data, and can be told apart from its seed: written down, changed in one place, given back.
+//! Micro-decisions: what chance decides during a run, each under a key that says what it is about rather than when it
+//! was drawn. With them a run is data, and can be told apart from its seed: written down, changed in one place, given
+//! back.
 //!
-//! Owns the keys, the collection of decisions and its JSON form, and the tape that stands between a stream and whoever draws
-//! from it. A world is made in one of three ways, see [`Chance`]: the streams decide; they decide and it is written down; or
-//! all is given, and no stream is drawn from at all. A decision that is not given falls out the neutral way: nothing is lost,
-//! doubled or late, every latency is the shortest, every sync succeeds at once, and a crash spares what was not synced.
+//! Owns the keys, the collection of decisions and its JSON form, and the tape that stands between a stream and whoever
+//! draws from it. A world is made in one of three ways, see [`Chance`]: the streams decide; they decide and it is
+//! written down; or all is given, and no stream is drawn from at all. A decision that is not given falls out the
+//! neutral way: nothing is lost, doubled or late, every latency is the shortest, every sync succeeds at once, and a
+//! crash spares what was not synced.
 //!
-//! Numbers count the occasions of one topic about one party (a message, a sync, a boot), so one that goes missing shifts only
-//! those after it of its own kind and link; within an occasion an index counts on. A new draw in the code shifts none: under a topic of
-//! its own it is a decision that no older list has, and without one it is the last of an occasion that is over.
+//! Numbers count the occasions of one topic about one party (a message, a sync, a boot), so one that goes missing
+//! shifts only those after it of its own kind and link; within an occasion an index counts on. A new draw in the code
+//! shifts none: under a topic of its own it is a decision that no older list has, and without one it is the last of an
+//! occasion that is over.
 
 use crate::id::{ClientId, Endpoint, NodeId};
 use serde::de::{self, MapAccess, SeqAccess, Unexpected, Visitor};
@@ -67,11 +70,13 @@ topics! {
     Sync = "sync",
     /// Of a sync: 1 if it fails by chance.
     SyncError = "sync-error",
-    /// Of a write that was not synced when the power failed: 0 if it is kept, 1 if it is lost, 2 + N if N of its bytes are.
+    /// Of a write that was not synced when the power failed: 0 if it is kept, 1 if it is lost, 2 + N if N of its bytes
+    /// are.
     Fate = "fate",
     /// Of a crash or failed sync: 1 if the disk had reordered its writes.
     WriteOrder = "write-order",
-    /// Of a crash, for each name of a file that was changed and not synced: 1 if that change is lost, with all later ones.
+    /// Of a crash, for each name of a file that was changed and not synced: 1 if that change is lost, with all later
+    /// ones.
     Rename = "rename",
     /// Which of several files is damaged.
     File = "file",
@@ -105,8 +110,8 @@ pub enum Whom {
 }
 
 impl Whom {
-    /// What a stream of 64 random bits says when it is not given: a number that differs between parties, so that nodes which
-    /// draw their jitter from it do not stand for election in step for ever.
+    /// What a stream of 64 random bits says when it is not given: a number that differs between parties, so that nodes
+    /// which draw their jitter from it do not stand for election in step for ever.
     fn neutral_bits(self) -> u64 {
         match self {
             Self::One(Endpoint::Node(NodeId(id)) | Endpoint::Client(ClientId(id))) => u64::from(id) + 1,
@@ -188,8 +193,8 @@ impl From<u32> for Place {
     }
 }
 
-/// Decisions by subject and place; in JSON an object of lists of `[number, value]` or, beyond the first decision of an occasion,
-/// `[number, index, value]`.
+/// Decisions by subject and place; in JSON an object of lists of `[number, value]` or, beyond the first decision of an
+/// occasion, `[number, index, value]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decisions(BTreeMap<(Subject, Place), u64>);
 
@@ -356,8 +361,8 @@ pub enum Chance {
     Drawn,
     /// From the named streams of the seed, and [`crate::World::decisions`] tells them.
     Recorded,
-    /// From here, and where they are not here, the neutral way. The seed means nothing, and [`crate::World::decisions`] tells
-    /// which of them were asked for.
+    /// From here, and where they are not here, the neutral way. The seed means nothing, and [`crate::World::decisions`]
+    /// tells which of them were asked for.
     Given(Arc<Decisions>),
 }
 
@@ -421,7 +426,8 @@ impl Tape {
         &self.recorded
     }
 
-    /// The next decision of the present occasion, if it is given here or neutral; else its key, under which to write it down.
+    /// The next decision of the present occasion, if it is given here or neutral; else its key, under which to write it
+    /// down.
     pub fn next(&mut self, neutral: u64) -> Result<u64, (Subject, Place)> {
         let Occasion { about, next } = self.now;
         let place = next.unwrap_or_else(|| {

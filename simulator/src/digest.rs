@@ -1,7 +1,7 @@
 //! The digest: one short value that two runs share exactly when the same things happened in both.
 //!
-//! Owns the fixed little-endian encoding of what is folded in, the buffering, and the hash, BLAKE3. The encoding goes into a
-//! buffer that is hashed in large blocks, because hashing each event by itself costs twenty times as much.
+//! Owns the fixed little-endian encoding of what is folded in, the buffering, and the hash, BLAKE3. The encoding goes
+//! into a buffer that is hashed in large blocks, because hashing each event by itself costs twenty times as much.
 
 use std::fmt;
 

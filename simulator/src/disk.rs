@@ -1,16 +1,19 @@
-//! A file on the disk of one node: writes are volatile until a sync has completed, and a crash decides what is left of them.
+//! A file on the disk of one node: writes are volatile until a sync has completed, and a crash decides what is left of
+//! them.
 //!
-//! Owns the volatile writes, the syncs under way, and the troubles that a disk may be in; the durable bytes are in `image`, what
-//! becomes of a write in `fate`, what a node has beside its main file in `files`, and which bytes may decay in `settled`. When a sync completes is scheduled by `kernel`.
+//! Owns the volatile writes, the syncs under way, and the troubles that a disk may be in; the durable bytes are in
+//! `image`, what becomes of a write in `fate`, what a node has beside its main file in `files`, and which bytes may
+//! decay in `settled`. When a sync completes is scheduled by `kernel`.
 //!
-//! A crash goes through the volatile writes in the order in which they were made. Each is kept, lost or torn, by the `disk`
-//! stream; with the first that is lost or torn all later ones are lost too, unless the disk reorders. A sync that fails does
-//! the same to the writes that it covers, as file systems do: a later sync that succeeds says nothing of them.
+//! A crash goes through the volatile writes in the order in which they were made. Each is kept, lost or torn, by the
+//! `disk` stream; with the first that is lost or torn all later ones are lost too, unless the disk reorders. A sync
+//! that fails does the same to the writes that it covers, as file systems do: a later sync that succeeds says nothing
+//! of them.
 //!
 //! What a process gives up at the start of its file stands among its writes, and meets the same fates; it cannot tear.
 //!
-//! Three troubles break the promise of a sync that completed: a sync may lie, a write may land elsewhere, and bytes decay.
-//! `World::broken_promises` counts what came of them, for a harness that must know whom to believe.
+//! Three troubles break the promise of a sync that completed: a sync may lie, a write may land elsewhere, and bytes
+//! decay. `World::broken_promises` counts what came of them, for a harness that must know whom to believe.
 
 mod config;
 mod fate;
@@ -175,8 +178,8 @@ impl Disk {
         self.broken_promises
     }
 
-    /// Lends the image to a process that boots from it. Until it is put back the disk takes writes and syncs, but completes
-    /// nothing.
+    /// Lends the image to a process that boots from it. Until it is put back the disk takes writes and syncs, but
+    /// completes nothing.
     pub fn take_image(&mut self) -> Pages {
         let shell = self.durable.shell();
         std::mem::replace(&mut self.durable, shell)
@@ -225,7 +228,8 @@ impl Disk {
         self.discards_made += 1;
     }
 
-    /// The bytes from `offset` on, at most `len` of them, as a process reads them back: what is volatile lies over what is durable.
+    /// The bytes from `offset` on, at most `len` of them, as a process reads them back: what is volatile lies over what
+    /// is durable.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = self.image().read(offset, len);
         let until = offset.saturating_add(len as u64);
@@ -406,7 +410,8 @@ impl Disk {
         self.settling.told(self.made - self.discards_made);
     }
 
-    /// Flips a few bits near each other, in bytes that have settled. Gives the place of the first; none if there is none.
+    /// Flips a few bits near each other, in bytes that have settled. Gives the place of the first; none if there is
+    /// none.
     pub fn rot(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         let first = self.settled_place(1, config, stream, now)?.start;
         let mut offset = first;
@@ -434,8 +439,8 @@ impl Disk {
         Some(bytes.start)
     }
 
-    /// Where a write that belongs at `bytes` lands by mistake; none if nothing has settled that it could fall on, or if it may
-    /// be the one that vouches for the last that went astray.
+    /// Where a write that belongs at `bytes` lands by mistake; none if nothing has settled that it could fall on, or if
+    /// it may be the one that vouches for the last that went astray.
     fn astray(&self, bytes: &Range<u64>, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         if self
             .astray

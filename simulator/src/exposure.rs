@@ -1,8 +1,8 @@
 //! Exposure: how often each class of fault really fired, and hit something.
 //!
-//! A fault that never fires makes tests greener, so each class counts its *effects*, not its intentions: a partition counts
-//! the messages that it stopped, not the times that it was set up. What a protocol's own interesting situations are is for
-//! the harness to know.
+//! A fault that never fires makes tests greener, so each class counts its *effects*, not its intentions: a partition
+//! counts the messages that it stopped, not the times that it was set up. What a protocol's own interesting situations
+//! are is for the harness to know.
 
 /// Defines the classes: variant, name in reports and scenarios, and what is counted, in one line.
 macro_rules! classes {

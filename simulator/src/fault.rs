@@ -1,7 +1,7 @@
 //! Faults as data: what can be done to a world, to whom, and when.
 //!
-//! Owns the actions and their JSON form; their targets, their place in the digest and which of them fit a world are in the
-//! modules below. What an action does is in [`crate::world`]. A plan is a list of [`PlannedFault`], in any order.
+//! Owns the actions and their JSON form; their targets, their place in the digest and which of them fit a world are in
+//! the modules below. What an action does is in [`crate::world`]. A plan is a list of [`PlannedFault`], in any order.
 
 mod check;
 mod stamp;
@@ -83,8 +83,8 @@ pub enum FaultAction {
         #[serde(default)]
         keeps: u16,
     },
-    /// Holds messages from each of `from` to each of `to`, and back unless it is one-way, at the end of their way: all of
-    /// them, which clogs the links, or chosen ones. Ends with [`FaultAction::Release`].
+    /// Holds messages from each of `from` to each of `to`, and back unless it is one-way, at the end of their way: all
+    /// of them, which clogs the links, or chosen ones. Ends with [`FaultAction::Release`].
     Hold {
         /// Its name. A hold of the same name is released first.
         id: CutId,
@@ -155,8 +155,8 @@ pub enum FaultAction {
         /// The name of the impairment.
         id: CutId,
     },
-    /// Delivers old messages again: as many as this, of those that [`crate::network::LinkConfig::memory`] keeps. Skipped when
-    /// it keeps none.
+    /// Delivers old messages again: as many as this, of those that [`crate::network::LinkConfig::memory`] keeps.
+    /// Skipped when it keeps none.
     Replay {
         /// How many.
         count: u32,
@@ -175,16 +175,16 @@ pub enum FaultAction {
         #[serde(default)]
         restart_after: Option<Duration>,
     },
-    /// Kills a process at one of its next disk operations: a write, the start of a sync, or its completion. What the process
-    /// does after that operation, in the same event, does not happen. Of several that wait on a node the last one stands. Skipped
-    /// when too many nodes are down already; how many are when it strikes does not matter.
+    /// Kills a process at one of its next disk operations: a write, the start of a sync, or its completion. What the
+    /// process does after that operation, in the same event, does not happen. Of several that wait on a node the last
+    /// one stands. Skipped when too many nodes are down already; how many are when it strikes does not matter.
     CrashAtDisk {
         /// The node.
         target: Target,
         /// How many operations pass before.
         skip: u32,
-        /// How much of the next one still happens, in parts per million: none of it at zero; of a write so much of its beginning,
-        /// of a sync its start, of a completion all but the process's being told.
+        /// How much of the next one still happens, in parts per million: none of it at zero; of a write so much of its
+        /// beginning, of a sync its start, of a completion all but the process's being told.
         #[serde(default)]
         part: u32,
         /// How long it stays down; until somebody restarts it when absent.
@@ -202,20 +202,20 @@ pub enum FaultAction {
         /// How long it stays down each time.
         down: Duration,
     },
-    /// Takes a node's disk away, and kills its process if it is up. A process that starts afterwards finds an empty disk, and
-    /// [`crate::Context::wiped`] tells it so.
+    /// Takes a node's disk away, and kills its process if it is up. A process that starts afterwards finds an empty
+    /// disk, and [`crate::Context::wiped`] tells it so.
     Wipe {
         /// The node.
         target: Target,
-        /// How long it takes until the process starts again; or, if it does not, until somebody may notice, which is for the
-        /// harness to see to.
+        /// How long it takes until the process starts again; or, if it does not, until somebody may notice, which is
+        /// for the harness to see to.
         after: Duration,
         /// Whether it stays down for ever, whatever would restart it.
         #[serde(default)]
         retires: bool,
     },
-    /// Stops a process, and starts it again with the settings of another version, which [`crate::Context::version`] tells it. A
-    /// node that is down gets them at its next start.
+    /// Stops a process, and starts it again with the settings of another version, which [`crate::Context::version`]
+    /// tells it. A node that is down gets them at its next start.
     Upgrade {
         /// The node.
         target: Target,

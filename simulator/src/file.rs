@@ -8,8 +8,9 @@ use std::ops::Range;
 /// A file of a node, lent by [`Context::file`](crate::Context::file).
 ///
 /// Everything is volatile until a sync of this file, called later, has completed: then
-/// [`Process::on_sync`](crate::Process::on_sync) gets its token. At a crash the writes to each file have fates of their own, as
-/// [`DiskConfig`](crate::DiskConfig) says; between two files no order holds, so a manifest may be kept that names a snapshot which is not.
+/// [`Process::on_sync`](crate::Process::on_sync) gets its token. At a crash the writes to each file have fates of their
+/// own, as [`DiskConfig`](crate::DiskConfig) says; between two files no order holds, so a manifest may be kept that
+/// names a snapshot which is not.
 pub struct File<'a, P: Process> {
     kernel: &'a mut KernelOf<P>,
     node: NodeId,
@@ -44,7 +45,8 @@ impl<'a, P: Process> File<'a, P> {
         self.len() == 0
     }
 
-    /// The bytes from `offset` on, at most `len` of them, as [`Context::read`](crate::Context::read) gives those of the main file.
+    /// The bytes from `offset` on, at most `len` of them, as [`Context::read`](crate::Context::read) gives those of the
+    /// main file.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         self.disk().map_or_else(Vec::new, |disk| disk.read(offset, len))
     }
@@ -65,13 +67,15 @@ impl<'a, P: Process> File<'a, P> {
         self.kernel.discard(self.node, self.file, end);
     }
 
-    /// Starts to make durable all that was written to this file before this call, and all names that were changed before it.
+    /// Starts to make durable all that was written to this file before this call, and all names that were changed
+    /// before it.
     pub fn sync(&mut self, token: SyncToken) {
         self.kernel.sync(self.node, self.file, token);
     }
 
-    /// Gives it another name, in the place of the file that had it: a crash leaves the old one or this one under that name, whole or not as
-    /// its own writes were synced. Durable with the next sync of any file, as in a file system with a journal. False if it does not exist.
+    /// Gives it another name, in the place of the file that had it: a crash leaves the old one or this one under that
+    /// name, whole or not as its own writes were synced. Durable with the next sync of any file, as in a file system
+    /// with a journal. False if it does not exist.
     ///
     /// # Panics
     ///

@@ -1,7 +1,7 @@
 //! Who is who: nodes, clients, and either as an endpoint of the network.
 //!
-//! Identifiers are dense and 0-based, so that state about them lies in plain vectors. Their text forms, `n0` and `c0`, are
-//! those of traces, plans and messages to people.
+//! Identifiers are dense and 0-based, so that state about them lies in plain vectors. Their text forms, `n0` and `c0`,
+//! are those of traces, plans and messages to people.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

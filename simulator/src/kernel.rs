@@ -1,8 +1,8 @@
 //! The kernel of a world: everything but the processes and the clients themselves.
 //!
 //! Owns virtual time, the queue, and the state of nodes and clients that is not theirs to touch: clocks, timers, disks,
-//! streams. Turns the effects of processes and clients into future events, each with the number of the event that caused it.
-//! Sending is in `network`, writing in `disk`; taking events out and handing them on is in [`crate::world`].
+//! streams. Turns the effects of processes and clients into future events, each with the number of the event that
+//! caused it. Sending is in `network`, writing in `disk`; taking events out and handing them on is in [`crate::world`].
 
 mod armed_crash;
 mod disk;

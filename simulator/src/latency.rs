@@ -6,11 +6,12 @@ use crate::random::{Ratio, Stream};
 use crate::time::Duration;
 use serde::{Deserialize, Serialize};
 
-/// A distribution of latencies: uniform from `min` to `max`, and in the share `tail` of the cases a long tail, from `max` to
-/// `tail_max`.
+/// A distribution of latencies: uniform from `min` to `max`, and in the share `tail` of the cases a long tail, from
+/// `max` to `tail_max`.
 ///
-/// The tail is uniform over octaves: as likely between `max` and twice `max` as between twice and four times, and so on up to
-/// `tail_max`. A tail that is uniform in nanoseconds would hardly ever give a delay that is only somewhat too long.
+/// The tail is uniform over octaves: as likely between `max` and twice `max` as between twice and four times, and so on
+/// up to `tail_max`. A tail that is uniform in nanoseconds would hardly ever give a delay that is only somewhat too
+/// long.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Latency {

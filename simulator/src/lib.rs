@@ -1,8 +1,9 @@
 //! A seeded, single-threaded world in which any sans-IO protocol runs, and much goes wrong.
 //!
-//! Implement [`Process`] for a protocol and [`Client`] for who uses it, make a [`World`], and step through it: one seed is one
-//! run, and the same seed is the same run, to the last event, on every machine. The world loses, delays, duplicates and
-//! reorders messages, cuts links, tears disks, bends clocks, and kills and pauses processes; it knows nothing of what they do.
+//! Implement [`Process`] for a protocol and [`Client`] for who uses it, make a [`World`], and step through it: one seed
+//! is one run, and the same seed is the same run, to the last event, on every machine. The world loses, delays,
+//! duplicates and reorders messages, cuts links, tears disks, bends clocks, and kills and pauses processes; it knows
+//! nothing of what they do.
 //!
 //! # Ping-pong
 //!

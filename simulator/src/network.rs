@@ -1,10 +1,10 @@
 //! The network: which messages pass, when they arrive, and in which order.
 //!
-//! Owns links, cuts, and the draws that decide a message's fate. A link goes from one endpoint to another in one direction and
-//! is first-in-first-out, except for messages that a draw lets fall behind: those take an extra delay and do not hold up
-//! the link. Nodes are joined with nodes and with clients, clients only with nodes. It carries no payloads and schedules
-//! nothing; that is for `kernel`. What makes links unlike each other is in [`links`](LinkConfig), what makes some of them worse for a
-//! while in [`impairment`](Impairment).
+//! Owns links, cuts, and the draws that decide a message's fate. A link goes from one endpoint to another in one
+//! direction and is first-in-first-out, except for messages that a draw lets fall behind: those take an extra delay and
+//! do not hold up the link. Nodes are joined with nodes and with clients, clients only with nodes. It carries no
+//! payloads and schedules nothing; that is for `kernel`. What makes links unlike each other is in
+//! [`links`](LinkConfig), what makes some of them worse for a while in [`impairment`](Impairment).
 
 mod impairment;
 mod links;
@@ -23,7 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use impairment::Impairment;
 pub use links::{LinkConfig, Shape};
 
-/// How the network behaves. Loss, duplication and reordering apply to every link, those of clients too unless these are connections.
+/// How the network behaves. Loss, duplication and reordering apply to every link, those of clients too unless these are
+/// connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NetworkConfig {
@@ -31,8 +32,9 @@ pub struct NetworkConfig {
     pub latency: Latency,
     /// Between clients and nodes, requests and responses alike.
     pub client_latency: Latency,
-    /// Whether clients speak with nodes over connections, as over TCP: in order, and each message once or, where a cut or a crash breaks the
-    /// connection, not at all. Then loss, duplication, reordering, damage, the characters of links and memory are of links between nodes alone.
+    /// Whether clients speak with nodes over connections, as over TCP: in order, and each message once or, where a cut
+    /// or a crash breaks the connection, not at all. Then loss, duplication, reordering, damage, the characters of
+    /// links and memory are of links between nodes alone.
     #[serde(default, skip_serializing_if = "is_off")]
     pub client_connections: bool,
     /// How likely a message is lost.
@@ -270,8 +272,8 @@ impl Network {
             .expect("network: clients are not joined with each other")
     }
 
-    /// Decides what becomes of a message; `size` gives its bytes. From `stream` it takes the same draws whether the link is
-    /// cut or not, and whatever it is like.
+    /// Decides what becomes of a message; `size` gives its bytes. From `stream` it takes the same draws whether the
+    /// link is cut or not, and whatever it is like.
     #[inline]
     pub fn send(
         &mut self,
@@ -365,8 +367,8 @@ impl Network {
         }
     }
 
-    /// Lets a message through that comes to the end of its link, unless the link is cut by now or its queue had no room;
-    /// else says why.
+    /// Lets a message through that comes to the end of its link, unless the link is cut by now or its queue had no
+    /// room; else says why.
     #[inline]
     pub fn arrive(
         &mut self,
@@ -402,8 +404,8 @@ impl Network {
         }
     }
 
-    /// Blocks the links from each of `from` to each of `to`, and back unless the cut is one-way. A cut of the same name is
-    /// mended first.
+    /// Blocks the links from each of `from` to each of `to`, and back unless the cut is one-way. A cut of the same name
+    /// is mended first.
     pub fn cut(&mut self, id: CutId, from: &[Endpoint], to: &[Endpoint], kind: CutKind) {
         self.mend(id);
         let links = self.links_between(from, to, kind.one_way);

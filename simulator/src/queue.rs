@@ -1,11 +1,12 @@
 //! The event queue: what happens next, in a total order.
 //!
-//! Owns the order `(time, ticket)`, where a ticket is the number of the event in the order of scheduling, so that events of
-//! one instant happen in the order in which they were scheduled. Heap entries are small; the events themselves lie still in a
-//! slab with a free list, so the steady state allocates nothing. What events mean is for `kernel` to know.
+//! Owns the order `(time, ticket)`, where a ticket is the number of the event in the order of scheduling, so that
+//! events of one instant happen in the order in which they were scheduled. Heap entries are small; the events
+//! themselves lie still in a slab with a free list, so the steady state allocates nothing. What events mean is for
+//! `kernel` to know.
 //!
-//! Most events are due soon after they are scheduled, and few others come before them. So the nearest events stand in a short
-//! sorted list, where taking one costs nothing, and only the rest go through the heap.
+//! Most events are due soon after they are scheduled, and few others come before them. So the nearest events stand in a
+//! short sorted list, where taking one costs nothing, and only the rest go through the heap.
 
 use crate::time::Time;
 use std::cmp::Ordering;

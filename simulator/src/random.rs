@@ -1,11 +1,12 @@
 //! Named random streams and the integer distributions on them: the only source of chance in a world.
 //!
-//! Each stream is ChaCha8 under its own key, BLAKE3 of seed, name and index, so a draw added to one stream shifts no other
-//! and a seed outlives unrelated changes. The distributions are integer code of our own, so a seed means the same on every
-//! platform and under every version of every random crate.
+//! Each stream is ChaCha8 under its own key, BLAKE3 of seed, name and index, so a draw added to one stream shifts no
+//! other and a seed outlives unrelated changes. The distributions are integer code of our own, so a seed means the same
+//! on every platform and under every version of every random crate.
 //!
-//! Every call of [`Stream::chance`], [`Stream::below`] and their like takes a draw, whatever its bounds: a ratio of zero or a
-//! range of one value takes one too. So switching one fault off leaves the draws of all others where they were.
+//! Every call of [`Stream::chance`], [`Stream::below`] and their like takes a draw, whatever its bounds: a ratio of
+//! zero or a range of one value takes one too. So switching one fault off leaves the draws of all others where they
+//! were.
 
 use crate::decision::{Chance, Decisions, Subject, Tape, Topic, Whom};
 use crate::time::Duration;

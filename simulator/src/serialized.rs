@@ -1,5 +1,5 @@
-//! What a payload's own `Serialize` says of it: a name for the trace, and a fixed encoding for the digest. So that a protocol's messages
-//! need neither of them by hand.
+//! What a payload's own `Serialize` says of it: a name for the trace, and a fixed encoding for the digest. So that a
+//! protocol's messages need neither of them by hand.
 
 use crate::digest::Stamp;
 use serde::ser::{
@@ -26,12 +26,14 @@ impl Error for Refused {
     }
 }
 
-/// The name of a value: that of its variant for an enum, that of its type for a struct, each as it is renamed for serialization.
+/// The name of a value: that of its variant for an enum, that of its type for a struct, each as it is renamed for
+/// serialization.
 pub(crate) fn kind(value: &impl Serialize) -> &'static str {
     value.serialize(Name).unwrap_or("message")
 }
 
-/// Folds a value into a digest: every number in its width, a length before each list and text, a number before each variant.
+/// Folds a value into a digest: every number in its width, a length before each list and text, a number before each
+/// variant.
 pub(crate) fn stamp(value: &impl Serialize, stamp: &mut Stamp<'_>) {
     let into = Into { stamp };
     value

@@ -26,7 +26,8 @@ pub enum StepKind {
         /// Its sender.
         from: NodeId,
     },
-    /// A message, request or response came to its end without being handled. What is lost when it is sent makes no step.
+    /// A message, request or response came to its end without being handled. What is lost when it is sent makes no
+    /// step.
     Dropped {
         /// Its sender.
         from: Endpoint,

@@ -1,7 +1,7 @@
 //! Virtual time: the world's true time, a node's own local time, and spans of either.
 //!
-//! Owns the three newtypes and their arithmetic. How a local clock follows true time is in [`crate::clock`]; nothing here
-//! ever reads the machine's clock.
+//! Owns the three newtypes and their arithmetic. How a local clock follows true time is in [`crate::clock`]; nothing
+//! here ever reads the machine's clock.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -1,8 +1,8 @@
 //! A lazy timer: one deadline, and at most one live event in the queue.
 //!
-//! Most deadlines are moved later long before they come due (each message puts an election off). So a move to later leaves
-//! the queued event alone; when that event comes up early it is queued again for the real deadline, and nobody is told.
-//! Owns that bookkeeping only; deadlines are plain numbers on whatever clock the owner of the timer uses.
+//! Most deadlines are moved later long before they come due (each message puts an election off). So a move to later
+//! leaves the queued event alone; when that event comes up early it is queued again for the real deadline, and nobody
+//! is told. Owns that bookkeeping only; deadlines are plain numbers on whatever clock the owner of the timer uses.
 
 /// What to do with a timer event that left the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,8 +56,8 @@ impl Timer {
         }
     }
 
-    /// After the clock changed: the deadline for which a new event must be queued, and its generation. Whatever was queued is
-    /// dead: on a clock that stood still it may never have been in the queue.
+    /// After the clock changed: the deadline for which a new event must be queued, and its generation. Whatever was
+    /// queued is dead: on a clock that stood still it may never have been in the queue.
     pub fn requeue(&mut self) -> Option<(u64, u32)> {
         let Some(deadline) = self.deadline else {
             self.clear();

@@ -1,11 +1,11 @@
 //! The trace: what happened, event by event, each with the number of the event that caused it.
 //!
-//! Owns the shape of an event, and the recorder that makes a line of JSON of each and keeps it in memory or hands it to a
-//! [`TraceSink`]. The lines before and after the events, and reading all of them back, are in [`mod@format`]. A world that records no trace pays nothing for
-//! it, and its digest is the same.
+//! Owns the shape of an event, and the recorder that makes a line of JSON of each and keeps it in memory or hands it to
+//! a [`TraceSink`]. The lines before and after the events, and reading all of them back, are in [`mod@format`]. A world
+//! that records no trace pays nothing for it, and its digest is the same.
 //!
-//! Event numbers (`seq`) are handed out whether a trace is recorded or not, so the number in a [`crate::Step`] of an unrecorded
-//! run is the number of the same event in the trace of its repetition.
+//! Event numbers (`seq`) are handed out whether a trace is recorded or not, so the number in a [`crate::Step`] of an
+//! unrecorded run is the number of the same event in the trace of its repetition.
 //!
 //! | kind | fields | cause |
 //! |---|---|---|
@@ -25,8 +25,9 @@
 //!
 //! [`json_schema`] says the same for programs.
 //!
-//! `from` and `to` are endpoints, as in `"n0"` and `"c0"`. What processes, clients and the harness tell of logs, terms, votes, operations
-//! and verdicts is declared in [`mod@events`]; other kinds are their own, and mean nothing to the tools.
+//! `from` and `to` are endpoints, as in `"n0"` and `"c0"`. What processes, clients and the harness tell of logs, terms,
+//! votes, operations and verdicts is declared in [`mod@events`]; other kinds are their own, and mean nothing to the
+//! tools.
 
 pub mod events;
 mod fields;
@@ -215,8 +216,8 @@ fn known(kind: Cow<'_, str>) -> Cow<'static, str> {
 
 /// Takes the events of a world while they happen, so that a trace of any length takes no memory: into a file, say.
 ///
-/// A sink sees each event once, in order, and keeps its own account of what goes wrong: the world goes on whatever happens, for a
-/// run does not depend on who writes it down. Give it to [`crate::World::recorded`].
+/// A sink sees each event once, in order, and keeps its own account of what goes wrong: the world goes on whatever
+/// happens, for a run does not depend on who writes it down. Give it to [`crate::World::recorded`].
 pub trait TraceSink: Send {
     /// Takes one event.
     fn record(&mut self, event: EventLine<'_>);
@@ -259,8 +260,8 @@ pub(crate) struct Recorder {
 }
 
 impl Clone for Recorder {
-    /// A forked world goes its own way from here: it records if the original does, but starts empty. Without the original's sink,
-    /// which belongs to one story.
+    /// A forked world goes its own way from here: it records if the original does, but starts empty. Without the
+    /// original's sink, which belongs to one story.
     fn clone(&self) -> Self {
         Self::new(self.on && self.sink.is_none(), self.bound)
     }

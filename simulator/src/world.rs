@@ -65,7 +65,8 @@ impl<P: Process + Clone, C: ClientOf<P> + Clone> Clone for World<P, C> {
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// Makes a world of one node for each configuration in `nodes`, boots all of them, in order, and starts all clients.
+    /// Makes a world of one node for each configuration in `nodes`, boots all of them, in order, and starts all
+    /// clients.
     ///
     /// # Panics
     ///

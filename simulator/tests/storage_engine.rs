@@ -1,9 +1,10 @@
-//! A small storage engine on several files, as real ones are built: a log in segments, and a snapshot that takes the place of the one before.
+//! A small storage engine on several files, as real ones are built: a log in segments, and a snapshot that takes the
+//! place of the one before.
 //!
-//! A client counts, and each number is acknowledged when its record is durable. Every few numbers the engine begins another segment, writes a
-//! snapshot beside the old one, syncs it, renames it, syncs that, and removes the segments for which it stands. Whatever crashes leave, no
-//! acknowledged number may be missing. Each [`Shortcut`] leaves out one of these steps; the sweep passes over the careful engine and finds each
-//! of the others.
+//! A client counts, and each number is acknowledged when its record is durable. Every few numbers the engine begins
+//! another segment, writes a snapshot beside the old one, syncs it, renames it, syncs that, and removes the segments
+//! for which it stands. Whatever crashes leave, no acknowledged number may be missing. Each [`Shortcut`] leaves out one
+//! of these steps; the sweep passes over the careful engine and finds each of the others.
 
 use simulator::{
     Client, ClientContext, ClientId, Context, DiskImage, Duration, FaultAction, FileId, Latency, Never, NodeId,
@@ -131,7 +132,8 @@ impl Process for Engine {
             segment.write(end, &record(number));
             (self.last, self.holds) = (number, FileId(self.segment));
         }
-        // Of one that comes again the record may still be on its way to the disk. What an earlier life found there is durable.
+        // Of one that comes again the record may still be on its way to the disk. What an earlier life found there is
+        // durable.
         let is_durable = !ctx.file(self.holds).exists();
         if is_durable || self.shortcut == Shortcut::AnswersUnsynced {
             ctx.respond(from, Number(self.last));

@@ -1,8 +1,9 @@
 //! Bringing a protocol of one's own: two-phase commit, nothing of Raft, under the same world and the same faults.
 //!
-//! Node 0 coordinates, the others take part. A transaction commits only when all have promised to, on disk; the coordinator's
-//! decision is durable before anybody hears of it, and one that it does not remember was aborted. [`Setup::hasty`] breaks
-//! exactly that: the decision is sent beside its own sync. The sweep passes over the correct protocol and finds the hasty one.
+//! Node 0 coordinates, the others take part. A transaction commits only when all have promised to, on disk; the
+//! coordinator's decision is durable before anybody hears of it, and one that it does not remember was aborted.
+//! [`Setup::hasty`] breaks exactly that: the decision is sent beside its own sync. The sweep passes over the correct
+//! protocol and finds the hasty one.
 
 use simulator::{
     Client, ClientContext, ClientId, Context, DiskImage, Duration, FaultAction, Latency, LocalTime, Never, NodeId,
@@ -254,7 +255,8 @@ impl Process for Node {
     }
 }
 
-/// Runs one seed; the number of transactions that a participant carried out, or the one that two carried out differently.
+/// Runs one seed; the number of transactions that a participant carried out, or the one that two carried out
+/// differently.
 fn run(setup: Setup, seed: u64) -> Result<usize, Tx> {
     let mut config = WorldConfig::new(seed);
     config.network.latency = Latency::uniform(Duration::from_millis(1), Duration::from_millis(15));

@@ -1,11 +1,12 @@
-//! How much simulation and checking a CPU-second buys. `make bench` runs it; `cargo bench -p squall-cli -- QUICK` with any
-//! argument that is not a flag runs a tenth of each part.
+//! How much simulation and checking a CPU-second buys. `make bench` runs it; `cargo bench -p squall-cli -- QUICK` with
+//! any argument that is not a flag runs a tenth of each part.
 //!
-//! Every figure is per second of CPU time of this process, so that a busy machine does not matter much. What is measured:
+//! Every figure is per second of CPU time of this process, so that a busy machine does not matter much. What is
+//! measured:
 //!
 //! - *idle*: nothing but elections and heartbeats of `raft-core` in the simulator's world: simulated seconds. Election
-//!   timeouts of 150 to 300 ms, a heartbeat every 50 ms, latencies of 1 to 10 ms, writes durable at once, nothing checked;
-//!   the digest of the run is taken, as always.
+//!   timeouts of 150 to 300 ms, a heartbeat every 50 ms, latencies of 1 to 10 ms, writes durable at once, nothing
+//!   checked; the digest of the run is taken, as always.
 //! - *replication*: the same with 64 outstanding proposals of 64 bytes at the leader: messages delivered, and entries
 //!   committed. With up to 64 entries in a message, which is the default, and with one.
 //! - *checked*: whole runs of `storm` with five nodes and 30 s of faults, with every check of `squall run`.

@@ -1,5 +1,5 @@
-//! The table of faults, as `squall/FAULTS.md` keeps it: what each class counts, what sets it off, which tests show it happen
-//! and not happen, and which scenarios fail when it never fires.
+//! The table of faults, as `squall/FAULTS.md` keeps it: what each class counts, what sets it off, which tests show it
+//! happen and not happen, and which scenarios fail when it never fires.
 //!
 //! ```sh
 //! cargo run -p squall-cli --example faults > squall/FAULTS.md

@@ -1,13 +1,13 @@
-//! Whether the harness itself raises alarms: random valid settings of the built-in scenarios, and random scenarios of faults, ten
-//! seeds each. No bug is planted, so whatever fails is looked at: a liveness alarm is run again with ten times the time, and one
-//! that is cured by it was no alarm but impatience.
+//! Whether the harness itself raises alarms: random valid settings of the built-in scenarios, and random scenarios of
+//! faults, ten seeds each. No bug is planted, so whatever fails is looked at: a liveness alarm is run again with ten
+//! times the time, and one that is cured by it was no alarm but impatience.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example feasible -- SETTINGS FAULTS [FIRST]    # make feasible: 200 and 500, from 0 on
 //! ```
 //!
-//! Everything is a function of the numbers. Exits with 1 if there was a false alarm, a panic, another failure, or a run of more
-//! than a minute.
+//! Everything is a function of the numbers. Exits with 1 if there was a false alarm, a panic, another failure, or a run
+//! of more than a minute.
 
 use raft_kv::builtin;
 use simulator::Stream;

@@ -1,7 +1,8 @@
 //! Whether the forecast of a campaign holds: how many failures that nobody has seen as many runs again will show.
 //!
-//! Each run has one of the planted bugs, a built-in scenario and a seed of its own, all drawn, so that there are many failures of very
-//! unlike frequencies, and somebody knows them all. The first half of each campaign makes the forecast, the second half is held against it.
+//! Each run has one of the planted bugs, a built-in scenario and a seed of its own, all drawn, so that there are many
+//! failures of very unlike frequencies, and somebody knows them all. The first half of each campaign makes the
+//! forecast, the second half is held against it.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example risk -- CAMPAIGNS RUNS    # RUNS in each half; prints the table of docs/campaigns.md

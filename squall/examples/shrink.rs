@@ -1,7 +1,7 @@
 //! How small the failures of planted bugs become, as the table of `squall/SHRINKING.md`.
 //!
-//! For each bug the first failure of a sweep over all built-in scenarios from seed 0 is shrunk on two threads. A bug that a sweep does not
-//! find within [`SEEDS`] seeds of each is told, and has no row.
+//! For each bug the first failure of a sweep over all built-in scenarios from seed 0 is shrunk on two threads. A bug
+//! that a sweep does not find within [`SEEDS`] seeds of each is told, and has no row.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example shrink -- 60          # all rows, at most 60 s each

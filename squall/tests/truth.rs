@@ -1,9 +1,11 @@
 //! What is said of a run is what there was.
 //!
-//! A probe looks at the live world after each step: what each node is, holds and acts under, who is down, paused and cut off. What the
-//! page, `explain` and the exports read from the trace is held against that, step by step: it is told by other code than it is checked by.
+//! A probe looks at the live world after each step: what each node is, holds and acts under, who is down, paused and
+//! cut off. What the page, `explain` and the exports read from the trace is held against that, step by step: it is told
+//! by other code than it is checked by.
 //!
-//! The slices here run with every `cargo test`; `make truth` runs one hundred seeds of every scenario and a failure of every planted bug.
+//! The slices here run with every `cargo test`; `make truth` runs one hundred seeds of every scenario and a failure of
+//! every planted bug.
 
 #[path = "truth/held.rs"]
 mod held;
@@ -100,7 +102,8 @@ fn assert_true(wrong: &[String]) {
 
 #[test]
 fn what_is_said_of_passing_runs_is_true() {
-    // Each of these has something that others have not: crashes of disks, members that change, snapshots, leases, slow state machines.
+    // Each of these has something that others have not: crashes of disks, members that change, snapshots, leases, slow
+    // state machines.
     let names = [
         "storm",
         "membership-churn",

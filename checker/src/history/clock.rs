@@ -24,8 +24,8 @@ const EPOCH_MILLISECONDS: std::ops::Range<u64> = 1_400_000_000_000..2_100_000_00
 const DAY_OR_SO: u64 = 100_000_000;
 
 impl Clock {
-    /// What the times from `earliest` to `latest` probably count: nanoseconds, unless they are so small that they count events, or are
-    /// milliseconds since 1970 of our days, all within a day or so.
+    /// What the times from `earliest` to `latest` probably count: nanoseconds, unless they are so small that they count
+    /// events, or are milliseconds since 1970 of our days, all within a day or so.
     pub fn guess(earliest: u64, latest: u64) -> Self {
         if EPOCH_MILLISECONDS.contains(&earliest) && latest - earliest < DAY_OR_SO {
             Clock::Milliseconds

@@ -38,8 +38,8 @@ impl fmt::Display for Disturbance {
     }
 }
 
-/// Adds an event `name` at `time` to `disturbances`: `start…` begins what `stop…` ends. A recorder that writes each event down as it
-/// begins and once more as it is done means one.
+/// Adds an event `name` at `time` to `disturbances`: `start…` begins what `stop…` ends. A recorder that writes each
+/// event down as it begins and once more as it is done means one.
 pub(super) fn add(disturbances: &mut Vec<Disturbance>, name: &str, time: u64) {
     let name: String = name.chars().take(NAME_CHARS_MAX).collect();
     let is_start = name.starts_with("start");

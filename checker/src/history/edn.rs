@@ -1,7 +1,8 @@
-//! A reader of EDN, as Clojure prints it: nil, booleans, integers, strings, keywords, vectors, lists, sets and maps, with comments and
-//! commas as space. A record (`#jepsen.history.Op{…}`) is the map that it is, a tagged list that stands for a set is one, and what has
-//! metadata is read without. Other forms (floats, ratios, integers beyond 64 bits, characters, regexes, vars, symbolic and tagged values,
-//! symbols) are kept as [`Form::Other`], so that a history may carry them in fields that nobody looks at.
+//! A reader of EDN, as Clojure prints it: nil, booleans, integers, strings, keywords, vectors, lists, sets and maps,
+//! with comments and commas as space. A record (`#jepsen.history.Op{…}`) is the map that it is, a tagged list that
+//! stands for a set is one, and what has metadata is read without. Other forms (floats, ratios, integers beyond 64
+//! bits, characters, regexes, vars, symbolic and tagged values, symbols) are kept as [`Form::Other`], so that a history
+//! may carry them in fields that nobody looks at.
 //!
 //! Owns the syntax alone; what the maps of a Jepsen history mean is in [`jepsen`](super::jepsen).
 
@@ -378,7 +379,8 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// Integers beyond 64 bits are kept as they stand, but for a `+` or an `N` that say nothing; floats as the shortest text that is the same number.
+/// Integers beyond 64 bits are kept as they stand, but for a `+` or an `N` that say nothing; floats as the shortest
+/// text that is the same number.
 pub(super) fn number_or_symbol(token: &str) -> Form<'_> {
     let digits = token.strip_suffix('N').unwrap_or(token);
     let unsigned = digits.strip_prefix(['-', '+']).unwrap_or(digits);

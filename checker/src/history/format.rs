@@ -38,7 +38,8 @@ impl Format {
 }
 
 impl History {
-    /// Reads a history in any format, told apart by its content. It is streamed: one line or one form of it is in memory at a time.
+    /// Reads a history in any format, told apart by its content. It is streamed: one line or one form of it is in
+    /// memory at a time.
     ///
     /// # Errors
     ///

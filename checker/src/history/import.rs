@@ -1,7 +1,7 @@
 //! What a reader of histories made of a file beside the operations: what it left out, and how it took the values.
 //!
-//! Owns the counts and their words. A reader that leaves something out says so here, so that a verdict is never about less than it
-//! seems to be.
+//! Owns the counts and their words. A reader that leaves something out says so here, so that a verdict is never about
+//! less than it seems to be.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -42,7 +42,8 @@ pub struct Import {
     pub nemesis_events: usize,
     /// Operations that failed, so did not happen; in the order of the file.
     pub failed: Vec<Operation>,
-    /// Events by their places, which are the times of this history, with the times that the file gives them in nanoseconds, as far as it does.
+    /// Events by their places, which are the times of this history, with the times that the file gives them in
+    /// nanoseconds, as far as it does.
     pub(super) times: Vec<(u64, u64)>,
     /// Fields that say nothing about an operation, so were passed over.
     pub passed_fields: usize,

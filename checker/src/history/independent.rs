@@ -1,8 +1,8 @@
-//! Where the keys of a Jepsen file are: `jepsen.independent` runs a test on many objects at once and writes `[key value]` for each
-//! `:value`, and a test of registers with versions `[version value]`.
+//! Where the keys of a Jepsen file are: `jepsen.independent` runs a test on many objects at once and writes
+//! `[key value]` for each `:value`, and a test of registers with versions `[version value]`.
 //!
-//! It shows in what is invoked: who reads does not know the value yet, and says `[key nil]`. Owns the choice, which is made from the
-//! beginning of a file, before its first operation is taken.
+//! It shows in what is invoked: who reads does not know the value yet, and says `[key nil]`. Owns the choice, which is
+//! made from the beginning of a file, before its first operation is taken.
 
 use super::edn::Form;
 

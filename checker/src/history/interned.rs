@@ -1,5 +1,5 @@
-//! Interning: every distinct text and list of a history is stored once, so that an operation is a small `Copy` record and
-//! equal values compare as integers.
+//! Interning: every distinct text and list of a history is stored once, so that an operation is a small `Copy` record
+//! and equal values compare as integers.
 //!
 //! Owns the two tables. What a value is, is in `value`.
 
@@ -120,8 +120,8 @@ const SHARED_MIN: usize = 4;
 
 /// Every distinct list of a history, stored once in one buffer.
 ///
-/// The reads of a list that grows are prefixes of each other. They share their items, so that their memory is linear in the
-/// length of the list and not quadratic.
+/// The reads of a list that grows are prefixes of each other. They share their items, so that their memory is linear in
+/// the length of the list and not quadratic.
 #[derive(Clone, Debug, Default)]
 struct Lists {
     items: Vec<Atom>,

@@ -1,7 +1,7 @@
 //! Histories: what the clients of a system asked, what they were told, and when.
 //!
-//! Owns the operations and their text, and nothing of their meaning: a history does not know which model it will be held
-//! against. Reading and writing files is in [`jsonl`], [`edn`] and [`jepsen`]; [`History::read`] tells them apart.
+//! Owns the operations and their text, and nothing of their meaning: a history does not know which model it will be
+//! held against. Reading and writing files is in [`jsonl`], [`edn`] and [`jepsen`]; [`History::read`] tells them apart.
 
 mod clock;
 mod disturbance;
@@ -46,10 +46,11 @@ pub const OPERATIONS_MAX: usize = u32::MAX as usize - 1;
 /// The operations of a run, in the order in which they were added.
 ///
 /// Times are unsigned integers on one clock that all clients share (virtual nanoseconds, or a counter of events): an
-/// operation that returned at a *smaller* time than another was called precedes it; otherwise, equal times included, the two
-/// are concurrent. Finer times therefore make a sharper check and never a wrong one.
+/// operation that returned at a *smaller* time than another was called precedes it; otherwise, equal times included,
+/// the two are concurrent. Finer times therefore make a sharper check and never a wrong one.
 ///
-/// An operation that is never completed has an *unknown outcome*: it may take effect at any moment after its call, or never.
+/// An operation that is never completed has an *unknown outcome*: it may take effect at any moment after its call, or
+/// never.
 ///
 /// ```
 /// use checker::history::{History, Op, Output};
@@ -112,8 +113,8 @@ impl History {
     ///
     /// # Panics
     ///
-    /// When `id` is of another history, is complete already, or returns before its call; or when the history exceeds 4 GiB
-    /// of distinct text.
+    /// When `id` is of another history, is complete already, or returns before its call; or when the history exceeds 4
+    /// GiB of distinct text.
     pub fn complete(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) {
         self.try_complete(id, time, output)
             .expect("a history holds at most 4 GiB of text");
@@ -180,7 +181,8 @@ impl History {
         !times.is_empty() && times.is_sorted_by_key(|(_, time)| *time)
     }
 
-    /// Moves the call of `id` to up to `by` earlier: by the times of the events, where these are known, and else by its own.
+    /// Moves the call of `id` to up to `by` earlier: by the times of the events, where these are known, and else by its
+    /// own.
     pub(crate) fn call_earlier(&mut self, id: OperationId, by: u64, has_event_times: bool) {
         let call = &mut self.records[id.index()].call;
         let times = &self.import.times;
@@ -203,8 +205,8 @@ impl History {
             .retain(|_| *flags.next().expect("as many flags as operations"));
     }
 
-    /// The same operations, where reads of a register answer with `[version, value]`, as far as the file that this was read from told the
-    /// versions; reads of nil that have one are among them.
+    /// The same operations, where reads of a register answer with `[version, value]`, as far as the file that this was
+    /// read from told the versions; reads of nil that have one are among them.
     #[must_use]
     pub fn with_versions(&self) -> History {
         let mut import = self.import.clone();
@@ -273,8 +275,8 @@ impl History {
         self.clock = clock;
     }
 
-    /// Takes the reads of nil that were left out of a Jepsen file for reads of null, and adds them behind the other operations.
-    /// Knossos lets nil match any value, but many tests record a key that is absent that way.
+    /// Takes the reads of nil that were left out of a Jepsen file for reads of null, and adds them behind the other
+    /// operations. Knossos lets nil match any value, but many tests record a key that is absent that way.
     pub fn keep_nil_reads(&mut self) {
         self.import.nil_reads = 0;
         self.import.read_versions.retain(|read| read.nil.is_none());
@@ -400,8 +402,8 @@ impl History {
         self.records.iter().filter(|record| record.returned().is_none()).count()
     }
 
-    /// How many operations have an unknown outcome, and how many have done what they were asked, or have answered a question: all that
-    /// returned and were not refused.
+    /// How many operations have an unknown outcome, and how many have done what they were asked, or have answered a
+    /// question: all that returned and were not refused.
     pub(crate) fn outcomes(&self) -> (usize, usize) {
         let asks = OpInfo::find("contains");
         let (mut unknown, mut succeeded) = (0, 0);

@@ -162,7 +162,8 @@ pub(super) fn form(text: &str) -> Result<Form<'_>, serde_json::Error> {
     Ok(form)
 }
 
-/// Stands for a number of which the parser of JSON takes different ones for the same, until it is read again. Nothing else is empty.
+/// Stands for a number of which the parser of JSON takes different ones for the same, until it is read again. Nothing
+/// else is empty.
 const HUGE: Form<'static> = Form::Other(Cow::Borrowed(""));
 
 /// Puts the numbers in their places; a form has them in the order of the text.

@@ -1,5 +1,5 @@
-//! What a client can ask, and what it can be told: one table of operations, from which the type, the names in files and the
-//! words of reports follow.
+//! What a client can ask, and what it can be told: one table of operations, from which the type, the names in files and
+//! the words of reports follow.
 //!
 //! Which of them a model accepts, and what they do, is in [`crate::models`].
 
@@ -161,8 +161,8 @@ fn padded<V: Copy, const N: usize>(arguments: [V; N]) -> [Option<V>; ARGUMENTS_M
 }
 
 operations! {
-    /// Return the value of a register, the total of a counter, all elements of a set or list, the balances of a bank, the state
-    /// of an order.
+    /// Return the value of a register, the total of a counter, all elements of a set or list, the balances of a bank,
+    /// the state of an order.
     Read read "read" () Value;
     /// Set to `value`.
     Write write "write" (
@@ -219,8 +219,8 @@ operations! {
     ) Ok;
     /// Take the least of a priority queue; null when it is empty.
     PopMin pop_min "pop-min" () Value;
-    /// Carry out a list of `["r", register]` and `["w", register, value]` at one moment; the answer lists what the reads
-    /// returned, or tells that the transaction was aborted (`false`).
+    /// Carry out a list of `["r", register]` and `["w", register, value]` at one moment; the answer lists what the
+    /// reads returned, or tells that the transaction was aborted (`false`).
     Txn txn "txn" (
         /// The list.
         value
@@ -245,7 +245,8 @@ operations! {
         /// The saga.
         value
     ) Done;
-    /// Take a lock: the answer is its fencing token, or null while somebody holds it; of a lock without tokens, whether it was taken.
+    /// Take a lock: the answer is its fencing token, or null while somebody holds it; of a lock without tokens, whether
+    /// it was taken.
     Acquire acquire "acquire" () Value | Done;
     /// Give back the lock of which `value` is the token; null for a lock without tokens.
     Release release "release" (

@@ -1,11 +1,12 @@
-//! Operations as Porcupine keeps them: `{"ClientId":0,"Input":…,"Call":3,"Output":…,"Return":8}`, in an array or one after another.
+//! Operations as Porcupine keeps them: `{"ClientId":0,"Input":…,"Call":3,"Output":…,"Return":8}`, in an array or one
+//! after another.
 //!
-//! What is in `Input` and `Output` is the recorder's own. Two are known: requests to etcd as its robustness tests write them into
-//! `operations.json`, and gets, puts and appends of a key-value store (`Op` 0, 1 and 2, or by name).
+//! What is in `Input` and `Output` is the recorder's own. Two are known: requests to etcd as its robustness tests write
+//! them into `operations.json`, and gets, puts and appends of a key-value store (`Op` 0, 1 and 2, or by name).
 //!
-//! Requests to etcd become reads, writes and compare-and-sets of single keys where all of them are; else transactions. What was compared is a
-//! revision, so it is known as a value where somebody has told which one that revision has. A request that ended in an error has an unknown
-//! outcome.
+//! Requests to etcd become reads, writes and compare-and-sets of single keys where all of them are; else transactions.
+//! What was compared is a revision, so it is known as a value where somebody has told which one that revision has. A
+//! request that ended in an error has an unknown outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;

@@ -1,4 +1,5 @@
-//! One operation as a history keeps it: in less than half of what an [`Operation`] takes, which is made of it on demand.
+//! One operation as a history keeps it: in less than half of what an [`Operation`] takes, which is made of it on
+//! demand.
 //!
 //! Owns that form, and the names of the keys.
 

@@ -1,8 +1,8 @@
 //! Values and keys: what a caller passes ([`Value`], borrowed), what a history stores ([`Atom`], interned) and what
 //! outlives both ([`OwnedValue`]).
 //!
-//! Owns what a value is, and how it is shown and compared; interning is in `interned`. What a value means (is a missing key
-//! an empty string?) is the business of the models.
+//! Owns what a value is, and how it is shown and compared; interning is in `interned`. What a value means (is a missing
+//! key an empty string?) is the business of the models.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -20,8 +20,8 @@ pub const SHOWN_ITEMS_MAX: usize = 16;
 /// Deepest nesting of lists in a value that is read from a file or from a command line.
 pub const LIST_DEPTH_MAX: usize = 8;
 
-/// A key or value as a caller passes it: null, a 64-bit integer, a text, a list, or something else, of which nothing is known but whether two
-/// are equal.
+/// A key or value as a caller passes it: null, a 64-bit integer, a text, a list, or something else, of which nothing is
+/// known but whether two are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Value<'a> {
     /// No value: an unset register, or the only key of a history without keys.

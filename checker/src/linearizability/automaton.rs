@@ -1,7 +1,7 @@
 //! A specification as an automaton: the states that were reached and the steps that differ, as numbers.
 //!
-//! Owns the table of where each step leads from each state, which is filled as it is asked. So what sweeps over it is compiled once and not for
-//! every model, and no step is carried out twice in one state.
+//! Owns the table of where each step leads from each state, which is filled as it is asked. So what sweeps over it is
+//! compiled once and not for every model, and no step is carried out twice in one state.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;

@@ -1,19 +1,19 @@
 //! The operations that make a history impossible, as few as can be shown.
 //!
-//! Deleting operations would not do: without the write, a read of its value is impossible for a reason that the history does
-//! not have. So an operation that leaves the core is *set free* instead: its answer is forgotten, and it may have taken effect
-//! at some moment between its call and its return, or not at all (a compare-and-set then writes whatever it found). That only ever
-//! allows more; what is still impossible then is impossible because of the operations that remain, whatever the others did. A core is
-//! *minimal* when setting free any single one of its operations makes the rest explainable. (Setting free is monotone, so one pass over
-//! single operations is enough.)
+//! Deleting operations would not do: without the write, a read of its value is impossible for a reason that the history
+//! does not have. So an operation that leaves the core is *set free* instead: its answer is forgotten, and it may have
+//! taken effect at some moment between its call and its return, or not at all (a compare-and-set then writes whatever
+//! it found). That only ever allows more; what is still impossible then is impossible because of the operations that
+//! remain, whatever the others did. A core is *minimal* when setting free any single one of its operations makes the
+//! rest explainable. (Setting free is monotone, so one pass over single operations is enough.)
 //!
-//! Nothing is taken on trust. That a core is impossible is the end of an exhaustive search, with every operation free that can matter
-//! ([`freedom`](super::freedom)). That the rest of it is possible is an order, which is replayed against the model. What neither is known
-//! of within the budget is not said: the core may then not be minimal.
+//! Nothing is taken on trust. That a core is impossible is the end of an exhaustive search, with every operation free
+//! that can matter ([`freedom`](super::freedom)). That the rest of it is possible is an order, which is replayed
+//! against the model. What neither is known of within the budget is not said: the core may then not be minimal.
 //!
-//! The *context* closes the core: as few free operations as explain the rest whenever one of the core is set free, all others
-//! deleted. Core and context together are a history of their own that shows the fault, down to the write that a stale read
-//! returns.
+//! The *context* closes the core: as few free operations as explain the rest whenever one of the core is set free, all
+//! others deleted. Core and context together are a history of their own that shows the fault, down to the write that a
+//! stale read returns.
 //!
 //! Owns the choice of what to try as a core and of what to set free; the search is the same as everywhere.
 
@@ -34,8 +34,9 @@ use crate::transactions::strict_order;
 /// Fewest last operations that are tried as a core.
 const WINDOW_MIN: usize = 4;
 
-/// A single question may cost this part of the budget, and no less than so many steps; past it, it stays open. Where many operations
-/// are free at once, the sets of what they may have done grow without end, and another question tells sooner.
+/// A single question may cost this part of the budget, and no less than so many steps; past it, it stays open. Where
+/// many operations are free at once, the sets of what they may have done grow without end, and another question tells
+/// sooner.
 const QUESTION_SHARE: u64 = 64;
 const QUESTION_STEPS_MIN: u64 = 1 << 14;
 
@@ -165,8 +166,8 @@ impl Quest<'_> {
         Shrink::new(self, candidate)
     }
 
-    /// Operations outside the candidate that `order` has do what they say they did not; and of a collection every removal that has
-    /// returned, since each may have been the one.
+    /// Operations outside the candidate that `order` has do what they say they did not; and of a collection every
+    /// removal that has returned, since each may have been the one.
     fn against_answers(&self, shrink: &Shrink<'_>, order: &[usize]) -> Vec<OperationId> {
         let excerpt = &shrink.excerpt;
         let mut state = self.model.start(&excerpt.history);
@@ -217,7 +218,8 @@ struct Shrink<'a> {
     is_collection: bool,
     /// For each place of a collection: whether it removes.
     removes: Vec<bool>,
-    /// Of a collection, places whose elements the hint does not mention: left out, the rest is a history of the same type.
+    /// Of a collection, places whose elements the hint does not mention: left out, the rest is a history of the same
+    /// type.
     aside: BTreeSet<usize>,
     kind: Kind,
     /// Steps taken, and how many there may be.
@@ -404,8 +406,8 @@ impl<'a> Shrink<'a> {
         Ok(set)
     }
 
-    /// Whether there is an order when only `kept` must be explained and all others are free; of the operations `present`, ascending, if
-    /// they are given, else of all that can matter.
+    /// Whether there is an order when only `kept` must be explained and all others are free; of the operations
+    /// `present`, ascending, if they are given, else of all that can matter.
     fn ask(&mut self, kept: &[usize], present: Option<&[usize]>, most: u64) -> Result<Answer, Misfit> {
         let mut kept = kept.to_vec();
         kept.sort_unstable();
@@ -534,7 +536,8 @@ impl<'a> Shrink<'a> {
         }
     }
 
-    /// `order` with free operations for what interference did, if it explains `kept`: by the model, and against real time.
+    /// `order` with free operations for what interference did, if it explains `kept`: by the model, and against real
+    /// time.
     fn replay(&self, order: Vec<Option<usize>>, kept: &[usize]) -> Option<Vec<usize>> {
         let order = self.without_interference(order)?;
         let excerpt = &self.excerpt;

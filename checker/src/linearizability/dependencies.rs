@@ -1,6 +1,8 @@
-//! Transactions by what their answers show of each other: an order of all that is known to depend on something, or a cycle.
+//! Transactions by what their answers show of each other: an order of all that is known to depend on something, or a
+//! cycle.
 //!
-//! Owns the way from a partition to [`transactions`](crate::transactions) and back; exact where each value is written once.
+//! Owns the way from a partition to [`transactions`](crate::transactions) and back; exact where each value is written
+//! once.
 
 use super::budget::Budget;
 use super::lower::{Lowered, Moment, NEVER, Timed, by_call, known_at};

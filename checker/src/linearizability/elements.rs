@@ -1,10 +1,12 @@
-//! Collections whose elements are put in and taken out one by one: what the methods for queues, stacks and priority queues share.
+//! Collections whose elements are put in and taken out one by one: what the methods for queues, stacks and priority
+//! queues share.
 //!
-//! Owns the operations on such a collection; which element each of them is about, and what is impossible whatever the discipline:
-//! to take out what was not put in, or the same twice; and which operation of unknown outcome takes what would be in the way.
+//! Owns the operations on such a collection; which element each of them is about, and what is impossible whatever the
+//! discipline: to take out what was not put in, or the same twice; and which operation of unknown outcome takes what
+//! would be in the way.
 //!
-//! The methods rest on one more fact. Leave out some elements with all their operations, and what is left is a history of the
-//! same type: so a contradiction between few elements stays one, whatever happened to the others.
+//! The methods rest on one more fact. Leave out some elements with all their operations, and what is left is a history
+//! of the same type: so a contradiction between few elements stays one, whatever happened to the others.
 
 use super::lower::{Lowered, Moment, NEVER, NONE, Names, Timed, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
@@ -186,8 +188,8 @@ impl Elements {
 
     /// Asks `discipline` for an order of the elements that were inside, and the removals that found nothing.
     ///
-    /// `obstructs` tells of an element, or of a removal that found nothing, which elements must be gone before it: those of smaller
-    /// rank whose insertion returned before its moment.
+    /// `obstructs` tells of an element, or of a removal that found nothing, which elements must be gone before it:
+    /// those of smaller rank whose insertion returned before its moment.
     pub(super) fn settle(
         &self,
         discipline: impl Fn(&[Element], &[u32]) -> Result<Option<Vec<u32>>, Contradiction>,
@@ -227,7 +229,8 @@ impl Elements {
         Ok(discipline(&inside, &empties).unwrap_or(None))
     }
 
-    /// Gives the spare removals to elements that nobody took and that are in the way of others, the most pressing first.
+    /// Gives the spare removals to elements that nobody took and that are in the way of others, the most pressing
+    /// first.
     fn give_spares(
         &self,
         inside: &mut [Element],

@@ -1,12 +1,13 @@
 //! The part of a history that a question is about, as it was known at one moment.
 //!
-//! Owns the cut: an operation that had not returned by then has no outcome, whatever it was told later, and one that had not been
-//! called is not there. So nothing that is said of a moment rests on what came after it. And owns the copy: a question about few
-//! operations of a long history is asked of a short one.
+//! Owns the cut: an operation that had not returned by then has no outcome, whatever it was told later, and one that
+//! had not been called is not there. So nothing that is said of a moment rests on what came after it. And owns the
+//! copy: a question about few operations of a long history is asked of a short one.
 
 use crate::history::{History, Op, Operation, OperationId};
 
-/// The moment at which `stuck` returned. Operations that returned at the same time are taken in the order of the history.
+/// The moment at which `stuck` returned. Operations that returned at the same time are taken in the order of the
+/// history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Cut {
     end: u64,

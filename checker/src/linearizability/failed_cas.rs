@@ -1,10 +1,11 @@
 //! Refused compare-and-sets in an order of everything else: each goes to the earliest gap that holds another value.
 //!
-//! For a fixed order of the rest this is exact. The gaps that real time allows a miss are an interval whose lower end only
-//! grows with its call; a value that is written once holds one stretch of the order, so at most one stretch is jumped over;
-//! and a miss put as early as possible leaves the most room to those called after it has returned.
+//! For a fixed order of the rest this is exact. The gaps that real time allows a miss are an interval whose lower end
+//! only grows with its call; a value that is written once holds one stretch of the order, so at most one stretch is
+//! jumped over; and a miss put as early as possible leaves the most room to those called after it has returned.
 //!
-//! Owns the gaps; what happens when there is none is decided by the caller's contradictions, or by [`local_repair`](super::local_repair).
+//! Owns the gaps; what happens when there is none is decided by the caller's contradictions, or by
+//! [`local_repair`](super::local_repair).
 
 use super::local_repair::{self, UnplacedCas};
 use super::lower::{Cells, NONE, What};

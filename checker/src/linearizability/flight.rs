@@ -1,8 +1,9 @@
-//! What is in flight at one moment of a settling sweep, what has been called and will never return, and what is still to come.
+//! What is in flight at one moment of a settling sweep, what has been called and will never return, and what is still
+//! to come.
 //!
-//! Owns the slots of the operations in flight, by value and kind; the supply of operations of unknown outcome; the counts of
-//! what is not called yet; and which operations can be placed next. Which configurations there are is the business of
-//! [`settling`](super::settling), where the rules have their numbers.
+//! Owns the slots of the operations in flight, by value and kind; the supply of operations of unknown outcome; the
+//! counts of what is not called yet; and which operations can be placed next. Which configurations there are is the
+//! business of [`settling`](super::settling), where the rules have their numbers.
 
 use super::lower::{CellOp, Cells, NEVER, NONE, What};
 use super::paths::SUPPLY;
@@ -246,7 +247,8 @@ impl<'a> Flight<'a> {
         self.readers[value] | self.misses & !self.missers[value] | self.writers[value]
     }
 
-    /// The plain writes that can be placed in `from`, of equal ones the first to return; one of a supply only where there is none.
+    /// The plain writes that can be placed in `from`, of equal ones the first to return; one of a supply only where
+    /// there is none.
     pub(super) fn plain_writes(&self, from: &Configuration, add: &mut impl FnMut(Candidate)) {
         let mut rest = from.usable & self.plain;
         while rest != 0 {
@@ -278,7 +280,8 @@ impl<'a> Flight<'a> {
         }
     }
 
-    /// The compare-and-sets that can be placed in `from`, in the same way; none while any but it of `asked` asks for the value.
+    /// The compare-and-sets that can be placed in `from`, in the same way; none while any but it of `asked` asks for
+    /// the value.
     pub(super) fn compare_and_sets(&self, from: &Configuration, asked: Slots, add: &mut impl FnMut(Candidate)) {
         let takers = from.usable & self.takers[from.value as usize];
         let mut rest = takers;
@@ -339,8 +342,8 @@ impl<'a> Flight<'a> {
         !self.supply_from[value].is_empty() || self.asked[value] > self.wanted[value]
     }
 
-    /// The operations in flight that keep `configuration` from leaving its value, since nothing could bring it back; all
-    /// when one not called yet does.
+    /// The operations in flight that keep `configuration` from leaving its value, since nothing could bring it back;
+    /// all when one not called yet does.
     pub(super) fn asked_for(&self, configuration: &Configuration) -> Slots {
         let value = configuration.value as usize;
         let can_return = !self.foresight

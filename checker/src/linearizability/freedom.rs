@@ -1,20 +1,22 @@
 //! Which operations can matter beside a core, when all but the core are set free.
 //!
-//! "Whatever the others did" is a claim about every other operation of the key, and a history may have a million of them. Most can do
-//! nothing for the core: what is left out here changes no answer, by an argument for each data type.
+//! "Whatever the others did" is a claim about every other operation of the key, and a history may have a million of
+//! them. Most can do nothing for the core: what is left out here changes no answer, by an argument for each data type.
 //!
-//! - *Registers.* Only the last write before an operation that asks for the value matters, so no more free writes are needed than
-//!   operations of the core that ask. Of the writes of one value, one whose interval lies within those of as many others is not needed:
-//!   one of them is idle and can take its place. Of those that had returned before the core began, one of each value is enough: nothing
-//!   of the core lies between them. A value that nobody in the core asks for matters only to a compare-and-set that was refused; where
-//!   there are many of those, they are stood for by [interference](super::interference), which can do more.
-//! - *Queues, stacks, priority queues.* Leave out an element with all its operations, and what is left is a history of the same type. So
-//!   only elements matter that the core mentions; every free removal may take any of them.
+//! - *Registers.* Only the last write before an operation that asks for the value matters, so no more free writes are
+//!   needed than operations of the core that ask. Of the writes of one value, one whose interval lies within those of
+//!   as many others is not needed: one of them is idle and can take its place. Of those that had returned before the
+//!   core began, one of each value is enough: nothing of the core lies between them. A value that nobody in the core
+//!   asks for matters only to a compare-and-set that was refused; where there are many of those, they are stood for by
+//!   [interference](super::interference), which can do more.
+//! - *Queues, stacks, priority queues.* Leave out an element with all its operations, and what is left is a history of
+//!   the same type. So only elements matter that the core mentions; every free removal may take any of them.
 //! - *Lists.* A read shows all that is in the list, so what no read of the core shows was not there.
-//! - *Sets.* Elements are independent of each other, and what the core does not mention need not have been touched. Of what had returned
-//!   before the core began, one addition of each element is enough: with it the element is in, without it out.
-//! - *Transactions.* Of a register only what the core has read of it matters: without a transaction that wrote nothing of that, each read still
-//!   finds the same write before it.
+//! - *Sets.* Elements are independent of each other, and what the core does not mention need not have been touched. Of
+//!   what had returned before the core began, one addition of each element is enough: with it the element is in,
+//!   without it out.
+//! - *Transactions.* Of a register only what the core has read of it matters: without a transaction that wrote nothing
+//!   of that, each read still finds the same write before it.
 //!
 //! Anything else: all others are kept. Owns the choice, and no question.
 

@@ -1,11 +1,13 @@
 //! Checking while a history comes about, by the order in which its operations are said to take effect.
 //!
-//! A replicated log knows the index at which each command took effect, before anybody is answered. So each effect is carried out on
-//! the model as it is told, and each answer is held against the state that its operation found: a step or two for each operation.
-//! As long as that succeeds, the order is a proof that the history so far is linearizable. Once it fails, either the history has
-//! become impossible or the order is not the right one: [`check`](super::check) can tell, at that moment.
+//! A replicated log knows the index at which each command took effect, before anybody is answered. So each effect is
+//! carried out on the model as it is told, and each answer is held against the state that its operation found: a step
+//! or two for each operation. As long as that succeeds, the order is a proof that the history so far is linearizable.
+//! Once it fails, either the history has become impossible or the order is not the right one: [`check`](super::check)
+//! can tell, at that moment.
 //!
-//! Owns the history, since that is what has to be judged then, and the states that an operation in flight can still have found.
+//! Owns the history, since that is what has to be judged then, and the states that an operation in flight can still
+//! have found.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -111,7 +113,8 @@ impl<M: Model> InOrder<M> {
         id
     }
 
-    /// `id`, a command, took effect at `index` of the log, from 1: behind all commands of its key that were told before.
+    /// `id`, a command, took effect at `index` of the log, from 1: behind all commands of its key that were told
+    /// before.
     ///
     /// # Errors
     ///
@@ -141,8 +144,8 @@ impl<M: Model> InOrder<M> {
         Ok(())
     }
 
-    /// The return of `id` at `time`. `asked_at`: for what changes nothing, the index of the last command that had taken effect when
-    /// it was answered.
+    /// The return of `id` at `time`. `asked_at`: for what changes nothing, the index of the last command that had taken
+    /// effect when it was answered.
     ///
     /// # Errors
     ///

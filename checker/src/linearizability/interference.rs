@@ -1,8 +1,9 @@
-//! A specification with interference: operations that leave a value which nobody asks for, at any moment, as often as wanted.
+//! A specification with interference: operations that leave a value which nobody asks for, at any moment, as often as
+//! wanted.
 //!
 //! They stand for everything that was left out when a few operations are searched as a history of their own. What is
-//! impossible even so is impossible whatever the others did, as long as all that could have brought one of *their* values is
-//! among the few.
+//! impossible even so is impossible whatever the others did, as long as all that could have brought one of *their*
+//! values is among the few.
 
 use super::timeline::Item;
 use crate::models::{Compiled, Specification};
@@ -33,7 +34,8 @@ impl<S: Specification> Specification for Wild<S> {
     }
 }
 
-/// `compiled` with interference between any two of `items`; as it was when the specification knows no value that nobody asks for.
+/// `compiled` with interference between any two of `items`; as it was when the specification knows no value that nobody
+/// asks for.
 pub(super) fn interfere<S: Specification>(
     compiled: Compiled<S>,
     items: &mut Vec<Item>,

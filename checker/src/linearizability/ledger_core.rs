@@ -1,8 +1,9 @@
 //! The operations that make a ledger impossible.
 //!
-//! Whatever happened before a read, after it the balances were those that it shows. So a question about the last operations is asked of a
-//! short history that begins with a read: each that can have been the first of the core, in turn. All others are free, and in this they may
-//! take effect at any later moment, and overdraw accounts: what is still impossible is impossible. Whether less would do is not known then.
+//! Whatever happened before a read, after it the balances were those that it shows. So a question about the last
+//! operations is asked of a short history that begins with a read: each that can have been the first of the core, in
+//! turn. All others are free, and in this they may take effect at any later moment, and overdraw accounts: what is
+//! still impossible is impossible. Whether less would do is not known then.
 //!
 //! Owns the choice of a core of a long history; those of short ones are the business of [`core`](super::core).
 
@@ -25,7 +26,8 @@ const READS_COUNTED_MAX: usize = 64;
 /// Most steps of one question.
 const QUESTION_STEPS_MAX: u64 = 20_000;
 
-/// A core of `ledger`, which has the operations `ids` as they were known when the one at `last` returned. `None`: none was found with `steps`.
+/// A core of `ledger`, which has the operations `ids` as they were known when the one at `last` returned. `None`: none
+/// was found with `steps`.
 pub(super) fn find(ledger: &Ledger, ids: &[OperationId], last: u32, steps: u64, purse: &Purse<'_>) -> Option<Core> {
     let stuck = (0..).zip(&ledger.ops).find(|(_, op)| op.at == last)?.0;
     let in_history = |ops: Vec<u32>| {
@@ -65,8 +67,8 @@ pub(super) fn find(ledger: &Ledger, ids: &[OperationId], last: u32, steps: u64, 
     })
 }
 
-/// `stuck` moved money, or was refused it, against what its account can have held: all the money that there is, or what a read before it has shown
-/// with all that others may have moved since. That read is in the core then.
+/// `stuck` moved money, or was refused it, against what its account can have held: all the money that there is, or what
+/// a read before it has shown with all that others may have moved since. That read is in the core then.
 fn counted(ledger: &Ledger, stuck: u32) -> Option<Vec<u32>> {
     let of = ledger.ops[stuck as usize];
     let (posting, is_done) = match of.what {
@@ -162,7 +164,8 @@ fn shrunk(ledger: &Ledger, stuck: u32, budget: &mut Budget<'_>) -> Option<Vec<u3
     }
 }
 
-/// Whether `core` is shown to be impossible when all others are free, of which only those `near` matter. `None`: the budget is spent.
+/// Whether `core` is shown to be impossible when all others are free, of which only those `near` matter. `None`: the
+/// budget is spent.
 fn impossible(ledger: &Ledger, near: &[u32], core: &[u32], budget: &mut Budget<'_>) -> Option<bool> {
     let op = |op: u32| &ledger.ops[op as usize];
     let shows = |one: u32| match op(one).what {

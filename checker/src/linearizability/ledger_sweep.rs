@@ -1,16 +1,18 @@
 //! Ledgers: a sweep over the calls and returns that keeps every configuration worth keeping.
 //!
-//! As in [`settling`](super::settling), a configuration is what is held and what each operation in flight still *owes*, and nothing is
-//! posted before a return demands it. What is new is that postings commute:
+//! As in [`settling`](super::settling), a configuration is what is held and what each operation in flight still *owes*,
+//! and nothing is posted before a return demands it. What is new is that postings commute:
 //!
-//! 1. Before a return nothing is posted but the operation itself, or all that leads to what a read in flight has shown: everything else
-//!    can wait.
-//! 2. Of the ways to what a read has shown only those are followed of which no part adds up to nothing: such a part can wait, too.
+//! 1. Before a return nothing is posted but the operation itself, or all that leads to what a read in flight has shown:
+//!    everything else can wait.
+//! 2. Of the ways to what a read has shown only those are followed of which no part adds up to nothing: such a part can
+//!    wait, too.
 //! 3. Of equal postings the one that returns first is used, and one of unknown outcome last.
 //! 4. Postings that need money, and refusals, which need that there is none, are helped to it by single postings.
 //!
-//! Where there are postings of unknown outcome, few of them are used first (*thrift*): most orders are found so, and "impossible" is not said
-//! of it. What is impossible is so although accounts may be overdrawn and every way is followed.
+//! Where there are postings of unknown outcome, few of them are used first (*thrift*): most orders are found so, and
+//! "impossible" is not said of it. What is impossible is so although accounts may be overdrawn and every way is
+//! followed.
 //!
 //! Owns the sweep, and the way back from its postings to an order of all operations.
 
@@ -31,11 +33,12 @@ const THRIFTY_MAX: usize = 64;
 const THRIFTY_KEPT: usize = 32;
 const GENEROUS_OPEN_MAX: usize = 256;
 
-/// How generous the sweep is with postings of unknown outcome the first time that it goes back, the second, and so on: most of them on one way
-/// to what the operation that returns has seen, and to what another has.
+/// How generous the sweep is with postings of unknown outcome the first time that it goes back, the second, and so on:
+/// most of them on one way to what the operation that returns has seen, and to what another has.
 const GENEROUS: [(u32, u32); 3] = [(1, 0), (1, 1), (3, 1)];
 
-/// Returns between two places to which the sweep can go back, how many there are, and how many returns it goes back first.
+/// Returns between two places to which the sweep can go back, how many there are, and how many returns it goes back
+/// first.
 const MARK_EVERY: u32 = 8;
 const MARKS_MAX: usize = 256;
 const BACK_MIN: u32 = 8;
@@ -97,8 +100,8 @@ struct Sort {
 
 struct Sweep<'a> {
     ledger: &'a Ledger,
-    /// Whether few postings of unknown outcome are tried first, and accounts must hold what is taken; otherwise every way is followed, and
-    /// accounts may be overdrawn.
+    /// Whether few postings of unknown outcome are tried first, and accounts must hold what is taken; otherwise every
+    /// way is followed, and accounts may be overdrawn.
     is_thrifty: bool,
     /// For each operation that was called the slot that it has or had.
     slots: Vec<u8>,
@@ -366,8 +369,8 @@ impl<'a> Sweep<'a> {
         Some(to)
     }
 
-    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were; `None`: the budget is
-    /// spent.
+    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were;
+    /// `None`: the budget is spent.
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.slots[due as usize];
         let slot: Slots = 1 << place;
@@ -493,7 +496,8 @@ impl<'a> Sweep<'a> {
         Some(found)
     }
 
-    /// Postings in flight that must take effect and cannot any more once `posting` has, which leads from `from` to `to`: before it.
+    /// Postings in flight that must take effect and cannot any more once `posting` has, which leads from `from` to
+    /// `to`: before it.
     fn post_before(
         &mut self,
         from: &Configuration,
@@ -526,8 +530,8 @@ impl<'a> Sweep<'a> {
         found
     }
 
-    /// What brings `from` nearer to where `posting` can take effect (`can`), or cannot: single postings to its account, or from it, and such
-    /// as those need.
+    /// What brings `from` nearer to where `posting` can take effect (`can`), or cannot: single postings to its account,
+    /// or from it, and such as those need.
     fn help(&mut self, from: &Configuration, posting: Posting, can: bool, event: u32, found: &mut Vec<Configuration>) {
         // Several together may help where none does by itself.
         self.now.is_exact &= !self.is_thrifty;
@@ -699,7 +703,8 @@ fn is_part(part: &[u32], whole: &[u32]) -> bool {
     part.len() <= whole.len() && part.iter().all(|one| rest.any(|other| other == one))
 }
 
-/// The order in which `placements` post; what changes nothing gets its place as soon as its answer is right. `None` where something never does.
+/// The order in which `placements` post; what changes nothing gets its place as soon as its answer is right. `None`
+/// where something never does.
 fn order(
     ledger: &Ledger,
     needs_money: bool,

@@ -1,7 +1,7 @@
 //! Ledgers: accounts whose balances are read as a whole, and to which operations post.
 //!
-//! Owns the operations in that form. A saga is two postings, of which the second needs the first. Which operation began one is told by the
-//! answers: a saga begins and ends once, so where an operation says that it did, no other can have.
+//! Owns the operations in that form. A saga is two postings, of which the second needs the first. Which operation began
+//! one is told by the answers: a saga begins and ends once, so where an operation says that it did, no other can have.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -136,7 +136,8 @@ impl Sagas {
 }
 
 impl Ledger {
-    /// The operations `ids` as they were known at `until`; `None` when one of them is not of a ledger, or nobody can say what a saga holds.
+    /// The operations `ids` as they were known at `until`; `None` when one of them is not of a ledger, or nobody can
+    /// say what a saga holds.
     pub(super) fn new(
         history: &History,
         model: &dyn DataType,

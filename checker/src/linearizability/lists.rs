@@ -1,10 +1,10 @@
 //! Lists with distinct elements that are read as a whole: every read is a position.
 //!
-//! The longest read fixes the order of the elements that anybody saw. All other reads must be prefixes of it; a read of length
-//! n stands between the n-th append and the next. Appends that nobody saw come after all reads, or, of unknown outcome, not at
-//! all. So everything has its place but for the order among reads of one length and among unseen appends, which the order of
-//! their calls settles; what is left is to hold the order against real time in one pass. (The inference of Elle, Kingsbury and
-//! Alvaro 2020, for one object, where it is complete.)
+//! The longest read fixes the order of the elements that anybody saw. All other reads must be prefixes of it; a read of
+//! length n stands between the n-th append and the next. Appends that nobody saw come after all reads, or, of unknown
+//! outcome, not at all. So everything has its place but for the order among reads of one length and among unseen
+//! appends, which the order of their calls settles; what is left is to hold the order against real time in one pass.
+//! (The inference of Elle, Kingsbury and Alvaro 2020, for one object, where it is complete.)
 //!
 //! Linear in the size of the answers.
 

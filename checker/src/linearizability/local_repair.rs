@@ -1,9 +1,10 @@
-//! Refused compare-and-sets that found no gap in an order: a piece of the order around each is arranged anew, with them in it.
+//! Refused compare-and-sets that found no gap in an order: a piece of the order around each is arranged anew, with them
+//! in it.
 //!
-//! A piece that begins and ends where a block does can be put in any order of its own, as long as it respects real time within: what
-//! stands before and behind stays there. The first value is the one that the piece finds, and what it leaves is wiped out by the
-//! write behind it. So a piece with its misses is a small register of its own, which the settling sweep decides. A piece that is not
-//! enough is made longer, a few times.
+//! A piece that begins and ends where a block does can be put in any order of its own, as long as it respects real time
+//! within: what stands before and behind stays there. The first value is the one that the piece finds, and what it
+//! leaves is wiped out by the write behind it. So a piece with its misses is a small register of its own, which the
+//! settling sweep decides. A piece that is not enough is made longer, a few times.
 //!
 //! Owns the choice of pieces. The order as a whole is held against real time and values before anybody sees it.
 
@@ -33,7 +34,8 @@ pub(super) struct UnplacedCas {
     pub(super) last: usize,
 }
 
-/// `order` with all misses: those `placed` as `(gap, miss)`, sorted, and the unplaced ones. `None` when that was not found.
+/// `order` with all misses: those `placed` as `(gap, miss)`, sorted, and the unplaced ones. `None` when that was not
+/// found.
 pub(super) fn arrange(
     cells: &Cells,
     order: &[u32],
@@ -123,7 +125,8 @@ fn held(cells: &Cells, order: &[u32], place: usize) -> u32 {
         .unwrap_or(cells.initial)
 }
 
-/// Writes of unknown outcome that nobody saw: each may have taken effect anywhere before a write, and then a miss finds its value.
+/// Writes of unknown outcome that nobody saw: each may have taken effect anywhere before a write, and then a miss finds
+/// its value.
 fn breakers(cells: &Cells, order: &[u32]) -> Vec<u32> {
     let mut is_placed = vec![false; cells.ops.len()];
     order.iter().for_each(|&op| is_placed[op as usize] = true);

@@ -100,8 +100,8 @@ pub(super) trait Lowered: Sized {
 /// A return, and of equal ones whose: they are in the order of the history.
 pub(super) type Moment = (u64, u32);
 
-/// The operation at `at` as it was known at `until`, when everything up to that moment had returned: without an outcome while it
-/// was in flight, `None` before its call. Everything is known when no moment is given.
+/// The operation at `at` as it was known at `until`, when everything up to that moment had returned: without an outcome
+/// while it was in flight, `None` before its call. Everything is known when no moment is given.
 #[inline(always)]
 pub(super) fn known_at(mut operation: Operation, at: usize, until: Option<Moment>) -> Option<Operation> {
     if let Some(moment) = until {
@@ -121,8 +121,8 @@ pub(super) fn known_at(mut operation: Operation, at: usize, until: Option<Moment
 /// Fewest things for which [`by_time`] does not just sort.
 const BUCKETS_MIN: u32 = 256;
 
-/// The numbers below `count` by `time`. Quick where times are spread evenly and nearly in order, as those of a history are: each goes
-/// to the place that its time suggests, and then only neighbours are left to be sorted.
+/// The numbers below `count` by `time`. Quick where times are spread evenly and nearly in order, as those of a history
+/// are: each goes to the place that its time suggests, and then only neighbours are left to be sorted.
 pub(super) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
     let ended = (0..count).map(&time).filter(|&time| time != NEVER);
     let (least, greatest) = ended.fold((NEVER, 0), |(least, greatest), time| {

@@ -1,18 +1,19 @@
-//! Linearizability (Herlihy and Wing 1990): can every operation be given one moment between its call and its return, such
-//! that the operations, in the order of those moments, answer as the model does?
+//! Linearizability (Herlihy and Wing 1990): can every operation be given one moment between its call and its return,
+//! such that the operations, in the order of those moments, answer as the model does?
 //!
-//! Owns the way from a history to a [`Report`]: partition by key, ask the methods in turn, and then either replay the order that
-//! was found against the model or explain why there is none. The pieces: `portfolio` has the table of the methods and chooses;
-//! `lower` brings operations into their form. The fast methods are `zones` with `misses` and `windows`, `settling` with `flight`,
-//! `paths`, `settle_replay` and `spare`, `lists`, `sets` with `set_sweep`, `ledgers` with `ledger_sweep`, `ways` and `ledger_core`,
-//! `dependencies`, and `elements` with `queues`, `stacks` and `priorities`; `timeline`, `bits` and `search`, with `automaton`
-//! and `state_sweep` for few states, find an order in any model, which `object` hides from all that need not know its types.
-//! `witness` verifies an order; `core` with `excerpt`, `freedom` and `wild` finds what makes a history impossible; `refusal`, `sentence`,
-//! `prose`, `picture`, `page` and `report` say why. `online` and `in_order` check while a history comes about.
+//! Owns the way from a history to a [`Report`]: partition by key, ask the methods in turn, and then either replay the
+//! order that was found against the model or explain why there is none. The pieces: `portfolio` has the table of the
+//! methods and chooses; `lower` brings operations into their form. The fast methods are `zones` with `misses` and
+//! `windows`, `settling` with `flight`, `paths`, `settle_replay` and `spare`, `lists`, `sets` with `set_sweep`,
+//! `ledgers` with `ledger_sweep`, `ways` and `ledger_core`, `dependencies`, and `elements` with `queues`, `stacks` and
+//! `priorities`; `timeline`, `bits` and `search`, with `automaton` and `state_sweep` for few states, find an order in
+//! any model, which `object` hides from all that need not know its types. `witness` verifies an order; `core` with
+//! `excerpt`, `freedom` and `wild` finds what makes a history impossible; `refusal`, `sentence`, `prose`, `picture`,
+//! `page` and `report` say why. `online` and `in_order` check while a history comes about.
 //!
 //! A verdict is never guessed: *linearizable* carries an order that was replayed, *not linearizable* follows from an
-//! exhausted search: of a whole partition, or of a core with all others free; where that is beyond the budget, from the proof of a fast
-//! method, and the refusal says so. A spent budget says *unknown*.
+//! exhausted search: of a whole partition, or of a core with all others free; where that is beyond the budget, from the
+//! proof of a fast method, and the refusal says so. A spent budget says *unknown*.
 
 mod automaton;
 mod bits;
@@ -89,11 +90,11 @@ pub struct Options {
     /// Most steps of the search, over all keys; then the verdict is unknown. A step is one operation tried in one
     /// configuration. No wall clock: the same history gives the same verdict everywhere.
     pub steps_max: u64,
-    /// Most configurations that the search keeps for one key; then the verdict is unknown. One takes some tens of bytes, and
-    /// an eighth of a byte for each operation in flight.
+    /// Most configurations that the search keeps for one key; then the verdict is unknown. One takes some tens of
+    /// bytes, and an eighth of a byte for each operation in flight.
     pub configurations_max: u64,
-    /// Most steps to shrink a refusal; then the core may not be minimal, and says so. To explain one may cost as much as this and
-    /// `steps_max` together, on top of the check.
+    /// Most steps to shrink a refusal; then the core may not be minimal, and says so. To explain one may cost as much
+    /// as this and `steps_max` together, on top of the check.
     pub core_steps_max: u64,
     /// The initial value of a register, for models that have one.
     pub initial: Option<OwnedValue>,
@@ -112,8 +113,8 @@ impl Default for Options {
 }
 
 impl Options {
-    /// A [`steps_max`](Self::steps_max) that the length of `history` alone does not spend: the default, or fifty steps for each
-    /// operation if that is more.
+    /// A [`steps_max`](Self::steps_max) that the length of `history` alone does not spend: the default, or fifty steps
+    /// for each operation if that is more.
     pub fn steps_for(history: &History) -> u64 {
         Self::default().steps_max.max(50 * history.len() as u64)
     }
@@ -188,9 +189,9 @@ pub fn verify_history(
 /// What a caller adds to a check besides its [`Options`].
 #[derive(Clone, Copy, Default)]
 pub struct Guide<'a> {
-    /// An order in which the operations may have taken effect: by the log index at which each was applied, say. Operations that
-    /// need not have happened may be missing. If it explains the history, that is the verdict; if it does not, the other methods
-    /// are asked, and [`Report::order`] says why it did not.
+    /// An order in which the operations may have taken effect: by the log index at which each was applied, say.
+    /// Operations that need not have happened may be missing. If it explains the history, that is the verdict; if it
+    /// does not, the other methods are asked, and [`Report::order`] says why it did not.
     pub order: Option<&'a [OperationId]>,
     /// Asked every few thousand steps; once it says yes, the verdict is unknown. For a deadline on the caller's clock.
     pub should_stop: Option<&'a dyn Fn() -> bool>,
@@ -198,8 +199,8 @@ pub struct Guide<'a> {
 
 /// Checks `history` against `model`.
 ///
-/// Of several keys that are not linearizable the one is reported that went wrong first: whose unexplainable operation returned
-/// earliest.
+/// Of several keys that are not linearizable the one is reported that went wrong first: whose unexplainable operation
+/// returned earliest.
 ///
 /// # Errors
 ///
@@ -316,7 +317,8 @@ struct Check<'a> {
     /// For explaining refusals.
     purse: Purse<'a>,
     witness: Witness,
-    /// Verifies each order as soon as there is one, while its operations are at hand; unless the history is refused anyway.
+    /// Verifies each order as soon as there is one, while its operations are at hand; unless the history is refused
+    /// anyway.
     replay: Replay<'a>,
     /// The keys that went wrong; the one that did first is reported.
     refused: Vec<Refused<'a>>,
@@ -366,8 +368,9 @@ impl<'a> Check<'a> {
         Ok(())
     }
 
-    /// Refuses `ids`, which `method` calls impossible without anything that explains it: by a search if it is short, else on the word of
-    /// `method`, as it was known at the moment that it has named, if it says the same of that; else with everything known.
+    /// Refuses `ids`, which `method` calls impossible without anything that explains it: by a search if it is short,
+    /// else on the word of `method`, as it was known at the moment that it has named, if it says the same of that; else
+    /// with everything known.
     fn refuse_unexplained(
         &mut self,
         ids: &'a [OperationId],

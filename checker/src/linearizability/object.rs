@@ -1,7 +1,8 @@
 //! A model as an object, for all that is long and asks little of it.
 //!
-//! What explains a refusal is thousands of lines, and generic over the model they would be compiled once for each of the nineteen. So only what
-//! runs for every step of a search or of a replay knows the model's types; everything else sees these three objects.
+//! What explains a refusal is thousands of lines, and generic over the model they would be compiled once for each of
+//! the nineteen. So only what runs for every step of a search or of a replay knows the model's types; everything else
+//! sees these three objects.
 
 use super::budget::Budget;
 use super::interference::interfere;

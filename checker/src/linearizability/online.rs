@@ -1,12 +1,12 @@
-//! Checking while a history comes about: calls and returns are told one by one, and the first return that nothing explains is
-//! told back at once.
+//! Checking while a history comes about: calls and returns are told one by one, and the first return that nothing
+//! explains is told back at once.
 //!
-//! Nothing is kept of what has been decided. For each key there is every *configuration* in which it may be: a state, the
-//! operations in flight that have taken effect already (each with the state that it found, to hold its answer against), and
-//! those of unknown outcome that were used. A return that a configuration has not foreseen is given its place there, after any
-//! other operations in flight (just-in-time linearization: Lowe 2017, section 5); where that leaves no configuration, the history
-//! has become impossible. Memory depends on how many operations are in flight and of unknown outcome, not on how many there were;
-//! distinct texts and lists are kept, integers are not.
+//! Nothing is kept of what has been decided. For each key there is every *configuration* in which it may be: a state,
+//! the operations in flight that have taken effect already (each with the state that it found, to hold its answer
+//! against), and those of unknown outcome that were used. A return that a configuration has not foreseen is given its
+//! place there, after any other operations in flight (just-in-time linearization: Lowe 2017, section 5); where that
+//! leaves no configuration, the history has become impossible. Memory depends on how many operations are in flight and
+//! of unknown outcome, not on how many there were; distinct texts and lists are kept, integers are not.
 //!
 //! Owns neither a history nor an explanation: who wants one keeps the history, and asks [`check`](super::check) for it.
 //! [`InOrder`](super::InOrder) costs less where the order of the effects is known.
@@ -107,8 +107,8 @@ impl<M: Model> OnlineCheck<M> {
         Self::with_configurations(model, 1 << 10)
     }
 
-    /// A check that keeps at most `configurations_max` configurations for each key, and takes at most 64 times as many steps for a
-    /// return.
+    /// A check that keeps at most `configurations_max` configurations for each key, and takes at most 64 times as many
+    /// steps for a return.
     pub fn with_configurations(model: M, configurations_max: usize) -> Self {
         OnlineCheck {
             model,

@@ -1,7 +1,7 @@
 //! A whole history as a page: clients as lanes, operations as bars with the moment at which each took effect.
 //!
-//! Owns what of a history a page holds, and how much. How it looks, and moving about in it, is in `page.html`, which loads nothing from
-//! anywhere. Times are true to scale.
+//! Owns what of a history a page holds, and how much. How it looks, and moving about in it, is in `page.html`, which
+//! loads nothing from anywhere. Times are true to scale.
 
 use std::collections::BTreeMap;
 
@@ -31,14 +31,15 @@ struct Data {
     reason: String,
     /// How many operations there are in all.
     operations: usize,
-    /// The first time in the page, as a text since it may be more than a number of JavaScript holds; and how long the page goes on.
+    /// The first time in the page, as a text since it may be more than a number of JavaScript holds; and how long the
+    /// page goes on.
     start: String,
     length: u64,
     /// How many steps of the clock are a second; 0: they are none of time.
     second: u64,
     lanes: Vec<String>,
-    /// Lane, call, return (−1: never), the moment of effect (−1: none is known), its place in the order from 1 (0: none), kind and label.
-    /// Kinds: 0 any, 1 core, 2 context, 3 what cannot be placed.
+    /// Lane, call, return (−1: never), the moment of effect (−1: none is known), its place in the order from 1 (0:
+    /// none), kind and label. Kinds: 0 any, 1 core, 2 context, 3 what cannot be placed.
     bars: Vec<(u32, u64, i64, i64, usize, u8, String)>,
     /// What was done to the system: name, from, until.
     bands: Vec<(String, u64, u64)>,
@@ -123,8 +124,8 @@ fn cut(text: &str, most: usize) -> String {
     }
 }
 
-/// The names of the lanes, and that of each client. A client that comes after another has gone for good takes over its lane: Jepsen gives
-/// a process that has lost an answer a new number.
+/// The names of the lanes, and that of each client. A client that comes after another has gone for good takes over its
+/// lane: Jepsen gives a process that has lost an answer a new number.
 fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, u32>) {
     let mut spans: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
     for &id in ids {

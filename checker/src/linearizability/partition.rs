@@ -1,4 +1,5 @@
-//! The operations of a history by key: each key is checked alone (Herlihy and Wing 1990, theorem 1: linearizability is local).
+//! The operations of a history by key: each key is checked alone (Herlihy and Wing 1990, theorem 1: linearizability is
+//! local).
 
 use super::lower::NONE;
 use crate::history::{History, OperationId};

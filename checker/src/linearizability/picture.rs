@@ -1,7 +1,8 @@
 //! A refusal as a picture: clients as lanes, operations as bars along the clock, the culprit in red.
 //!
-//! Owns the drawing, a self-contained SVG of bounded size. Time is drawn by rank, not to scale, so that a long pause takes no
-//! room. What was done to the system meanwhile is a band across the lanes. Numbers in circles are the linearization points of the longest legal prefix.
+//! Owns the drawing, a self-contained SVG of bounded size. Time is drawn by rank, not to scale, so that a long pause
+//! takes no room. What was done to the system meanwhile is a band across the lanes. Numbers in circles are the
+//! linearization points of the longest legal prefix.
 
 use std::fmt::Write as _;
 

@@ -14,19 +14,20 @@
 //! | [`Method::Ledger`] | banks and counters, within a budget | Lowe 2017; postings commute |
 //! | [`Method::Search`] | anything, within a budget | Wing and Gong 1993, Lowe 2017 |
 //!
-//! The order that a fast method finds is replayed against the model before the verdict is given; the few operations that it says
-//! contradict each other are where the search for a core begins, and a refusal rests on that core. One that cannot decide says so, and
-//! the next one is asked.
+//! The order that a fast method finds is replayed against the model before the verdict is given; the few operations
+//! that it says contradict each other are where the search for a core begins, and a refusal rests on that core. One
+//! that cannot decide says so, and the next one is asked.
 //!
 //! **What a "no" is worth.** The "no" of every fast method is a proof of its own: of zones and
-//! queues by the theorem that their modules state, of stacks and priorities because a choice that leaves the most room has met a dead
-//! end, of dependencies because they are a cycle, of positions because the longest read leaves each operation one place, and of settling, sets
-//! and ledgers because every configuration is kept until
-//! another can do all that it can. What is of unknown outcome is taken as whatever would help. So where the search finds neither a core
-//! nor an order within its budget, the verdict is still the method's, and the refusal says only that; where it finds an order, which was
-//! replayed, the method is not believed.
+//! queues by the theorem that their modules state, of stacks and priorities because a choice that leaves the most room
+//! has met a dead end, of dependencies because they are a cycle, of positions because the longest read leaves each
+//! operation one place, and of settling, sets and ledgers because every configuration is kept until another can do all
+//! that it can. What is of unknown outcome is taken as whatever would help. So where the search finds neither a core
+//! nor an order within its budget, the verdict is still the method's, and the refusal says only that; where it finds an
+//! order, which was replayed, the method is not believed.
 //!
-//! Owns the choice, and the earliest return that is impossible (by halving: a fast method is cheap enough to be asked again).
+//! Owns the choice, and the earliest return that is impossible (by halving: a fast method is cheap enough to be asked
+//! again).
 
 use super::budget::Budget;
 use super::dependencies::Dependencies;
@@ -184,8 +185,8 @@ pub(super) enum Decided {
     Impossible(Impossible),
 }
 
-/// The earliest moment at which a partition became impossible, as far as a fast method knows. A core found by the search and a replay
-/// of the prefix are what a refusal says of it.
+/// The earliest moment at which a partition became impossible, as far as a fast method knows. A core found by the
+/// search and a replay of the prefix are what a refusal says of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Impossible {
     /// Operations that contradict each other, in the order of the history; none when the method names only the moment.
@@ -194,8 +195,8 @@ pub(super) struct Impossible {
     pub(super) prefix: Vec<OperationId>,
     /// The operation that could not return.
     pub(super) stuck: OperationId,
-    /// Whether the method was asked about this very moment, of which no later answer was known. Otherwise it inferred it from the
-    /// returns of the contradiction, and what had not returned by then may still have told.
+    /// Whether the method was asked about this very moment, of which no later answer was known. Otherwise it inferred
+    /// it from the returns of the contradiction, and what had not returned by then may still have told.
     pub(super) is_proven: bool,
 }
 
@@ -209,8 +210,8 @@ pub(super) fn decide(
     decide_from(history, model, ids, Question::First, budget)
 }
 
-/// As [`decide`], for a partition that was possible before `impossible` and need not have become impossible there already: when
-/// did it, asked of each moment with nothing known of later answers? `None`: the methods cannot tell.
+/// As [`decide`], for a partition that was possible before `impossible` and need not have become impossible there
+/// already: when did it, asked of each moment with nothing known of later answers? `None`: the methods cannot tell.
 pub(super) fn decide_later(
     history: &History,
     model: &dyn DataType,
@@ -317,8 +318,8 @@ fn decide_from(
     }
 }
 
-/// Asks `method` about what `lower` makes of the partition, as it was known at a moment if that is given; and on a no for the
-/// earliest return at which it says so, unless the question is about one moment.
+/// Asks `method` about what `lower` makes of the partition, as it was known at a moment if that is given; and on a no
+/// for the earliest return at which it says so, unless the question is about one moment.
 fn ask<L: Lowered>(
     ids: &[OperationId],
     question: Question<'_>,
@@ -400,7 +401,8 @@ fn last_before<L: Lowered>(known: &L, moment: Moment) -> Option<Moment> {
     returns.filter(|&other| other.0 != NEVER && other < moment).max()
 }
 
-/// The earliest return so far that a method calls impossible, why, and an order of what had returned before some earlier one.
+/// The earliest return so far that a method calls impossible, why, and an order of what had returned before some
+/// earlier one.
 struct Earliest {
     by: Method,
     contradiction: Contradiction,
@@ -411,9 +413,9 @@ struct Earliest {
 }
 
 impl Earliest {
-    /// Narrows down where the partition became impossible: what had returned by the first `possible` of `moments` can be explained,
-    /// what had by the first `impossible` cannot. The last contradiction says `hint`, which is right most often; otherwise by twice as
-    /// many each time, and then by halves.
+    /// Narrows down where the partition became impossible: what had returned by the first `possible` of `moments` can
+    /// be explained, what had by the first `impossible` cannot. The last contradiction says `hint`, which is right most
+    /// often; otherwise by twice as many each time, and then by halves.
     fn approach<L: Lowered>(
         &mut self,
         moments: &[Moment],

@@ -1,10 +1,11 @@
 //! Priority queues with distinct elements.
 //!
-//! Larger elements never stand in the way of smaller ones, so the smallest comes first: it is taken out as early as it can be
-//! and put in as late as it can be, and is then inside for as short a time as possible. The next one is taken out at the first
-//! moment at which no smaller one is inside, and so on; a removal that found nothing comes last, as if for an element larger than
-//! all. Each choice leaves the most room to the larger ones, so a dead end is a proof. (The elements come in the order in which
-//! Lee and Mathur 2025 take them away; the greedy choice of moments is this project's.)
+//! Larger elements never stand in the way of smaller ones, so the smallest comes first: it is taken out as early as it
+//! can be and put in as late as it can be, and is then inside for as short a time as possible. The next one is taken
+//! out at the first moment at which no smaller one is inside, and so on; a removal that found nothing comes last, as if
+//! for an element larger than all. Each choice leaves the most room to the larger ones, so a dead end is a proof. (The
+//! elements come in the order in which Lee and Mathur 2025 take them away; the greedy choice of moments is this
+//! project's.)
 //!
 //! Insertions of unknown outcome happened exactly when their element was taken out. O(n log n).
 
@@ -26,7 +27,8 @@ struct Stay {
 
 /// The best one leaves first.
 impl Elements {
-    /// The operations in an order that a priority queue allows from which the least leaves first, or the greatest. `None`: not decided.
+    /// The operations in an order that a priority queue allows from which the least leaves first, or the greatest.
+    /// `None`: not decided.
     pub(super) fn by_priority(&self, greatest_first: bool) -> Result<Option<Vec<u32>>, Contradiction> {
         let rank = |element: &Element| {
             let value = i128::from(self.value(element));

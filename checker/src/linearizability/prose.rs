@@ -25,8 +25,8 @@ impl fmt::Display for Refusal {
 }
 
 impl Refusal {
-    /// The refusal for a terminal of `width` columns: the stuck operation, core and context, the reason, the nearest orders, and
-    /// the moment. Lines of operations are never broken.
+    /// The refusal for a terminal of `width` columns: the stuck operation, core and context, the reason, the nearest
+    /// orders, and the moment. Lines of operations are never broken.
     pub fn text(&self, width: usize) -> String {
         let is_shown = self.said_by.is_none();
         let mut text = String::from(if self.is_first {

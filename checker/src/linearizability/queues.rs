@@ -1,13 +1,14 @@
 //! First-in-first-out queues with distinct elements.
 //!
-//! An element that was taken out was put in, once, and not later. Elements leave in the order in which they came: one that was
-//! put in before another was called to be leaves before it. And a removal that found nothing needs a moment at which nothing
-//! was inside. **Theorem** (Henzinger, Sezgin and Vafeiadis 2013): that is all, so a violation needs two elements, or one
-//! empty answer. (Lee and Mathur 2025 take the linearizable case apart element by element, which is what `order` does.)
+//! An element that was taken out was put in, once, and not later. Elements leave in the order in which they came: one
+//! that was put in before another was called to be leaves before it. And a removal that found nothing needs a moment at
+//! which nothing was inside. **Theorem** (Henzinger, Sezgin and Vafeiadis 2013): that is all, so a violation needs two
+//! elements, or one empty answer. (Lee and Mathur 2025 take the linearizable case apart element by element, which is
+//! what `order` does.)
 //!
-//! An insertion of unknown outcome happened exactly when its element was taken out. A removal of unknown outcome may have
-//! taken any element that nobody else took; it is given one only where that one would be in the way, the most pressing first.
-//! Where such removals and empty answers meet, the method may not decide.
+//! An insertion of unknown outcome happened exactly when its element was taken out. A removal of unknown outcome may
+//! have taken any element that nobody else took; it is given one only where that one would be in the way, the most
+//! pressing first. Where such removals and empty answers meet, the method may not decide.
 //!
 //! O(n log n).
 
@@ -41,8 +42,9 @@ impl Elements {
         }
     }
 
-    /// Gives every element that nobody took, and that one put in later overtook or an empty answer denies, a removal that may have
-    /// taken it. `false`: there are not enough, which decides nothing. `Err`: nothing could have taken it.
+    /// Gives every element that nobody took, and that one put in later overtook or an empty answer denies, a removal
+    /// that may have taken it. `false`: there are not enough, which decides nothing. `Err`: nothing could have taken
+    /// it.
     fn clear_the_way(&self, gathered: &mut Gathered) -> Result<bool, Contradiction> {
         let Gathered {
             elements,
@@ -50,7 +52,8 @@ impl Elements {
             spare,
             empties,
         } = gathered;
-        // Calls before which what was inside must be gone when an operation returns: insertions of what was taken, empty answers.
+        // Calls before which what was inside must be gone when an operation returns: insertions of what was taken,
+        // empty answers.
         let mut denials: Vec<(u64, u64, [u32; 2])> = Vec::new();
         for element in elements.iter().filter(|element| element.remove != NONE) {
             let Element { insert, remove } = *element;
@@ -101,8 +104,8 @@ impl Elements {
         Ok(true)
     }
 
-    /// The empty answers, each with a moment at which nothing need be inside, by that moment. `None`: it hangs on what removals of
-    /// unknown outcome took.
+    /// The empty answers, each with a moment at which nothing need be inside, by that moment. `None`: it hangs on what
+    /// removals of unknown outcome took.
     fn moments(&self, elements: &[Element], gathered: &Gathered) -> Result<Option<Vec<(u64, u32)>>, Contradiction> {
         if gathered.empties.is_empty() {
             return Ok(Some(Vec::new()));
@@ -134,11 +137,11 @@ impl Elements {
         self.returned(element.insert).min(self.returned(element.remove))
     }
 
-    /// The elements in the order in which they come and go: again and again one that no other must come or leave before. `None`
-    /// when there is none.
+    /// The elements in the order in which they come and go: again and again one that no other must come or leave
+    /// before. `None` when there is none.
     ///
-    /// At each of the free `moments` nothing is inside. Whoever was put in or taken out for sure before it has come and gone; whoever
-    /// must be before one of these is one of these as well, so that all of them can go first.
+    /// At each of the free `moments` nothing is inside. Whoever was put in or taken out for sure before it has come and
+    /// gone; whoever must be before one of these is one of these as well, so that all of them can go first.
     fn sequence(&self, elements: &[Element], moments: &[(u64, u32)]) -> Option<Vec<Element>> {
         let span = |call: u64, returned: u64| Span { call, returned };
         let coming = elements
@@ -220,7 +223,8 @@ impl Elements {
         Some(order)
     }
 
-    /// Insertions and removals, each in the order of `sequence`, merged: a removal as soon as it may be. `None` when one finds no place.
+    /// Insertions and removals, each in the order of `sequence`, merged: a removal as soon as it may be. `None` when
+    /// one finds no place.
     fn merge_block(&self, sequence: &[Element], order: &mut Vec<u32>) -> Option<()> {
         let earliest = |side: fn(&Element) -> u32| {
             let mut earliest = vec![NEVER; sequence.len() + 1];

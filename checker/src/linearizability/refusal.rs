@@ -1,7 +1,7 @@
 //! Why a history is not linearizable, for the person who has to find the bug.
 //!
-//! Owns the explanation of one key: the operation that cannot be placed, the core, the longest legal prefix, the moment. The
-//! reason in words is in `sentence`, how all of it looks is in `prose` and `picture`.
+//! Owns the explanation of one key: the operation that cannot be placed, the core, the longest legal prefix, the
+//! moment. The reason in words is in `sentence`, how all of it looks is in `prose` and `picture`.
 
 use super::bits::Bits;
 use super::budget::Purse;
@@ -28,7 +28,8 @@ const LAST_SHOWN_MAX: usize = 4;
 /// Operations on a ledger above which a core is not searched for with all others free.
 const LEDGER_SEARCHED_MAX: usize = 48;
 
-/// Last operations that are tried first as a core: where a search has shown that all are impossible, and where a method only says so.
+/// Last operations that are tried first as a core: where a search has shown that all are impossible, and where a method
+/// only says so.
 const WINDOW_SEARCHED: usize = 4;
 const WINDOW_SAID: usize = 64;
 
@@ -36,7 +37,8 @@ const WINDOW_SAID: usize = 64;
 const NAMED_MAX: usize = 24;
 const NAMED_STEPS_MAX: u64 = 20_000;
 
-/// Most steps to shrink a core where all other operations can matter to it: whatever they may have done has to be tried.
+/// Most steps to shrink a core where all other operations can matter to it: whatever they may have done has to be
+/// tried.
 const SHRINK_STEPS_AMONG_ALL: u64 = 200_000;
 
 fn shrink_steps_max(history: &History, model: &dyn AnyModel) -> u64 {
@@ -89,40 +91,44 @@ impl OperationLine {
 pub struct Refusal {
     /// The key in words; empty for a history without keys.
     pub key: String,
-    /// The operation at whose return the history became impossible: cut there, with what had not returned of unknown outcome, nothing
-    /// explains it.
+    /// The operation at whose return the history became impossible: cut there, with what had not returned of unknown
+    /// outcome, nothing explains it.
     pub stuck: OperationLine,
-    /// Whether everything that had returned before `stuck` can be explained, so that no earlier return is impossible. `false` only when
-    /// the budget was spent before the first such return was found.
+    /// Whether everything that had returned before `stuck` can be explained, so that no earlier return is impossible.
+    /// `false` only when the budget was spent before the first such return was found.
     pub is_first: bool,
     /// Operations that are impossible together, in the order of their calls, `stuck` among them.
     ///
-    /// They stay impossible when every other operation of the key is *set free*: its answer no longer counts, and it may or may
-    /// not have taken effect between its call and its return (a compare-and-set then writes whatever it found). So nothing outside the
-    /// core could save it. One of the core that had not returned when `stuck` did has an unknown outcome in this.
+    /// They stay impossible when every other operation of the key is *set free*: its answer no longer counts, and it
+    /// may or may not have taken effect between its call and its return (a compare-and-set then writes whatever it
+    /// found). So nothing outside the core could save it. One of the core that had not returned when `stuck` did has an
+    /// unknown outcome in this.
     ///
     /// Empty where `said_by` is given.
     pub core: Vec<OperationLine>,
     /// The method whose proof the verdict rests on, where no core could be shown within the budget.
     pub said_by: Option<Method>,
-    /// Whether it was shown that setting free any single operation of the core makes the rest explainable, and that nothing can be left
-    /// out of the context. `false` only when the budget for it was spent.
+    /// Whether it was shown that setting free any single operation of the core makes the rest explainable, and that
+    /// nothing can be left out of the context. `false` only when the budget for it was spent.
     pub is_core_minimal: bool,
-    /// Free operations that close the core, in the order of their calls: with them, and without any other operation, the rest
-    /// of the core is explainable as soon as one of it is set free. The write that a stale read returns is one. Empty where it is not
-    /// known which.
+    /// Free operations that close the core, in the order of their calls: with them, and without any other operation,
+    /// the rest of the core is explainable as soon as one of it is set free. The write that a stale read returns is
+    /// one. Empty where it is not known which.
     pub context: Vec<OperationLine>,
-    /// An order that explains every operation which had returned before `stuck` did; as long as any. What had not returned by then has
-    /// an unknown outcome in it. Where `is_first` is false, an order for some earlier moment, or none.
+    /// An order that explains every operation which had returned before `stuck` did; as long as any. What had not
+    /// returned by then has an unknown outcome in it. Where `is_first` is false, an order for some earlier moment, or
+    /// none.
     pub legal_prefix: Vec<OperationId>,
-    /// Values that the key has after orders like `legal_prefix`: at most four, none of which `stuck` accepts. Orders in which `stuck`
-    /// took effect while it was in flight, otherwise than its answer tells, are left out.
+    /// Values that the key has after orders like `legal_prefix`: at most four, none of which `stuck` accepts. Orders in
+    /// which `stuck` took effect while it was in flight, otherwise than its answer tells, are left out.
     pub states: Vec<String>,
     /// How each of `states` came about.
     pub attempts: Vec<Attempt>,
-    /// What was done to the system between the first call of the core (or of `stuck`) and the return of `stuck`, the last of it; at most eight.
+    /// What was done to the system between the first call of the core (or of `stuck`) and the return of `stuck`, the
+    /// last of it; at most eight.
     pub disturbances: Vec<Disturbance>,
-    /// How many calls and returns the history has up to the return of `stuck`, which is the one that cannot be explained.
+    /// How many calls and returns the history has up to the return of `stuck`, which is the one that cannot be
+    /// explained.
     pub event: usize,
     /// How many calls and returns it has.
     pub events: usize,
@@ -157,8 +163,8 @@ pub(super) fn is_searched(history: &History, model: &dyn AnyModel, ids: &[Operat
     ids.len() <= LEDGER_SEARCHED_MAX || model.kind(history) != Kind::Ledger
 }
 
-/// Explains why `ids` are impossible, as a fast method says they are. All that is said is shown by the search, or replayed: the method is
-/// asked for nothing but where to look.
+/// Explains why `ids` are impossible, as a fast method says they are. All that is said is shown by the search, or
+/// replayed: the method is asked for nothing but where to look.
 pub(super) fn explain(
     history: &History,
     model: &dyn AnyModel,
@@ -219,7 +225,8 @@ pub(super) fn explain(
     }
 }
 
-/// Explains why `ids` are impossible, which a search has shown; it could not get beyond the return of `due`, later answers known.
+/// Explains why `ids` are impossible, which a search has shown; it could not get beyond the return of `due`, later
+/// answers known.
 pub(super) fn explain_searched(
     history: &History,
     model: &dyn AnyModel,
@@ -251,8 +258,9 @@ pub(super) fn explain_searched(
     }
 }
 
-/// Where the first impossible return was not found out, the core may have been complete before the one that was named. It was impossible
-/// already when the last of it had returned: by then the others had done no more than they might have later.
+/// Where the first impossible return was not found out, the core may have been complete before the one that was named.
+/// It was impossible already when the last of it had returned: by then the others had done no more than they might have
+/// later.
 fn at_last_of_core(
     history: &History,
     stuck: OperationId,
@@ -277,8 +285,9 @@ fn at_last_of_core(
     (last, core, evidence)
 }
 
-/// The refusal of `ids` that rests on the proof of `method`, no core having been shown. It says that they are impossible at the return
-/// of `stuck` if there is a `prefix`, which may explain what had returned before; else once all of them had returned.
+/// The refusal of `ids` that rests on the proof of `method`, no core having been shown. It says that they are
+/// impossible at the return of `stuck` if there is a `prefix`, which may explain what had returned before; else once
+/// all of them had returned.
 pub(super) fn unexplained(
     history: &History,
     model: &dyn AnyModel,
@@ -375,7 +384,8 @@ fn first_impossible(
         .collect();
     returns.sort_unstable();
     let first = returns.partition_point(|&(returned, id)| (Some(returned), id) < (history.returned(due), due));
-    // At the last return everything is known, and that is impossible. What had returned before the `possible`-th can be explained.
+    // At the last return everything is known, and that is impossible. What had returned before the `possible`-th can be
+    // explained.
     let (mut possible, mut impossible) = (first, returns.len() - 1);
     let (mut ahead, mut next) = (1, first);
     let (mut orders, mut before, mut is_first) = (None, None, true);
@@ -406,7 +416,8 @@ fn first_impossible(
     Ok((stuck, Evidence { cut, is_first, orders }))
 }
 
-/// Whether `order` explains everything that had returned before the operation of `cut` did: by the model, and against real time.
+/// Whether `order` explains everything that had returned before the operation of `cut` did: by the model, and against
+/// real time.
 fn explains_before(
     history: &History,
     model: &dyn AnyModel,
@@ -529,7 +540,8 @@ fn events(history: &History, stuck: OperationId) -> (usize, usize) {
     (until, all)
 }
 
-/// What `order` leaves; `None` when `stuck` could follow, as where it took effect while it was in flight otherwise than its answer tells.
+/// What `order` leaves; `None` when `stuck` could follow, as where it took effect while it was in flight otherwise than
+/// its answer tells.
 fn attempt(
     history: &History,
     model: &dyn AnyModel,

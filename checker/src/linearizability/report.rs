@@ -66,7 +66,8 @@ impl fmt::Display for Unfinished {
     }
 }
 
-/// Whether anything in `history` was answered: what was refused was, too, but a transaction that was aborted says nothing.
+/// Whether anything in `history` was answered: what was refused was, too, but a transaction that was aborted says
+/// nothing.
 pub fn has_answers(history: &History) -> bool {
     let is_answer = |op, output| !matches!((op, output), (_, None) | (Op::Txn { .. }, Some(Output::Done(false))));
     history
@@ -91,13 +92,13 @@ pub struct Report {
     pub keys: usize,
     /// What was left out of the history when it was read.
     pub import: Import,
-    /// Steps of the search: operations tried in a configuration. The cost of the check where no fast method decided, the same on
-    /// every machine.
+    /// Steps of the search: operations tried in a configuration. The cost of the check where no fast method decided,
+    /// the same on every machine.
     pub steps: u64,
     /// How many keys each method decided; those that none did are left out.
     pub methods: Vec<(Method, usize)>,
-    /// Whether the order that the caller knew explains the history; `None` when there was none. If it does not, that alone
-    /// refutes nothing: the verdict is that of the other methods.
+    /// Whether the order that the caller knew explains the history; `None` when there was none. If it does not, that
+    /// alone refutes nothing: the verdict is that of the other methods.
     pub order: Option<Result<(), WitnessError>>,
     /// The answer.
     pub verdict: Verdict,

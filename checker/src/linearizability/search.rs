@@ -1,19 +1,22 @@
 //! The search of Wing and Gong (1993) with Lowe's memoisation (2017), on configurations relative to the frontier.
 //!
-//! Works through the returns in order. An operation is placed *just in time*: when an operation must return that has not
-//! taken effect, some sequence of operations in flight that ends with it is placed first; nothing is placed otherwise. (Any
-//! linearization can be put into that form: what need not have happened by a return can happen after it.) A configuration is
-//! the next return, the state, and one bit for each operation in flight: memory does not grow with the square of the history.
+//! Works through the returns in order. An operation is placed *just in time*: when an operation must return that has
+//! not taken effect, some sequence of operations in flight that ends with it is placed first; nothing is placed
+//! otherwise. (Any linearization can be put into that form: what need not have happened by a return can happen after
+//! it.) A configuration is the next return, the state, and one bit for each operation in flight: memory does not grow
+//! with the square of the history.
 //!
 //! What keeps the search small, each exact:
 //!
 //! 1. A read-only operation in flight whose output fits the state is placed at once, without a branch.
-//! 2. Of equal operations in flight only the one that returns first is tried; of those without an outcome, the earliest.
-//! 3. Operations without an outcome are tried last, and one whose effect the next operation would wipe out unseen is not
-//!    placed: the same configuration is reached without it.
+//! 2. Of equal operations in flight only the one that returns first is tried; of those without an outcome, the
+//!    earliest.
+//! 3. Operations without an outcome are tried last, and one whose effect the next operation would wipe out unseen is
+//!    not placed: the same configuration is reached without it.
 //! 4. A configuration is given up when one with the same state has failed that had used up fewer of those.
 //!
-//! What is not found soon is left to a [sweep](super::state_sweep), if the model has few states; the search goes on where that does not tell.
+//! What is not found soon is left to a [sweep](super::state_sweep), if the model has few states; the search goes on
+//! where that does not tell.
 //!
 //! Owns the search alone: no history, no clock, no model. Its budget counts steps: operations tried in a
 //! configuration.
@@ -43,8 +46,8 @@ pub(super) enum Outcome {
     Exhausted { returns: u32 },
 }
 
-/// Looks for an order with `budget`, drawn to what reads in flight have shown: what brings the state nearest to that is tried first, and of
-/// what has no outcome nothing else. `None`: there may be one all the same.
+/// Looks for an order with `budget`, drawn to what reads in flight have shown: what brings the state nearest to that is
+/// tried first, and of what has no outcome nothing else. `None`: there may be one all the same.
 pub(super) fn search_drawn<S: Specification>(
     specification: &S,
     steps: &[S::Step],
@@ -131,8 +134,8 @@ pub(super) fn run<S: Specification, B: Bits>(
         orders: Vec::new(),
     };
     if tails_max > 0 {
-        // The same way once more, now that it is known where it ends: keeping the orders on the first way would copy one at
-        // each return.
+        // The same way once more, now that it is known where it ends: keeping the orders on the first way would copy
+        // one at each return.
         search.restart();
         search.tails = Some(tails);
         let mut same = Budget::of_steps(u64::MAX);
@@ -303,8 +306,8 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         self.enter(state, done, used, before_optional)
     }
 
-    /// Places everything that needs no choice and pushes a frame at the first return that does, unless that configuration
-    /// is known to fail. `true` when no return is left.
+    /// Places everything that needs no choice and pushes a frame at the first return that does, unless that
+    /// configuration is known to fail. `true` when no return is left.
     fn enter(&mut self, state: S::State, mut done: B, used: B, mut before_optional: Option<S::State>) -> bool {
         loop {
             if self.absorb(&state, &mut done) {
@@ -435,8 +438,8 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         items as u64 * (1 + self.timeline.pending().len() as u64 / 2)
     }
 
-    /// What can be placed in `frame`, the best last: what brings the state nearest to something that a read in flight has shown. Of items
-    /// without an outcome only such as bring it nearer at all.
+    /// What can be placed in `frame`, the best last: what brings the state nearest to something that a read in flight
+    /// has shown. Of items without an outcome only such as bring it nearer at all.
     fn near(&self, frame: &Frame<S::State, B>, is_optional: bool) -> Vec<u32> {
         let (pending, optional) = (self.timeline.pending(), self.timeline.optional());
         let due = self.timeline.due();
@@ -479,7 +482,8 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         near.into_iter().map(|(.., item)| item).collect()
     }
 
-    /// Whether one of `earlier`, not placed, can take the place of `item`: it is equal, and must take effect if `item` must.
+    /// Whether one of `earlier`, not placed, can take the place of `item`: it is equal, and must take effect if `item`
+    /// must.
     fn has_equal(&self, earlier: &[u32], item: u32, done: &B) -> bool {
         let replaces = |&other: &u32| {
             let (other_item, item) = (&self.items[other as usize], &self.items[item as usize]);

@@ -1,9 +1,9 @@
 //! The reason of a refusal in one English sentence, from the kind of the core.
 //!
-//! Owns the kinds: a value read after it was overwritten, a value that nobody wrote, a miss that should have been a hit, an
-//! element taken twice, out of turn or not at all, a list that lacks an item. Each is *proved* from the history before it is said
-//! (no other operation of the key could save it), so a sentence is never a guess; what fits none gets the plain one. `taken` has those of queues,
-//! stacks and priority queues, `listed` those of lists.
+//! Owns the kinds: a value read after it was overwritten, a value that nobody wrote, a miss that should have been a
+//! hit, an element taken twice, out of turn or not at all, a list that lacks an item. Each is *proved* from the history
+//! before it is said (no other operation of the key could save it), so a sentence is never a guess; what fits none gets
+//! the plain one. `taken` has those of queues, stacks and priority queues, `listed` those of lists.
 
 mod listed;
 mod taken;
@@ -285,7 +285,8 @@ impl Case<'_> {
         self.start.may_differ && !self.by_then().any(speaks_against)
     }
 
-    /// What the registers that the stuck transaction has read must have held at the start, if that alone would explain it.
+    /// What the registers that the stuck transaction has read must have held at the start, if that alone would explain
+    /// it.
     fn registers_begun(&self) -> Option<String> {
         let stuck = self.operation(self.stuck);
         let has_written = !brought_if_done(self.history, &stuck).is_empty();

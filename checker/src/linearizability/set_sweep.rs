@@ -1,14 +1,15 @@
 //! A set whose reads show the whole: a sweep over the calls and returns that keeps every configuration worth keeping.
 //!
-//! As in [`settling`](super::settling), whose rules apply to each element: a configuration is what is in the set, what each operation in
-//! flight still *owes*, and which are still *usable*. Two things are new.
+//! As in [`settling`](super::settling), whose rules apply to each element: a configuration is what is in the set, what
+//! each operation in flight still *owes*, and which are still *usable*. Two things are new.
 //!
 //! 1. The configurations agree on nearly all elements, so each keeps only where it differs from a common *base*.
-//! 2. An operation on one element concerns others only through a read of the whole. So before a return nothing is placed but what turns its
-//!    own element, or all that leads to what some read in flight has shown; everything else can wait.
+//! 2. An operation on one element concerns others only through a read of the whole. So before a return nothing is
+//!    placed but what turns its own element, or all that leads to what some read in flight has shown; everything else
+//!    can wait.
 //!
-//! 3. An element that nothing can turn any more stays as it is, so the next read of the whole tells what it has to be. That settles what
-//!    took effect last where many operations returned unseen.
+//! 3. An element that nothing can turn any more stays as it is, so the next read of the whole tells what it has to be.
+//!    That settles what took effect last where many operations returned unseen.
 //!
 //! Owns the sweep and the way back from its placements to an order of all operations.
 
@@ -43,7 +44,8 @@ pub(super) enum Swept {
     GaveUp,
 }
 
-/// Sweeps over `sets`; where supplies were not counted to the last one and it got stuck, once more with supplies that have no end.
+/// Sweeps over `sets`; where supplies were not counted to the last one and it got stuck, once more with supplies that
+/// have no end.
 pub(super) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> Swept {
     match Sweep::new(sets, true).run(budget) {
         Ok(swept) => swept,
@@ -489,8 +491,8 @@ impl<'a> Sweep<'a> {
         usable || self.sorts.contains_key(&(element, to))
     }
 
-    /// `from` with `element` turned: by what must turn it, or by what makes it so, if that returns before; by one of unknown outcome only
-    /// where there is neither.
+    /// `from` with `element` turned: by what must turn it, or by what makes it so, if that returns before; by one of
+    /// unknown outcome only where there is neither.
     fn turned(&mut self, from: &Configuration, element: u32, event: u32) -> Vec<Configuration> {
         let to = !self.holds(from, element);
         let of = self.elements.get(&element).copied().unwrap_or_default();
@@ -599,8 +601,8 @@ fn insert(kept: &mut Vec<Configuration>, configuration: Configuration, level: u8
     }
 }
 
-/// The order in which the elements are turned as `placements` say until those of `by_return` have returned; what changes nothing gets its place as
-/// soon as it fits. `None` when more of a sort were used than had been called.
+/// The order in which the elements are turned as `placements` say until those of `by_return` have returned; what
+/// changes nothing gets its place as soon as it fits. `None` when more of a sort were used than had been called.
 fn order(
     sets: &Sets,
     by_return: &[u32],
@@ -654,7 +656,8 @@ struct State<'a> {
     sets: &'a Sets,
     is_in: Vec<bool>,
     inside: usize,
-    /// Operations that change nothing where they get their place, and of a read of the whole in how many elements it differs.
+    /// Operations that change nothing where they get their place, and of a read of the whole in how many elements it
+    /// differs.
     waiting: Vec<(u32, usize)>,
     order: Vec<u32>,
 }

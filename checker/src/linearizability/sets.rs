@@ -1,9 +1,11 @@
-//! Sets: each element is a register of its own, which holds whether the element is in; a read of the whole asks all of them at one moment.
+//! Sets: each element is a register of its own, which holds whether the element is in; a read of the whole asks all of
+//! them at one moment.
 //!
-//! Adding an element that is said to be new is a compare-and-set from out to in, one that is said not to be is a read of in,
-//! and one that says nothing is a write of in. Without reads of the whole the methods for registers decide each element, and their orders merge by the
-//! latest call so far in each: no operation that had returned is after one that was called later (Herlihy and Wing 1990,
-//! theorem 1: linearizability is local). With them, [`set_sweep`](super::set_sweep) decides all elements together.
+//! Adding an element that is said to be new is a compare-and-set from out to in, one that is said not to be is a read
+//! of in, and one that says nothing is a write of in. Without reads of the whole the methods for registers decide each
+//! element, and their orders merge by the latest call so far in each: no operation that had returned is after one that
+//! was called later (Herlihy and Wing 1990, theorem 1: linearizability is local). With them,
+//! [`set_sweep`](super::set_sweep) decides all elements together.
 //!
 //! Owns the operations in that form, and the choice.
 
@@ -185,7 +187,8 @@ impl Sets {
     }
 }
 
-/// Sorts numbers below `bound`; `None` if one is there twice. A read often shows most elements, and then a bitmap is fastest.
+/// Sorts numbers below `bound`; `None` if one is there twice. A read often shows most elements, and then a bitmap is
+/// fastest.
 fn ascending(mut numbers: Vec<u32>, bound: u32) -> Option<Vec<u32>> {
     let (length, words) = (numbers.len(), bound.div_ceil(u64::BITS) as usize);
     if length < words {

@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use super::lower::{CellOp, Cells, NEVER, What};
 use super::paths::{Placement, SUPPLY};
 
-/// The order of `cells`, up to the last of the returns `by_return`, in which the changes of value are `placements`; `supplies` are
-/// the sorts of operations of unknown outcome as the sweep named them. `None` when more of a sort were used than had been called,
-/// and no other will do.
+/// The order of `cells`, up to the last of the returns `by_return`, in which the changes of value are `placements`;
+/// `supplies` are the sorts of operations of unknown outcome as the sweep named them. `None` when more of a sort were
+/// used than had been called, and no other will do.
 pub(super) fn order(cells: &Cells, by_return: &[u32], supplies: &[What], placements: &[Placement]) -> Option<Vec<u32>> {
     let mut replay = Replay {
         cells,
@@ -97,8 +97,8 @@ impl Replay<'_> {
         Some(())
     }
 
-    /// An unused operation of the `sort`. Of the writes that nobody asks for one is as good as another, and the sweep names
-    /// only one of them.
+    /// An unused operation of the `sort`. Of the writes that nobody asks for one is as good as another, and the sweep
+    /// names only one of them.
     fn take(&mut self, sort: usize) -> Option<u32> {
         if let Some(index) = self.supplies[sort].1.pop_front() {
             return Some(index);

@@ -1,29 +1,29 @@
 //! Registers with any values: a sweep over the calls and returns that keeps every configuration worth keeping.
 //!
-//! A configuration is the value held, what each operation in flight still *owes* (it must take effect by its return), and
-//! which of them are still *usable*. As in the search of Lowe (2017), nothing is placed before a return demands it. What keeps
-//! the configurations few, each exact:
+//! A configuration is the value held, what each operation in flight still *owes* (it must take effect by its return),
+//! and which of them are still *usable*. As in the search of Lowe (2017), nothing is placed before a return demands it.
+//! What keeps the configurations few, each exact:
 //!
 //! 1. A read or a miss in flight that the value satisfies is taken at once: it changes nothing.
-//! 2. A plain write in flight can have taken effect unseen just before another plain write, or while its value is held. It then
-//!    owes nothing, and is still usable until it returns, in place of that: it is *free*.
+//! 2. A plain write in flight can have taken effect unseen just before another plain write, or while its value is held.
+//!    It then owes nothing, and is still usable until it returns, in place of that: it is *free*.
 //! 3. One configuration dominates another with the same value when it owes no more and can use no less.
 //! 4. Of equal operations the one that returns first is used.
 //! 5. A value that a later operation asks for is not left when nothing can bring it back.
-//! 6. Operations of unknown outcome are a supply: of equal ones any number may be used. "Impossible" is then final. Where the order
-//!    uses more than there were, a second sweep *counts* what each configuration has left ([`Spare`]), and one dominates another only if it
-//!    has as much. Where that leaves too many configurations, counts are compared less closely: an order is still one, and "impossible" is
-//!    not said any more.
+//! 6. Operations of unknown outcome are a supply: of equal ones any number may be used. "Impossible" is then final.
+//!    Where the order uses more than there were, a second sweep *counts* what each configuration has left ([`Spare`]),
+//!    and one dominates another only if it has as much. Where that leaves too many configurations, counts are compared
+//!    less closely: an order is still one, and "impossible" is not said any more.
 //!
-//! Before all that comes a *thrifty* sweep, which uses an operation of unknown outcome only at a return that nothing else
-//! explains. It may overlook an order, so it never refuses. But a correct system loses more operations than its history
-//! needs, so the stock grows, and after the first returns a poor choice no longer matters.
+//! Before all that comes a *thrifty* sweep, which uses an operation of unknown outcome only at a return that nothing
+//! else explains. It may overlook an order, so it never refuses. But a correct system loses more operations than its
+//! history needs, so the stock grows, and after the first returns a poor choice no longer matters.
 //!
-//! Memory grows with the operations in flight; besides them only the placements of the surviving orders are kept, for the
-//! witness.
+//! Memory grows with the operations in flight; besides them only the placements of the surviving orders are kept, for
+//! the witness.
 //!
-//! Source: "settling" is this project's; its skeleton is the just-in-time linearization of Lowe (2017, section 5) and of
-//! Knossos' `linear`.
+//! Source: "settling" is this project's; its skeleton is the just-in-time linearization of Lowe (2017, section 5) and
+//! of Knossos' `linear`.
 
 use super::budget::Budget;
 use super::flight::{Candidate, Flight, Slots};
@@ -35,7 +35,8 @@ use super::spare::{CLOSELY, Spare};
 /// Most configurations at one moment.
 const CONFIGURATIONS_MAX: usize = 1024;
 
-/// Above so many configurations counts are compared less closely, also on the way to a return, and below so few more closely again.
+/// Above so many configurations counts are compared less closely, also on the way to a return, and below so few more
+/// closely again.
 const CLOSELY_MAX: usize = 24;
 const CLOSELY_OPEN_MAX: usize = 128;
 const CLOSELY_AGAIN: usize = 12;
@@ -88,16 +89,16 @@ impl Configuration {
 /// What a sweep found.
 enum Swept {
     Order(Vec<u32>),
-    /// This operation cannot return. An order of what had returned before; none where it was not asked for, or takes more of a
-    /// supply than there is.
+    /// This operation cannot return. An order of what had returned before; none where it was not asked for, or takes
+    /// more of a supply than there is.
     Stuck(u32, Option<Vec<u32>>),
     /// The order takes more of a supply than there is.
     Short,
     GaveUp,
 }
 
-/// Decides `cells`, within `budget`; when a contradiction shows may cost as much again. A contradiction is the operation that cannot
-/// return, and all that had been called.
+/// Decides `cells`, within `budget`; when a contradiction shows may cost as much again. A contradiction is the
+/// operation that cannot return, and all that had been called.
 pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     let steps = budget.steps;
     let in_partition = |order: Vec<u32>| order.into_iter().map(|op| cells.ops[op as usize].at).collect();
@@ -129,8 +130,8 @@ pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     }
 }
 
-/// Looks for an order that uses few operations of unknown outcome. Where it gets stuck early, it begins again and is thorough
-/// until well past that return.
+/// Looks for an order that uses few operations of unknown outcome. Where it gets stuck early, it begins again and is
+/// thorough until well past that return.
 fn thrifty(cells: &Cells, budget: &mut Budget<'_>) -> Option<Vec<u32>> {
     cells.ops.iter().find(|op| op.returned == NEVER)?;
     let mut thorough = 0;
@@ -339,8 +340,8 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were; `None`: the
-    /// budget is spent.
+    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were;
+    /// `None`: the budget is spent.
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let slot = self.flight.slot_of(due);
         let scale = self.scale();
@@ -394,7 +395,8 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Places one more operation in `from`, each that can be: settled where `due` owes nothing any more, else still open.
+    /// Places one more operation in `from`, each that can be: settled where `due` owes nothing any more, else still
+    /// open.
     fn expand(&mut self, from: &Configuration, due: Slots, event: u32) {
         let flight = &self.flight;
         let asked = flight.asked_for(from);

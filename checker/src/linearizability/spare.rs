@@ -1,7 +1,8 @@
 //! How many operations of unknown outcome a configuration has left of each sort, in one word.
 //!
-//! Of thirty-two sorts up to seven are counted; more of one count as seven, and of further sorts there is no end. So what is taken may be
-//! more than there was, or less than there could have been; whoever sweeps with it is told when a count was lost.
+//! Of thirty-two sorts up to seven are counted; more of one count as seven, and of further sorts there is no end. So
+//! what is taken may be more than there was, or less than there could have been; whoever sweeps with it is told when a
+//! count was lost.
 
 /// One unit of every sort.
 const ONES: u128 = 0x1111_1111_1111_1111_1111_1111_1111_1111;
@@ -48,8 +49,8 @@ impl Spare {
         is_there
     }
 
-    /// Whether there is as much of every sort as in `other`, compared as closely as `level` says: all counts, up to three, up to one, or
-    /// not at all.
+    /// Whether there is as much of every sort as in `other`, compared as closely as `level` says: all counts, up to
+    /// three, up to one, or not at all.
     pub(super) fn covers(self, other: Spare, level: u8) -> bool {
         let (one, other) = (clamp(self.0, level), clamp(other.0, level));
         ((one | GUARDS) - other) & GUARDS == GUARDS

@@ -1,13 +1,13 @@
 //! Stacks with distinct elements, by divide and conquer.
 //!
-//! An element that is pushed and popped at overlapping times can be both at one moment, and is then in nobody's way. Any other
-//! is inside *for sure* from the return of its push to the call of its pop. At a moment that no such stretch covers the stack may be
-//! empty, and the history falls apart into what is before and what is after. Between two such moments something is always inside,
-//! and so the same element is at the bottom all the time: one that can be pushed before anybody else's push must have happened, and
-//! popped after anybody else's pop can. Any such element will do (to move its push to the front and its pop to the end breaks
-//! nothing), and without it the rest may fall apart further. If there is none, that is a proof, and a few elements whose stretches
-//! cover the time suffice for it. (Lee and Mathur 2025 take stacks apart in this way; Abdulla et al. 2025 prove it for complete
-//! histories.)
+//! An element that is pushed and popped at overlapping times can be both at one moment, and is then in nobody's way.
+//! Any other is inside *for sure* from the return of its push to the call of its pop. At a moment that no such stretch
+//! covers the stack may be empty, and the history falls apart into what is before and what is after. Between two such
+//! moments something is always inside, and so the same element is at the bottom all the time: one that can be pushed
+//! before anybody else's push must have happened, and popped after anybody else's pop can. Any such element will do (to
+//! move its push to the front and its pop to the end breaks nothing), and without it the rest may fall apart further.
+//! If there is none, that is a proof, and a few elements whose stretches cover the time suffice for it. (Lee and Mathur
+//! 2025 take stacks apart in this way; Abdulla et al. 2025 prove it for complete histories.)
 //!
 //! Pushes of unknown outcome happened exactly when their element was popped. O(c n log n) for c operations in flight.
 
@@ -225,7 +225,8 @@ impl<'a> Nest<'a> {
     }
 }
 
-/// Counters over places: add to a range, find the first zero. A tree in an array; the counters of a node's children are relative to it.
+/// Counters over places: add to a range, find the first zero. A tree in an array; the counters of a node's children are
+/// relative to it.
 struct Cover {
     leaves: usize,
     least: Vec<i32>,

@@ -1,11 +1,13 @@
 //! Any model of few states: a sweep over the calls and returns that keeps every configuration worth keeping.
 //!
-//! As [`settling`](super::settling) for registers: a configuration is the state, what each operation in flight still *owes*, and which are
-//! still *usable*. An operation owes nothing any more once it can have taken effect unseen: where it leaves the state as it is, or just before
-//! another that leads to the same state with it as without it. It is still usable until it returns, in place of that. Several that took effect
-//! unseen may have been in each other's way, which is not looked at: so "impossible" is final, and an order is one only if it can be written down.
+//! As [`settling`](super::settling) for registers: a configuration is the state, what each operation in flight still
+//! *owes*, and which are still *usable*. An operation owes nothing any more once it can have taken effect unseen: where
+//! it leaves the state as it is, or just before another that leads to the same state with it as without it. It is still
+//! usable until it returns, in place of that. Several that took effect unseen may have been in each other's way, which
+//! is not looked at: so "impossible" is final, and an order is one only if it can be written down.
 //!
-//! Operations of unknown outcome are a supply without an end, and where the order takes more than there were, one that is counted ([`Spare`]).
+//! Operations of unknown outcome are a supply without an end, and where the order takes more than there were, one that
+//! is counted ([`Spare`]).
 //!
 //! Owns the sweep and the way back from its placements to an order of all operations.
 
@@ -19,8 +21,8 @@ use super::search::Outcome;
 use super::spare::{CLOSELY, Spare};
 use super::timeline::{Item, Timeline};
 
-/// How many configurations of each state are kept in the first sweeps, the best, and how many are looked at for each on the way to a return. What
-/// those do not explain is swept once more, and nothing is overlooked.
+/// How many configurations of each state are kept in the first sweeps, the best, and how many are looked at for each on
+/// the way to a return. What those do not explain is swept once more, and nothing is overlooked.
 const WIDTHS: [usize; 3] = [4, 16, 64];
 const QUEUED_PER_WIDTH: usize = 64;
 
@@ -71,8 +73,8 @@ struct Candidate {
     by: u32,
 }
 
-/// Sweeps over `items`, which take the steps `steps` of `automaton`. At most `tails_max` orders are kept of those that lead up to the return that
-/// cannot be explained. `None`: it does not tell.
+/// Sweeps over `items`, which take the steps `steps` of `automaton`. At most `tails_max` orders are kept of those that
+/// lead up to the return that cannot be explained. `None`: it does not tell.
 pub(super) fn sweep(
     automaton: &mut dyn AnyAutomaton,
     steps: &[u32],
@@ -207,7 +209,8 @@ impl<'a> Sweep<'a> {
         Some(())
     }
 
-    /// Every configuration to one in which the due operation owes nothing. `Some(false)`: there is none, and all are as they were.
+    /// Every configuration to one in which the due operation owes nothing. `Some(false)`: there is none, and all are as
+    /// they were.
     fn settle(&mut self, budget: &mut Budget<'_>) -> Option<bool> {
         let (due, event) = (self.slot(self.timeline.due()), self.timeline.position());
         let (mut settled, mut open, mut queue) = (Kept::default(), Kept::default(), Vec::new());
@@ -319,8 +322,8 @@ impl<'a> Sweep<'a> {
         }))
     }
 
-    /// What of `owes` still owes something once `step` leads from `state` to the state beside it: not what can take effect unseen just before,
-    /// one after another, nor what changes nothing from then on.
+    /// What of `owes` still owes something once `step` leads from `state` to the state beside it: not what can take
+    /// effect unseen just before, one after another, nor what changes nothing from then on.
     fn left_after(&mut self, from: u32, (step, to): (u32, u32), mut owes: Slots) -> Option<Slots> {
         let (mut state, mut place) = (from, 0);
         while let Some(&item) = self.timeline.pending().get(place) {
@@ -379,8 +382,8 @@ impl<'a> Sweep<'a> {
         is_shown.then_some(Outcome::Impossible { due, returns, tails })
     }
 
-    /// The order in which `placements` change the state until so many have returned; what took effect unseen gets its place as soon as it fits.
-    /// `None` where something never does, or more of a supply was taken than had been called.
+    /// The order in which `placements` change the state until so many have returned; what took effect unseen gets its
+    /// place as soon as it fits. `None` where something never does, or more of a supply was taken than had been called.
     fn order(&mut self, placements: &[Placement], returns: u32) -> Option<Vec<u32>> {
         let mut is_placed = vec![false; self.items.len()];
         for placement in placements {
@@ -425,7 +428,8 @@ impl<'a> Sweep<'a> {
         Some(order)
     }
 
-    /// Places what is in flight and changes nothing in `state`; or nothing if the step `before`, which leads to the state beside it, follows.
+    /// Places what is in flight and changes nothing in `state`; or nothing if the step `before`, which leads to the
+    /// state beside it, follows.
     fn take_unseen(
         &mut self,
         from: u32,

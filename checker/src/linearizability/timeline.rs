@@ -1,7 +1,7 @@
 //! The operations of one partition along the clock: which are in flight when an operation must have taken effect.
 //!
-//! Owns the order of calls and returns, the slots (bits) of the operations in flight, and moving along the returns in both
-//! directions. Knows no states.
+//! Owns the order of calls and returns, the slots (bits) of the operations in flight, and moving along the returns in
+//! both directions. Knows no states.
 
 /// Rank of an operation that never has to take effect.
 const NEVER: u32 = u32::MAX;
@@ -32,7 +32,8 @@ pub(super) struct Timeline {
     optional_called: Vec<u32>,
     /// Index into `returns`.
     position: u32,
-    /// Items with a return called by now that have not returned before `position`, by return: the first one returns next.
+    /// Items with a return called by now that have not returned before `position`, by return: the first one returns
+    /// next.
     pending: Vec<u32>,
     /// For each item: its place in `returns`, or [`NEVER`].
     rank: Vec<u32>,

@@ -1,7 +1,7 @@
 //! Which postings lead from some balances to others.
 //!
-//! Of each way no part adds up to nothing: some account is wrong, so one of the postings that bring it nearer is on every way; and what was
-//! tried once is left out of the ways that come after it, so that each is found once.
+//! Of each way no part adds up to nothing: some account is wrong, so one of the postings that bring it nearer is on
+//! every way; and what was tried once is left out of the ways that come after it, so that each is found once.
 
 use super::budget::Budget;
 use super::ledgers::{Posting, Saga};
@@ -92,8 +92,8 @@ impl<'g> Ways<'g> {
         Some(())
     }
 
-    /// The groups that bring an account nearer which is wrong: that for which there are fewest. None where too little is left. `None`: no
-    /// account is wrong.
+    /// The groups that bring an account nearer which is wrong: that for which there are fewest. None where too little
+    /// is left. `None`: no account is wrong.
     fn nearing(&self, lost: u32) -> Option<Vec<usize>> {
         let mut fewest: Option<Vec<usize>> = None;
         for (account, &far) in self.far.iter().enumerate() {
@@ -120,7 +120,8 @@ impl<'g> Ways<'g> {
         fewest
     }
 
-    /// Puts one of `group` on the way, with what it needs; how many of unknown outcome may follow. `None`: it cannot be.
+    /// Puts one of `group` on the way, with what it needs; how many of unknown outcome may follow. `None`: it cannot
+    /// be.
     fn take(&mut self, group: usize, lost: u32) -> Option<u32> {
         let of = &self.groups[group];
         let mut left = lost;

@@ -5,8 +5,8 @@ use super::object::AnyModel;
 use crate::history::{Atom, History, OperationId};
 use crate::models::Model;
 
-/// For each key an order of its operations that the model can carry out and that respects real time. Operations of unknown
-/// outcome that need not have happened are left out.
+/// For each key an order of its operations that the model can carry out and that respects real time. Operations of
+/// unknown outcome that need not have happened are left out.
 ///
 /// One order for all keys follows (Herlihy and Wing 1990, theorem 1: linearizability is local).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,17 +1,18 @@
 //! Registers whose observed values are each written once: zones with chains of compare-and-sets.
 //!
-//! The *cluster* of a value is its writer and its reads; nothing else can come between them. A compare-and-set that was done
-//! glues the cluster that it found directly before the one that it begins, so a plain write begins a *block* of clusters with
-//! a forced inner order. Block A must precede block B exactly when the earliest return in A, `f(A)`, is before the latest
-//! call in B, `s(B)`.
+//! The *cluster* of a value is its writer and its reads; nothing else can come between them. A compare-and-set that was
+//! done glues the cluster that it found directly before the one that it begins, so a plain write begins a *block* of
+//! clusters with a forced inner order. Block A must precede block B exactly when the earliest return in A, `f(A)`, is
+//! before the latest call in B, `s(B)`.
 //!
-//! **Theorem.** The blocks can be put in order exactly when no two must precede each other. (Gibbons and Korach 1997, section
-//! 4, for plain writes: zones. With blocks: take a cycle of "must precede", in it the block A of least f, and P that must
-//! precede A. Then f(A) ≤ f(the one before P) < s(P), so A must precede P as well.)
+//! **Theorem.** The blocks can be put in order exactly when no two must precede each other. (Gibbons and Korach 1997,
+//! section 4, for plain writes: zones. With blocks: take a cycle of "must precede", in it the block A of least f, and P
+//! that must precede A. Then f(A) ≤ f(the one before P) < s(P), so A must precede P as well.)
 //!
-//! A compare-and-set of unknown outcome, or such a write, happened exactly when somebody saw its value; unseen it is left
-//! out. Refused compare-and-sets change nothing: each gets the earliest gap in the order that holds another value. Where one
-//! finds none although no three operations contradict each other, the method does not decide (`windows` tries again nearby).
+//! A compare-and-set of unknown outcome, or such a write, happened exactly when somebody saw its value; unseen it is
+//! left out. Refused compare-and-sets change nothing: each gets the earliest gap in the order that holds another value.
+//! Where one finds none although no three operations contradict each other, the method does not decide (`windows` tries
+//! again nearby).
 //!
 //! O(n log n) for the sorting of the blocks, linear for the rest.
 
@@ -150,7 +151,8 @@ impl<'a> Zones<'a> {
         &self.cells.ops[index as usize]
     }
 
-    /// Of the compare-and-sets of unknown outcome, which happened: those whose value was there, and so what they found was.
+    /// Of the compare-and-sets of unknown outcome, which happened: those whose value was there, and so what they found
+    /// was.
     fn see(&mut self, open: &[u32]) -> Result<(), Contradiction> {
         for &open in open {
             let mut by = open;
@@ -201,8 +203,8 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// The block that the plain write `first` begins, or the initial value. How many completed reads and compare-and-sets it
-    /// has.
+    /// The block that the plain write `first` begins, or the initial value. How many completed reads and
+    /// compare-and-sets it has.
     fn build_block(&mut self, first: u32) -> Result<usize, Contradiction> {
         let start = self.sequence.len() as u32;
         let mut block = Block {

@@ -1,9 +1,9 @@
 //! What an operation does, in the few words that the fast methods of [`linearizability`](crate::linearizability) know.
 //!
-//! A model that is one of these data types says so with [`Model::kind`](super::Model::kind) and translates its operations with
-//! [`Model::action`](super::Model::action); it is then checked by a method for that type where the values allow it. All other
-//! models, and all other operations, go to the general search. Nothing here is trusted: an order that a fast method found is
-//! replayed against the model.
+//! A model that is one of these data types says so with [`Model::kind`](super::Model::kind) and translates its
+//! operations with [`Model::action`](super::Model::action); it is then checked by a method for that type where the
+//! values allow it. All other models, and all other operations, go to the general search. Nothing here is trusted: an
+//! order that a fast method found is replayed against the model.
 
 use super::{Accounts, Entry, Model};
 use crate::history::{Atom, History, Operation, OwnedValue};
@@ -28,11 +28,12 @@ pub enum Kind {
     LeastPriorityQueue,
     /// A set, empty at first: [`Action::Add`], [`Action::Delete`], [`Action::Contains`], [`Action::ReadAll`].
     Set,
-    /// Registers and lists under transactions, which begin as [`Model::registers`](super::Model::registers) says; their operations have no
-    /// action.
+    /// Registers and lists under transactions, which begin as [`Model::registers`](super::Model::registers) says; their
+    /// operations have no action.
     Transactions,
-    /// Accounts to which operations post, and whose balances are read together: [`Model::accounts`](super::Model::accounts). Their operations
-    /// are told by [`Model::entry`](super::Model::entry), and have no action.
+    /// Accounts to which operations post, and whose balances are read together:
+    /// [`Model::accounts`](super::Model::accounts). Their operations are told by [`Model::entry`](super::Model::entry),
+    /// and have no action.
     Ledger,
     /// Anything else.
     Other,
@@ -72,8 +73,8 @@ pub enum Action<'h> {
     Contains(Atom, bool),
 }
 
-/// A model as the fast methods see it: its data type and its operations, and no states. An object, so that each method is compiled once and not
-/// for every model.
+/// A model as the fast methods see it: its data type and its operations, and no states. An object, so that each method
+/// is compiled once and not for every model.
 pub(crate) trait DataType {
     /// As [`Model::kind`].
     fn kind(&self, history: &History) -> Kind;

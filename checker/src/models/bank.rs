@@ -1,15 +1,16 @@
 //! A bank: money moves between accounts, and none is made or lost.
 //!
-//! A transfer is one step. A saga (Garcia-Molina and Salem 1987) is two: `reserve` takes the money from the one account and
-//! holds it, then `confirm` gives it to the other, or `cancel` compensates and gives it back. In between it is in *no* account,
-//! and a read must show it so: that is the only half-done state which the specification knows.
+//! A transfer is one step. A saga (Garcia-Molina and Salem 1987) is two: `reserve` takes the money from the one account
+//! and holds it, then `confirm` gives it to the other, or `cancel` compensates and gives it back. In between it is in
+//! *no* account, and a read must show it so: that is the only half-done state which the specification knows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accounts, Entry, Kind, Sequential};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 
-/// Accounts with their balances at the start. Balances never fall below zero, unless [that is allowed](Bank::with_overdraft).
+/// Accounts with their balances at the start. Balances never fall below zero, unless [that is
+/// allowed](Bank::with_overdraft).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bank {
     /// By account; there are no others.
@@ -31,8 +32,8 @@ pub struct Transfer {
 /// What a [`Bank`] knows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BankState {
-    /// The balance of each account, in the order of the accounts; with what is held their sum never changes. Debts can add up to more than
-    /// 64 bits hold.
+    /// The balance of each account, in the order of the accounts; with what is held their sum never changes. Debts can
+    /// add up to more than 64 bits hold.
     pub balances: Vec<i128>,
     /// Each saga that was begun, and the money that it holds; `None` once it is confirmed or cancelled.
     pub sagas: BTreeMap<OwnedValue, Option<Transfer>>,
@@ -90,7 +91,8 @@ impl Bank {
         })
     }
 
-    /// The place of `account`. In JSON the names in a map are texts, so the account "3" is the account 3 where there is no other.
+    /// The place of `account`. In JSON the names in a map are texts, so the account "3" is the account 3 where there is
+    /// no other.
     fn place(&self, account: Value<'_>) -> Option<usize> {
         let find = |account: Value<'_>| {
             let by_account = |(known, _): &(OwnedValue, i64)| known.as_value().cmp(&account);

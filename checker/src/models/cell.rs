@@ -1,10 +1,11 @@
 //! The compact form of registers and key-value maps: one cell that is read, written, compared and appended to.
 //!
-//! Owns the merging of states. What later operations can tell about the cell's value is only whether it equals one of the
-//! *observed* values: the outputs of reads and the `from` of compare-and-sets. All other values are one state,
-//! [`CellState::UNOBSERVED`]. With appends a value also matters as a *prefix* of an observed one; anything else can never
-//! again become observed except through a write. So a state is a prefix of an observed text, named by the range of sorted
-//! observed texts that begin with it, and appending is a binary search: no text is ever built, however long it grows.
+//! Owns the merging of states. What later operations can tell about the cell's value is only whether it equals one of
+//! the *observed* values: the outputs of reads and the `from` of compare-and-sets. All other values are one state,
+//! [`CellState::UNOBSERVED`]. With appends a value also matters as a *prefix* of an observed one; anything else can
+//! never again become observed except through a write. So a state is a prefix of an observed text, named by the range
+//! of sorted observed texts that begin with it, and appending is a binary search: no text is ever built, however long
+//! it grows.
 //!
 //! Which operations and values are legal is decided by the models before they come here.
 
@@ -86,7 +87,8 @@ pub(super) struct Domain {
 }
 
 impl Domain {
-    /// An operation that reads, writes or compares one value, as [`Model::action`](super::Model::action); `None` for an append.
+    /// An operation that reads, writes or compares one value, as [`Model::action`](super::Model::action); `None` for an
+    /// append.
     #[inline]
     pub(super) fn action(&self, operation: &Operation) -> Option<Action<'static>> {
         let canonical = |atom| (self.canonical)(atom).ok();
@@ -109,8 +111,8 @@ impl Domain {
         })
     }
 
-    /// Compiles a partition, as [`Model::compile`](super::Model::compile). Without an initial value the cell begins with one
-    /// that nobody can ask for.
+    /// Compiles a partition, as [`Model::compile`](super::Model::compile). Without an initial value the cell begins
+    /// with one that nobody can ask for.
     pub(super) fn compile<'h>(
         &self,
         history: &'h History,

@@ -24,7 +24,8 @@ pub enum Entry {
     Add(usize, i64, Option<i64>),
     /// An amount was to go from one account to another, if there is as much; whether it did (`None`: nobody knows).
     Transfer(usize, usize, i64, Option<bool>),
-    /// The same in two steps, of which this is the first: the saga of this name was to take the amount and hold it. It can begin once.
+    /// The same in two steps, of which this is the first: the saga of this name was to take the amount and hold it. It
+    /// can begin once.
     Reserve(Atom, usize, usize, i64, Option<bool>),
     /// The second: what the saga holds was to go to the other account (`true`), or back.
     Settle(Atom, bool, Option<bool>),

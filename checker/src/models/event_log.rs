@@ -3,8 +3,8 @@
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output};
 
-/// A log, empty at first. The record appended n-th has the offset n - 1; a fetch returns every record from an offset on, a
-/// read all of them.
+/// A log, empty at first. The record appended n-th has the offset n - 1; a fetch returns every record from an offset
+/// on, a read all of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventLog;
 

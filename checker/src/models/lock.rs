@@ -1,12 +1,12 @@
-//! A lock with fencing tokens (Kleppmann 2016, "How to do distributed locking"): whoever was thought dead and comes back finds
-//! its token too old.
+//! A lock with fencing tokens (Kleppmann 2016, "How to do distributed locking"): whoever was thought dead and comes
+//! back finds its token too old.
 
 use super::Sequential;
 use super::mutex::held_by_another;
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A lock, free at first. The n-th grant has the token n. A release of the current token by anybody frees the lock: an expired
-/// lease is a release by the service. What the lock protects refuses a token older than one that it has seen.
+/// A lock, free at first. The n-th grant has the token n. A release of the current token by anybody frees the lock: an
+/// expired lease is a release by the service. What the lock protects refuses a token older than one that it has seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lock;
 

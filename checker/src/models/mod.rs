@@ -1,11 +1,13 @@
 //! Sequential specifications: what one client alone would see.
 //!
-//! [`MODELS`] lists them. A model describes one object; the key of an operation names the object, and each is checked alone.
+//! [`MODELS`] lists them. A model describes one object; the key of an operation names the object, and each is checked
+//! alone.
 //!
-//! A register and a map of texts say everything twice, on purpose. [`Model::apply`] is the specification: a few lines over plain
-//! values, written to be read, and what every witness is replayed against. [`Model::compile`] turns one partition of a history
-//! into a [`Specification`] over compact states, which is what the search runs on; the two share no code, and the tests hold
-//! one against the other. All other models are [`Sequential`]: the specification alone, searched on its own states.
+//! A register and a map of texts say everything twice, on purpose. [`Model::apply`] is the specification: a few lines
+//! over plain values, written to be read, and what every witness is replayed against. [`Model::compile`] turns one
+//! partition of a history into a [`Specification`] over compact states, which is what the search runs on; the two share
+//! no code, and the tests hold one against the other. All other models are [`Sequential`]: the specification alone,
+//! searched on its own states.
 
 mod action;
 mod append_list;
@@ -90,8 +92,9 @@ pub trait Model {
     /// The state in words, for a report.
     fn show(&self, state: &Self::State, history: &History) -> String;
 
-    /// What is plainly wrong with the answer of `operation`, which no order explains, in a sentence: of a bank that its total has changed.
-    /// `called`: all operations of the key that had been called, as far as they were known. `None` when there is nothing to add.
+    /// What is plainly wrong with the answer of `operation`, which no order explains, in a sentence: of a bank that its
+    /// total has changed. `called`: all operations of the key that had been called, as far as they were known. `None`
+    /// when there is nothing to add.
     fn remark(
         &self,
         history: &History,
@@ -102,14 +105,15 @@ pub trait Model {
         None
     }
 
-    /// The data type of a partition, where one of the fast methods knows it; [`Kind::Other`] leaves it to the general search.
+    /// The data type of a partition, where one of the fast methods knows it; [`Kind::Other`] leaves it to the general
+    /// search.
     fn kind(&self, history: &History) -> Kind {
         let _ = history;
         Kind::Other
     }
 
-    /// `operation` as one of the data type that [`kind`](Self::kind) names; `None` when it is none of its operations, or does
-    /// not fit the model: the general search then takes the partition, or says what does not fit.
+    /// `operation` as one of the data type that [`kind`](Self::kind) names; `None` when it is none of its operations,
+    /// or does not fit the model: the general search then takes the partition, or says what does not fit.
     fn action<'h>(&self, history: &'h History, operation: &Operation) -> Option<Action<'h>> {
         let _ = (history, operation);
         None
@@ -136,8 +140,8 @@ pub trait Model {
 
     /// Compiles the operations of one key.
     ///
-    /// `counts` tells whether the answer of an operation counts. One whose answer does not may compile to any step that allows
-    /// at least what the operation might have done; so a compact form can forget what nobody asks for.
+    /// `counts` tells whether the answer of an operation counts. One whose answer does not may compile to any step that
+    /// allows at least what the operation might have done; so a compact form can forget what nobody asks for.
     ///
     /// # Errors
     ///
@@ -174,8 +178,8 @@ pub trait Specification {
     /// The state after `step` in `state`, or `None` when its recorded output cannot be given there.
     fn step(&self, state: &Self::State, step: &Self::Step) -> Option<Self::State>;
 
-    /// A state that stands for every value which no operation of the partition asks for, if there is such a state. What was left
-    /// out of a partition can then be stood for by operations that lead there.
+    /// A state that stands for every value which no operation of the partition asks for, if there is such a state. What
+    /// was left out of a partition can then be stood for by operations that lead there.
     fn elsewhere(&self) -> Option<Self::State> {
         None
     }

@@ -3,8 +3,8 @@
 use super::Sequential;
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A mutex, free at first. An acquire that is done found it free, a release that is done found it held, by whomever; one that is refused
-/// found the contrary.
+/// A mutex, free at first. An acquire that is done found it free, a release that is done found it held, by whomever;
+/// one that is refused found the contrary.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mutex;
 

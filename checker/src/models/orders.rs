@@ -15,7 +15,8 @@ const ORDER: &[(Option<&str>, &str)] = &[
     (Some("returned"), "refunded"),
 ];
 
-/// A legal-transition table. A transition is done when the object is in the state that it names and the table has the pair.
+/// A legal-transition table. A transition is done when the object is in the state that it names and the table has the
+/// pair.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Orders {
     /// The state before the first transition.
@@ -25,7 +26,8 @@ pub struct Orders {
 }
 
 impl Default for Orders {
-    /// An order that is placed, then paid or cancelled, then shipped or refunded, then delivered or returned and refunded.
+    /// An order that is placed, then paid or cancelled, then shipped or refunded, then delivered or returned and
+    /// refunded.
     fn default() -> Self {
         let state = |name: Option<&str>| name.map_or(OwnedValue::Null, |name| OwnedValue::Text(name.to_owned()));
         Orders {

@@ -1,4 +1,5 @@
-//! The models by their names: what there is, which of them a history fits, and how to use one that is known by name only.
+//! The models by their names: what there is, which of them a history fits, and how to use one that is known by name
+//! only.
 
 use super::{
     AppendList, Bank, CasRegister, Collection, Counter, EventLog, KeyValue, Lock, Misfit, Model, Mutex, Orders,
@@ -219,9 +220,9 @@ const GUESSES: &[&str] = &[
     "unique-ids",
 ];
 
-/// The first model that every operation of `history` fits, the narrower tried first. A history of reads and writes in which
-/// something reads as the empty text without its having been written is one of a map of texts; where lists are read and none is written, it
-/// is no register.
+/// The first model that every operation of `history` fits, the narrower tried first. A history of reads and writes in
+/// which something reads as the empty text without its having been written is one of a map of texts; where lists are
+/// read and none is written, it is no register.
 pub fn guess(history: &History) -> Option<&'static ModelInfo> {
     if shows_balances(history) && fits(history, "bank") {
         return find("bank");
@@ -234,7 +235,8 @@ pub fn guess(history: &History) -> Option<&'static ModelInfo> {
     GUESSES.iter().copied().find(|name| fits(name)).and_then(find)
 }
 
-/// As [`guess`], where it is known how the object begins: the first model that can begin so, or else the first that fits.
+/// As [`guess`], where it is known how the object begins: the first model that can begin so, or else the first that
+/// fits.
 pub fn guess_beginning(history: &History, initial: &OwnedValue) -> Option<&'static ModelInfo> {
     struct Any;
     impl Visitor for Any {
@@ -263,7 +265,8 @@ fn failed(history: &History) -> History {
     failed
 }
 
-/// Where no model fits, the first operation that does not fit the nearest one: the model that knows the most operations before.
+/// Where no model fits, the first operation that does not fit the nearest one: the model that knows the most operations
+/// before.
 pub fn nearest_misfit(history: &History) -> Option<Misfit> {
     struct First<'h>(&'h History);
     impl Visitor for First<'_> {

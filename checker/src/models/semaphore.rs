@@ -3,8 +3,8 @@
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output, OwnedValue};
 
-/// A semaphore with as many permits as it begins with. Whoever acquires one when there is none is refused, and so is whoever gives one back
-/// that nobody has.
+/// A semaphore with as many permits as it begins with. Whoever acquires one when there is none is refused, and so is
+/// whoever gives one back that nobody has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Semaphore {
     permits: i64,

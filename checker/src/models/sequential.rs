@@ -1,9 +1,9 @@
 //! The short way to a model: what is accepted, what is done, how a state is shown.
 //!
-//! Owns [`Sequential`], which is a [`Model`] by itself, and [`Direct`], the form in which it is searched: on the states of the
-//! specification, each stored once and named by a number, each transition carried out once. The numbers make a configuration
-//! small; the price of a new state is that of cloning and hashing it, so types with large states want a fast method
-//! ([`Sequential::kind`]) or a compact form of their own.
+//! Owns [`Sequential`], which is a [`Model`] by itself, and [`Direct`], the form in which it is searched: on the states
+//! of the specification, each stored once and named by a number, each transition carried out once. The numbers make a
+//! configuration small; the price of a new state is that of cloning and hashing it, so types with large states want a
+//! fast method ([`Sequential::kind`]) or a compact form of their own.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -81,21 +81,21 @@ pub trait Sequential {
     /// Why an operation or its answer is none of the model's; `None` when it is.
     fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str>;
 
-    /// Carries `op` out on `state`. `false` when `output` cannot be given in `state`; `state` is then unspecified. Without an
-    /// output, any answer will do.
+    /// Carries `op` out on `state`. `false` when `output` cannot be given in `state`; `state` is then unspecified.
+    /// Without an output, any answer will do.
     fn apply(&self, state: &mut Self::State, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> bool;
 
     /// The state in words, for a report.
     fn show(&self, state: &Self::State, history: &History) -> String;
 
-    /// Whether the operation leaves every state as it is in which it can be answered so. When in doubt, `false`: that costs
-    /// time and nothing else.
+    /// Whether the operation leaves every state as it is in which it can be answered so. When in doubt, `false`: that
+    /// costs time and nothing else.
     fn is_read_only(&self, op: Op<Atom>, output: Option<Output<Atom>>) -> bool {
         matches!(op, Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. }) || output == Some(Output::Done(false))
     }
 
-    /// This specification where no other operations than `ids` can follow, each once at most: its states may then forget what none
-    /// of them can tell apart, and there are fewer to search. By default it is the same.
+    /// This specification where no other operations than `ids` can follow, each once at most: its states may then
+    /// forget what none of them can tell apart, and there are fewer to search. By default it is the same.
     #[must_use]
     fn among(&self, history: &History, ids: &[OperationId]) -> Self
     where
@@ -105,8 +105,8 @@ pub trait Sequential {
         self.clone()
     }
 
-    /// How far `state` is from one in which `op` can be answered so, 0 if it can be; `None`: nobody can say. It draws the search to what is
-    /// near, and decides nothing.
+    /// How far `state` is from one in which `op` can be answered so, 0 if it can be; `None`: nobody can say. It draws
+    /// the search to what is near, and decides nothing.
     fn distance(
         &self,
         state: &Self::State,

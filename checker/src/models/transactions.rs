@@ -1,5 +1,5 @@
-//! Transactions over several registers and lists, each at one moment: strict serialisability (Papadimitriou 1979; with real time,
-//! linearizability of the database as one object, Herlihy and Wing 1990, section 3.3).
+//! Transactions over several registers and lists, each at one moment: strict serialisability (Papadimitriou 1979; with
+//! real time, linearizability of the database as one object, Herlihy and Wing 1990, section 3.3).
 //!
 //! Weaker levels of isolation are in [`crate::transactions`].
 
@@ -9,8 +9,9 @@ use super::{Kind, Sequential};
 use crate::history::{Atom, History, Op, Output, OwnedValue, Value};
 
 /// A database of registers and lists. A transaction is a list of `["r", register]`, `["w", register, value]` and
-/// `["append", register, item]`; the answer lists what its reads returned, in their order. One that was aborted changed nothing. A register
-/// that was never written reads as null, and as the empty list; what is appended to something that is no list makes one of it.
+/// `["append", register, item]`; the answer lists what its reads returned, in their order. One that was aborted changed
+/// nothing. A register that was never written reads as null, and as the empty list; what is appended to something that
+/// is no list makes one of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transactions {
     initial: BTreeMap<OwnedValue, OwnedValue>,

@@ -3,8 +3,8 @@
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output};
 
-/// A register with a version: 0 and null at first, one more with each write and each compare-and-set that is done. A read answers with
-/// `[version, value]`.
+/// A register with a version: 0 and null at first, one more with each write and each compare-and-set that is done. A
+/// read answers with `[version, value]`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VersionedRegister;
 

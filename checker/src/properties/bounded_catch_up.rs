@@ -1,12 +1,12 @@
 //! A leader finds in few messages where a member's log agrees with its own (Raft §5.3, the optimisation by terms).
 //!
 //! - A member's refusal is heeded: the leader goes back behind the entry that the member has not.
-//! - It goes back a whole term at a time: between two advances of the match index, refusals move the leader to new places at
-//!   most once for each term in either log above the match index, and once more for the end of the log.
+//! - It goes back a whole term at a time: between two advances of the match index, refusals move the leader to new
+//!   places at most once for each term in either log above the match index, and once more for the end of the log.
 //!
-//! A leader that does neither brings the member up to date all the same, by a timeout or one entry at a time: the log is
-//! never wrong, and the member is away for long. How soon a cluster has caught up when the faults are over is for whoever
-//! drives the run to bound. When the member restarts, counting starts again: its log may have become shorter.
+//! A leader that does neither brings the member up to date all the same, by a timeout or one entry at a time: the log
+//! is never wrong, and the member is away for long. How soon a cluster has caught up when the faults are over is for
+//! whoever drives the run to bound. When the member restarts, counting starts again: its log may have become shorter.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};

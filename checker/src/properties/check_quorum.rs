@@ -1,5 +1,5 @@
-//! With check-quorum, a leader that hears no quorum steps down (thesis §6.2): within the longest election timeout, and one
-//! heartbeat interval more, since it looks once in each.
+//! With check-quorum, a leader that hears no quorum steps down (thesis §6.2): within the longest election timeout, and
+//! one heartbeat interval more, since it looks once in each.
 //!
 //! Asked whenever the leader acts, on its own clock, under the configuration that it has acted under for an interval at
 //! least: one that loses the members that it hears by a change learns that at its next look.

@@ -1,15 +1,15 @@
 //! The committed log is immutable: a node never removes, nor loses at a restart, what it holds of it (Raft §5.4.3).
 //!
-//! Stateless. What is really implied takes care, because a *correct* node may remove a committed entry: one that lags in
-//! an old term can hold an entry, be told by an old leader that lacks it to remove it, and only later learn of the new
-//! term in which others committed that very entry. So a truncation is wrong
+//! Stateless. What is really implied takes care, because a *correct* node may remove a committed entry: one that lags
+//! in an old term can hold an entry, be told by an old leader that lacks it to remove it, and only later learn of the
+//! new term in which others committed that very entry. So a truncation is wrong
 //!
 //! - at or below the node's own commit index, always; and
 //! - where the node holds a committed entry and has reached the term of the leader that committed it: every leader it
 //!   can hear since holds that entry.
 //!
-//! Over a restart: an entry that is durable and committed, and that memory did not truncate since the last boot, must be
-//! recovered, whatever the disk did with writes that were not yet synced. A disk that forgets a sync is found here.
+//! Over a restart: an entry that is durable and committed, and that memory did not truncate since the last boot, must
+//! be recovered, whatever the disk did with writes that were not yet synced. A disk that forgets a sync is found here.
 //!
 //! A truncation of the disk is not asked again: it follows one of memory, perhaps so late that the node's term and the
 //! committed log have moved on. What it removes wrongly is missed by `committed-durable`.

@@ -1,8 +1,8 @@
 //! Configurations: who votes, which sets of voters decide, and which configuration each log puts in force.
 //!
-//! Owns the registry of all configurations of a run (each stored once, compared by number), the record of those that are
-//! committed, and, for one node, the configuration entries of its log. The majorities are counted here, not asked of the
-//! system under test. When a change is allowed is left to the properties.
+//! Owns the registry of all configurations of a run (each stored once, compared by number), the record of those that
+//! are committed, and, for one node, the configuration entries of its log. The majorities are counted here, not asked
+//! of the system under test. When a change is allowed is left to the properties.
 
 use std::collections::BTreeMap;
 

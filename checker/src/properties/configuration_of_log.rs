@@ -1,10 +1,10 @@
-//! A configuration takes effect when its entry is appended, and goes with it: a node acts under the last configuration in
-//! its log, or in its snapshot (thesis §4.1).
+//! A configuration takes effect when its entry is appended, and goes with it: a node acts under the last configuration
+//! in its log, or in its snapshot (thesis §4.1).
 //!
-//! Compares what the node says with the mirrored log, after each append, truncation, installed snapshot and boot. Within
-//! one event a node may say it late, so the comparison is made when the event is over. Also holds the harness's telling of
-//! configurations to the log: one entry holds one configuration, and a snapshot holds the one that was committed up to it.
-//! Whether the change was allowed is left to `one-change-at-a-time`.
+//! Compares what the node says with the mirrored log, after each append, truncation, installed snapshot and boot.
+//! Within one event a node may say it late, so the comparison is made when the event is over. Also holds the harness's
+//! telling of configurations to the log: one entry holds one configuration, and a snapshot holds the one that was
+//! committed up to it. Whether the change was allowed is left to `one-change-at-a-time`.
 
 use super::PropertyInfo;
 use super::configuration::Members;

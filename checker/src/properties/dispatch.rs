@@ -1,8 +1,8 @@
 //! Which observation is put to which properties, in which order, and when the mirror follows.
 //!
-//! Every check sees the state before the observation; the mirror moves when all have agreed. A property that is not held
-//! is passed over, except `index-order` (every call of it stands without `pass`): what it refuses has no place in the
-//! mirror, and [`Properties::observe`] stops judging there. What the properties say is left to them.
+//! Every check sees the state before the observation; the mirror moves when all have agreed. A property that is not
+//! held is passed over, except `index-order` (every call of it stands without `pass`): what it refuses has no place in
+//! the mirror, and [`Properties::observe`] stops judging there. What the properties say is left to them.
 
 use super::bounded_catch_up::Refused;
 use super::configuration::{ConfigurationId, Members};

@@ -1,8 +1,9 @@
-//! A leader is elected by a quorum: when a node takes the lead in a term, a quorum of the configuration that it acts under
-//! has voted for it in that term (Raft §5.2).
+//! A leader is elected by a quorum: when a node takes the lead in a term, a quorum of the configuration that it acts
+//! under has voted for it in that term (Raft §5.2).
 //!
-//! The votes are those that left the voters, or became durable on their disks; the winner's own among them. Asked at the
-//! election itself, so a vote that was counted twice, or belongs to another term, shows although no second leader comes of it.
+//! The votes are those that left the voters, or became durable on their disks; the winner's own among them. Asked at
+//! the election itself, so a vote that was counted twice, or belongs to another term, shows although no second leader
+//! comes of it.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

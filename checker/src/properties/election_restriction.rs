@@ -1,9 +1,10 @@
-//! The election restriction: a node votes only for a candidate whose log is at least as up to date as its own (Raft §5.4.1). It is what
-//! leader completeness rests on, and is broken long before a leader lacks an entry.
+//! The election restriction: a node votes only for a candidate whose log is at least as up to date as its own (Raft
+//! §5.4.1). It is what leader completeness rests on, and is broken long before a leader lacks an entry.
 //!
-//! A vote is told when it leaves, which may be late: its node may have taken entries from another leader of that term since. So a vote is
-//! held against the least that the node's log has been since it entered the term: no vote that was right is refused, and one that was wrong
-//! passes only if the log had been cut short before. What a damaged disk has lost does not count.
+//! A vote is told when it leaves, which may be late: its node may have taken entries from another leader of that term
+//! since. So a vote is held against the least that the node's log has been since it entered the term: no vote that was
+//! right is refused, and one that was wrong passes only if the log had been cut short before. What a damaged disk has
+//! lost does not count.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};

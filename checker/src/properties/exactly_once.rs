@@ -1,9 +1,10 @@
-//! Exactly once: a command of a session is carried out at one place of the log, and gets one answer (Raft §8; thesis §6.3).
+//! Exactly once: a command of a session is carried out at one place of the log, and gets one answer (Raft §8; thesis
+//! §6.3).
 //!
 //! Remembers, for each command, the entry at which it was carried out, on whichever node that was seen first, and its
-//! answer. The log is one (`state-machine-safety`), so a second place is a second effect, on the same node or on another;
-//! a node that restarts and replays its log carries it out at the same place. Memory: one map entry for each command.
-//! What the effect was is left to `state-determinism`.
+//! answer. The log is one (`state-machine-safety`), so a second place is a second effect, on the same node or on
+//! another; a node that restarts and replays its log carries it out at the same place. Memory: one map entry for each
+//! command. What the effect was is left to `state-determinism`.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;

@@ -3,9 +3,9 @@
 //! Owns one [`Node`] per node (memory and disk) and the global record of committed entries; configurations are in
 //! `configuration`. It only records: what must not happen is left to the properties, which read it and never change it.
 //!
-//! A log is kept as a hash chain, `h(i) = H(h(i - 1), term, digest)`, so two logs agree up to an index exactly when their
-//! hashes there are equal (up to collisions of a 64-bit hash), and the comparison costs one load. Memory: 16 bytes for
-//! each entry of each log, in memory and on disk, and 24 for each committed index.
+//! A log is kept as a hash chain, `h(i) = H(h(i - 1), term, digest)`, so two logs agree up to an index exactly when
+//! their hashes there are equal (up to collisions of a 64-bit hash), and the comparison costs one load. Memory: 16
+//! bytes for each entry of each log, in memory and on disk, and 24 for each committed index.
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -106,8 +106,8 @@ impl Log {
         self.marks.truncate(usize::try_from(keep).unwrap_or(usize::MAX));
     }
 
-    /// A snapshot up to `index`, where the committed log is at `mark`, takes the place of the log. What follows stays if
-    /// the log held that position, and then this log keeps also what the snapshot covers; says whether it did.
+    /// A snapshot up to `index`, where the committed log is at `mark`, takes the place of the log. What follows stays
+    /// if the log held that position, and then this log keeps also what the snapshot covers; says whether it did.
     pub(super) fn install(&mut self, index: u64, mark: Mark) -> bool {
         let held = self.holds(index, mark);
         if !held {
@@ -196,8 +196,8 @@ impl Node {
 pub struct Committed {
     /// The committed entry, with the whole log before it.
     pub mark: Mark,
-    /// Term of the leader that committed it first. Never falls from one index to the next: a later leader holds all that
-    /// an earlier one committed, and commits beyond it.
+    /// Term of the leader that committed it first. Never falls from one index to the next: a later leader holds all
+    /// that an earlier one committed, and commits beyond it.
     pub leader_term: u64,
 }
 
@@ -284,16 +284,16 @@ impl Ghost {
         self.committed.partition_point(|committed| committed.leader_term < term) as u64
     }
 
-    /// Whether the disks of the voters decide, under configuration `id`, that the entry of `mark` at `index` and the log
-    /// up to it are durable. Whether a node is up does not matter.
+    /// Whether the disks of the voters decide, under configuration `id`, that the entry of `mark` at `index` and the
+    /// log up to it are durable. Whether a node is up does not matter.
     pub fn durable_under(&self, id: ConfigurationId, index: u64, mark: Mark) -> bool {
         let holds = |voter: u32| self.node(voter).durable_log.holds(index, mark);
         self.configurations.get(id).decides(holds)
     }
 
-    /// The configuration under which the node decides in `event` that the entry of `mark` at `index` is durable: the one
-    /// that it acted under when the event began, or the one since; `None` if neither has the copies. A copy that a disk had and
-    /// broke its promise of counts: the leader may go by what the node acknowledged before.
+    /// The configuration under which the node decides in `event` that the entry of `mark` at `index` is durable: the
+    /// one that it acted under when the event began, or the one since; `None` if neither has the copies. A copy that a
+    /// disk had and broke its promise of counts: the leader may go by what the node acknowledged before.
     pub fn decides_under(&self, node: u32, event: u64, index: u64, mark: Mark) -> Option<ConfigurationId> {
         let membership = &self.node(node).membership;
         let (before, active) = (membership.active_before(event), membership.active());

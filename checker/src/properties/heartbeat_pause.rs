@@ -1,10 +1,11 @@
-//! Heartbeats are paused, never stopped: a leader that is awake leaves no member without a message for so long that it may
-//! take the leader for dead (Raft §5.2), however long the member has not answered; and a member that does answer gets one in
-//! each heartbeat interval.
+//! Heartbeats are paused, never stopped: a leader that is awake leaves no member without a message for so long that it
+//! may take the leader for dead (Raft §5.2), however long the member has not answered; and a member that does answer
+//! gets one in each heartbeat interval.
 //!
-//! Asked whenever the leader acts, on its own clock: a process that was held up cannot have sent anything meanwhile, and
-//! whoever acts again has sent what was overdue when it is done. A heartbeat may be left out where it would come within a
-//! quarter of the interval behind another message, and a leader looks at its clock once in an interval: hence the bounds.
+//! Asked whenever the leader acts, on its own clock: a process that was held up cannot have sent anything meanwhile,
+//! and whoever acts again has sent what was overdue when it is done. A heartbeat may be left out where it would come
+//! within a quarter of the interval behind another message, and a leader looks at its clock once in an interval: hence
+//! the bounds.
 
 use super::PropertyInfo;
 use super::Timing;

@@ -1,8 +1,8 @@
 //! The order of a node's indices, `snapshot ≤ applied ≤ commit ≤ last`, over a log without holes (Raft figure 2, §7).
 //!
 //! Stateless. Each part of the order is asked where it could break: `commit ≤ last` at a commit, the snapshot and the
-//! holes at a boot, the snapshot when one is installed, the holes at each append. `applied ≤ commit` is asked by `apply-order`, and a truncation below the commit
-//! index is refused by `committed-immutable`.
+//! holes at a boot, the snapshot when one is installed, the holes at each append. `applied ≤ commit` is asked by
+//! `apply-order`, and a truncation below the commit index is refused by `committed-immutable`.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};

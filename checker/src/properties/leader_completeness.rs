@@ -1,8 +1,9 @@
 //! Leader Completeness: an entry committed in a term is in the logs of the leaders of all later terms (Raft figure 3,
 //! §5.4).
 //!
-//! Stateless: reads the global record of commits. Asks twice: of a node that wins an election, and, because the leader of
-//! an old term may learn late that its entry was committed, of the leaders of later terms when a commit becomes known.
+//! Stateless: reads the global record of commits. Asks twice: of a node that wins an election, and, because the leader
+//! of an old term may learn late that its entry was committed, of the leaders of later terms when a commit becomes
+//! known.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Mark};

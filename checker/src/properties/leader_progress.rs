@@ -108,8 +108,9 @@ impl LeaderProgress {
         }
     }
 
-    /// Whether the disk of `member` holds the log of this step's leader up to `index`, as far as that can be asked: a member in a later term may
-    /// have truncated since what it had acknowledged, and one whose disk has broken its promises is not asked.
+    /// Whether the disk of `member` holds the log of this step's leader up to `index`, as far as that can be asked: a
+    /// member in a later term may have truncated since what it had acknowledged, and one whose disk has broken its
+    /// promises is not asked.
     pub fn holds(&self, ghost: &Ghost, step: Step, member: u32, index: u64) -> bool {
         let leader = ghost.node(step.node);
         let Some((_, peer)) = ghost.nodes().nth(member as usize) else {

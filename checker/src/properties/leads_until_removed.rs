@@ -1,8 +1,9 @@
-//! A leader that removes itself leads on until its removal is committed (thesis §4.2.2). If it quits before, nobody may be
-//! left who has the entry, and who could be elected under it: the change, and with it the cluster, waits for a timeout.
+//! A leader that removes itself leads on until its removal is committed (thesis §4.2.2). If it quits before, nobody may
+//! be left who has the entry, and who could be elected under it: the change, and with it the cluster, waits for a
+//! timeout.
 //!
-//! Asked of the event in which the leader appends a configuration in which it has no vote: only that it hears no quorum any
-//! more can have made it quit its own term then. Later it may for other reasons, such as a write that failed.
+//! Asked of the event in which the leader appends a configuration in which it has no vote: only that it hears no quorum
+//! any more can have made it quit its own term then. Later it may for other reasons, such as a write that failed.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

@@ -1,9 +1,10 @@
-//! Leases are disjoint: while a leader may answer reads alone, no leader of another term does, or commits (thesis §6.4.1).
+//! Leases are disjoint: while a leader may answer reads alone, no leader of another term does, or commits (thesis
+//! §6.4.1).
 //!
 //! Everything is in true time, which no node can read: the harness turns the end of a lease on the leader's clock into
 //! it, so a clock that runs outside the bound that leases allow for is found here. A lease counts from when it is told
-//! until its end, as long as its node is up and leads the term that it led then; a node that is paused counts, because it
-//! may answer as soon as it goes on. What a read then sees is left to `read-freshness`.
+//! until its end, as long as its node is up and leads the term that it led then; a node that is paused counts, because
+//! it may answer as soon as it goes on. What a read then sees is left to `read-freshness`.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

@@ -10,9 +10,9 @@
 //! transfer, thesis §3.10) becomes candidate of the next term without pre-vote.
 //!
 //! Once a node has said which configuration it acts under, it becomes candidate or leader only as a voter of it. While
-//! the entry of that configuration is not committed as far as the node knows, being a voter of the last one that is, or of any after
-//! it, will do: a node that is removed may still be needed to elect a leader (thesis §4.2.2). How often a term may be won is left to
-//! `election-safety`.
+//! the entry of that configuration is not committed as far as the node knows, being a voter of the last one that is, or
+//! of any after it, will do: a node that is removed may still be needed to elect a leader (thesis §4.2.2). How often a
+//! term may be won is left to `election-safety`.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

@@ -1,8 +1,9 @@
-//! Log Matching: if two logs have an entry of the same index and term, they are equal up to there (Raft figure 3, §5.3).
+//! Log Matching: if two logs have an entry of the same index and term, they are equal up to there (Raft figure 3,
+//! §5.3).
 //!
-//! Remembers the hash chain of every entry that any log ever held, in memory or on a disk, also when that entry has since
-//! been removed: one leader creates an entry, once, so the chain at an index and term is decided for ever.
-//! An index rarely sees more than one term, so a dense table holds the latest term of each index, and what a later term
+//! Remembers the hash chain of every entry that any log ever held, in memory or on a disk, also when that entry has
+//! since been removed: one leader creates an entry, once, so the chain at an index and term is decided for ever. An
+//! index rarely sees more than one term, so a dense table holds the latest term of each index, and what a later term
 //! pushed out goes to a map. Memory: 16 bytes for each index, and one map entry for each entry that lost its place to
 //! another term; no more than the entries that the run created.
 

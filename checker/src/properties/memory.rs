@@ -1,8 +1,9 @@
-//! When two states of the properties are the same: what a search over all runs has to know, to go on from one of them only.
+//! When two states of the properties are the same: what a search over all runs has to know, to go on from one of them
+//! only.
 //!
-//! The hash of [`Properties`](super::Properties) covers all that a later verdict may depend on. It is derived, field by field; here is what
-//! cannot be: maps, whose order says nothing, and the event in which a node last changed its configuration, which matters within that
-//! event alone.
+//! The hash of [`Properties`](super::Properties) covers all that a later verdict may depend on. It is derived, field by
+//! field; here is what cannot be: maps, whose order says nothing, and the event in which a node last changed its
+//! configuration, which matters within that event alone.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 

@@ -43,11 +43,11 @@
 //! | `transfer-when-caught-up` | a leader tells only a member that holds its whole log to stand for election | thesis §3.10 |
 //! | `quiet-when-settled` | a group goes quiet only when the whole log is committed and on every member's disk | CockroachDB, TiKV |
 //!
-//! Each property lives in a file of its own name, with the state that only it needs; what several read is in `ghost` and
-//! `configuration`, and `dispatch` says which observation is put to which properties, in which order. Those from
-//! `configuration-of-log` on ask only about what the harness tells: without configurations, leases, reads or sessions they
-//! hold, and `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the settings of the nodes
-//! ([`Properties::timing`]).
+//! Each property lives in a file of its own name, with the state that only it needs; what several read is in `ghost`
+//! and `configuration`, and `dispatch` says which observation is put to which properties, in which order. Those from
+//! `configuration-of-log` on ask only about what the harness tells: without configurations, leases, reads or sessions
+//! they hold, and `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the settings of the
+//! nodes ([`Properties::timing`]).
 //!
 //! Not checked here: liveness, and what clients see (that is linearizability).
 //!
@@ -165,7 +165,8 @@ pub const PROPERTIES: &[PropertyInfo] = &[
     quiet_when_settled::INFO,
 ];
 
-/// The settings of the nodes that some properties are about; the same on all nodes. Times in nanoseconds on a node's own clock.
+/// The settings of the nodes that some properties are about; the same on all nodes. Times in nanoseconds on a node's
+/// own clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Timing {
     /// The shortest election timeout.
@@ -184,9 +185,9 @@ pub struct Timing {
 /// Tell it everything through [`observe`](Self::observe); ask [`at_rest`](Self::at_rest) once at the end. The first
 /// violation is final: what follows a broken property means nothing, so every later call returns the same violation.
 ///
-/// Equal hashes between events ([`event_over`](Self::event_over)) mean that equal observations lead to equal verdicts from there on,
-/// whatever was told before: a search over many runs can go on from one of them. The numbers of events are left out as far as they only
-/// name places.
+/// Equal hashes between events ([`event_over`](Self::event_over)) mean that equal observations lead to equal verdicts
+/// from there on, whatever was told before: a search over many runs can go on from one of them. The numbers of events
+/// are left out as far as they only name places.
 #[derive(Clone, Debug, Hash)]
 pub struct Properties {
     ghost: Ghost,
@@ -217,8 +218,9 @@ pub struct Properties {
 }
 
 impl Properties {
-    /// The properties of a cluster whose founding voters are the nodes `0..voters`. Nodes with higher numbers (below 1024)
-    /// may be observed too; they count in no quorum until a configuration makes them voters. Pre-vote is taken to be on: see [`pre_vote`](Self::pre_vote).
+    /// The properties of a cluster whose founding voters are the nodes `0..voters`. Nodes with higher numbers
+    /// (below 1024) may be observed too; they count in no quorum until a configuration makes them voters. Pre-vote is
+    /// taken to be on: see [`pre_vote`](Self::pre_vote).
     ///
     /// # Panics
     ///
@@ -252,8 +254,8 @@ impl Properties {
         }
     }
 
-    /// Says whether elections go through a pre-vote (thesis §9.6). Without one a follower may become candidate directly,
-    /// and a candidate may stand again in the next term.
+    /// Says whether elections go through a pre-vote (thesis §9.6). Without one a follower may become candidate
+    /// directly, and a candidate may stand again in the next term.
     #[must_use]
     pub fn pre_vote(mut self, on: bool) -> Self {
         self.pre_vote = on;
@@ -262,8 +264,8 @@ impl Properties {
         self
     }
 
-    /// Says that the founders begin with a snapshot in the place of the log up to `index`, whose last entry is of `term`: what it
-    /// stands for is committed before anybody leads.
+    /// Says that the founders begin with a snapshot in the place of the log up to `index`, whose last entry is of
+    /// `term`: what it stands for is committed before anybody leads.
     ///
     /// ```
     /// use checker::properties::{At, Observation, Properties};
@@ -281,9 +283,9 @@ impl Properties {
         self
     }
 
-    /// Says how the nodes are set. Without it `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and `check-quorum` ask
-    /// nothing; with it, who stands for election must have been told to have pre-votes, where those are on, and who wins,
-    /// to have votes.
+    /// Says how the nodes are set. Without it `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and
+    /// `check-quorum` ask nothing; with it, who stands for election must have been told to have pre-votes, where those
+    /// are on, and who wins, to have votes.
     #[must_use]
     pub fn timing(mut self, timing: Timing) -> Self {
         self.timing = Some(timing);
@@ -291,8 +293,9 @@ impl Properties {
         self
     }
 
-    /// Holds only the properties of these names; the others are followed and not judged. The first violation of one that
-    /// is held is final as ever. What a broken property leads to may then be found by others: hold what the run is about.
+    /// Holds only the properties of these names; the others are followed and not judged. The first violation of one
+    /// that is held is final as ever. What a broken property leads to may then be found by others: hold what the run is
+    /// about.
     ///
     /// Where `index-order` is not held and a log gets a hole, a commit beyond its end, or a snapshot of what nobody
     /// committed, nothing more can be known of the nodes: the rest of the run is not judged.
@@ -348,8 +351,8 @@ impl Properties {
 
     /// Says that the event under way is over: judges what that event left open, and names it and its node.
     ///
-    /// Whatever is left open is judged at the next observation of another event in any case; a harness that calls this after
-    /// each event learns of a violation before anything else has happened.
+    /// Whatever is left open is judged at the next observation of another event in any case; a harness that calls this
+    /// after each event learns of a violation before anything else has happened.
     ///
     /// # Errors
     ///

@@ -1,4 +1,5 @@
-//! No disruption: a node that comes back, or that was removed, deposes no leader whom the others hear (thesis §9.6, §4.2.3).
+//! No disruption: a node that comes back, or that was removed, deposes no leader whom the others hear (thesis §9.6,
+//! §4.2.3).
 //!
 //! Three rules make that so, and each is asked of the node that keeps it, on that node's own clock:
 //!
@@ -6,8 +7,8 @@
 //!   shortest election timeout;
 //! - with check-quorum, a request for a vote that comes sooner than that, and not on the leader's order, does not move
 //!   the node to the request's term;
-//! - with pre-vote, a node that no leader has told to stand (§3.10) enters an election only with the pre-votes of a quorum
-//!   of the configuration that it acts under.
+//! - with pre-vote, a node that no leader has told to stand (§3.10) enters an election only with the pre-votes of a
+//!   quorum of the configuration that it acts under.
 //!
 //! Not asked: that no term ever changes while a leader is at work. A correct leader steps down when it hears no quorum,
 //! and a quorum that has not heard from it for long enough elects another; who hears whom is for the network to decide.

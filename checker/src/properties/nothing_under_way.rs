@@ -1,12 +1,12 @@
-//! Nothing is under way where nothing can be: a leader's account of what it has sent to a member, and what limits how much
-//! more it may send, comes back to zero (etcd's leaks of in-flight windows and of uncommitted bytes).
+//! Nothing is under way where nothing can be: a leader's account of what it has sent to a member, and what limits how
+//! much more it may send, comes back to zero (etcd's leaks of in-flight windows and of uncommitted bytes).
 //!
 //! - Without messages under way there are no bytes under way.
 //! - Once a member has acknowledged all that was sent to it, no message is.
 //! - Once a leader has committed its whole log, it counts no uncommitted bytes.
 //!
-//! An account that stays too high narrows the window, for ever or until the next leader. That it is not too low, and what
-//! the limits are, is not asked.
+//! An account that stays too high narrows the window, for ever or until the next leader. That it is not too low, and
+//! what the limits are, is not asked.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

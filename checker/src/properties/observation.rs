@@ -58,16 +58,16 @@ pub struct EntryMark {
 ///
 /// The harness reports every change, in the order in which it took place. Where several happen within one event, the
 /// order is the one of the algorithm: term before role, role before log, log before commit, commit before apply, apply
-/// before the answers to reads; a configuration right after its entry, leases and the active configuration anywhere behind
-/// the log. A vote comes only after the write that makes it durable. All that one node does in one event carries the
-/// same [`At::event`]: what may be told late within an event (the active configuration, a commit that permits a change of
-/// configuration) is judged when the node is next observed in another one.
+/// before the answers to reads; a configuration right after its entry, leases and the active configuration anywhere
+/// behind the log. A vote comes only after the write that makes it durable. All that one node does in one event carries
+/// the same [`At::event`]: what may be told late within an event (the active configuration, a commit that permits a
+/// change of configuration) is judged when the node is next observed in another one.
 ///
 /// From `Installed` on, each is told only by a harness that has the thing: without it, nothing is asked about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Observation<'a> {
-    /// The node started, or restarted, from its disk. Its durable hard state and log are exactly what is listed; its log
-    /// in memory is the same; commit and applied index begin at `snapshot`; its role is follower.
+    /// The node started, or restarted, from its disk. Its durable hard state and log are exactly what is listed; its
+    /// log in memory is the same; commit and applied index begin at `snapshot`; its role is follower.
     Booted {
         /// Recovered current term; 0 on an empty disk.
         term: u64,
@@ -78,9 +78,9 @@ pub enum Observation<'a> {
         /// Recovered log, from index `snapshot + 1` on.
         entries: &'a [EntryMark],
     },
-    /// The disk of the node, which is down, has lost or changed what it had durably held: its next boot may recover less, even
-    /// of term and vote, and nobody is to blame for that. What the node does of it later is judged as ever. Told by a
-    /// harness that knows what it did to the disk, never on the word of the node.
+    /// The disk of the node, which is down, has lost or changed what it had durably held: its next boot may recover
+    /// less, even of term and vote, and nobody is to blame for that. What the node does of it later is judged as ever.
+    /// Told by a harness that knows what it did to the disk, never on the word of the node.
     Damaged,
     /// The node's process ended. Its disk stays, and goes on counting.
     Crashed,
@@ -117,8 +117,8 @@ pub enum Observation<'a> {
     },
     /// The disk now durably holds this entry at the end of its log.
     DurableAppended(EntryMark),
-    /// A vote left the node: a granted reply (not of a pre-vote), or a candidate's vote for itself when its request left.
-    /// The same vote may leave again.
+    /// A vote left the node: a granted reply (not of a pre-vote), or a candidate's vote for itself when its request
+    /// left. The same vote may leave again.
     VoteCast {
         /// Term of the vote.
         term: u64,
@@ -154,10 +154,11 @@ pub enum Observation<'a> {
         index: u64,
     },
     /// The entry at `index` of the log in memory holds a configuration. Follows its [`Observation::Appended`]; after a
-    /// boot, told for each recovered entry that holds one, in order, and before them, with the index of the snapshot, for
-    /// the configuration in the snapshot, if there is one; after [`Observation::Installed`], with the index of the
-    /// snapshot, for the configuration in it. With index 0, after a boot, for the configuration that the node began with, where
-    /// that is not just the founding voters (the first node to tell it is a founder). Node numbers are in any order, without repetition.
+    /// boot, told for each recovered entry that holds one, in order, and before them, with the index of the snapshot,
+    /// for the configuration in the snapshot, if there is one; after [`Observation::Installed`], with the index of the
+    /// snapshot, for the configuration in it. With index 0, after a boot, for the configuration that the node began
+    /// with, where that is not just the founding voters (the first node to tell it is a founder). Node numbers are in
+    /// any order, without repetition.
     ConfigurationAppended {
         /// Index of the entry, or of the snapshot.
         index: u64,
@@ -168,14 +169,14 @@ pub enum Observation<'a> {
         /// Nodes that receive the log and have no vote.
         learners: &'a [u32],
     },
-    /// The node now acts under the configuration of this entry. Told whenever it changes, and after a boot. An index that
-    /// the snapshot covers stands for the configuration of the snapshot, 0 for the founding one.
+    /// The node now acts under the configuration of this entry. Told whenever it changes, and after a boot. An index
+    /// that the snapshot covers stands for the configuration of the snapshot, 0 for the founding one.
     ConfigurationActive {
         /// Index of the entry.
         index: u64,
     },
-    /// The node, as leader of its current term, may answer reads alone until then. Told when it changes, behind the role;
-    /// it ends by itself with the role, the term or the process.
+    /// The node, as leader of its current term, may answer reads alone until then. Told when it changes, behind the
+    /// role; it ends by itself with the role, the term or the process.
     LeaseHeld {
         /// End of the lease in true time, in nanoseconds since the start of the run; the lease does not include it.
         until: u64,
@@ -187,8 +188,8 @@ pub enum Observation<'a> {
         /// Number of the read. The same read may be asked again, here or elsewhere.
         read: u64,
     },
-    /// The node answered a read from its state machine, once for each time it was asked. Reads that are refused or passed
-    /// on are not told; a node that answers a read was asked that read in the same life.
+    /// The node answered a read from its state machine, once for each time it was asked. Reads that are refused or
+    /// passed on are not told; a node that answers a read was asked that read in the same life.
     ReadServed {
         /// Number of the read.
         read: u64,
@@ -196,8 +197,8 @@ pub enum Observation<'a> {
         index: u64,
     },
     /// The state machine processed the command of a session that was in the entry applied last. Told right after its
-    /// [`Observation::Applied`]. Commands that are refused without an answer of their own (an expired session, a sequence
-    /// number whose answer was forgotten) are not told.
+    /// [`Observation::Applied`]. Commands that are refused without an answer of their own (an expired session, a
+    /// sequence number whose answer was forgotten) are not told.
     SessionApplied {
         /// The session, unique in the run.
         session: u32,
@@ -213,16 +214,17 @@ pub enum Observation<'a> {
         /// Current term of the node, which is the leader's.
         term: u64,
     },
-    /// Entries, a heartbeat or a piece of a snapshot from the leader of `term` reached the node, which is in no later term
-    /// and deals with it.
+    /// Entries, a heartbeat or a piece of a snapshot from the leader of `term` reached the node, which is in no later
+    /// term and deals with it.
     LeaderHeard {
         /// Term of the leader.
         term: u64,
-        /// The node's own clock, in nanoseconds. As everywhere here, it never goes back within a life, or is taken to stand still.
+        /// The node's own clock, in nanoseconds. As everywhere here, it never goes back within a life, or is taken to
+        /// stand still.
         clock: u64,
     },
-    /// A request for the node's vote in a later term than its own reached it, from a candidate whom no leader has told to
-    /// stand. Comes before what the node makes of it.
+    /// A request for the node's vote in a later term than its own reached it, from a candidate whom no leader has told
+    /// to stand. Comes before what the node makes of it.
     VoteAsked {
         /// The term of the candidate.
         term: u64,
@@ -243,8 +245,8 @@ pub enum Observation<'a> {
         /// Who granted it.
         from: u32,
     },
-    /// The node, a leader that is awake, has acted, and its last message to a member left more than a heartbeat interval
-    /// ago on its own clock, or there was none since it leads or the member is one. Told behind all that left.
+    /// The node, a leader that is awake, has acted, and its last message to a member left more than a heartbeat
+    /// interval ago on its own clock, or there was none since it leads or the member is one. Told behind all that left.
     MemberSilent {
         /// The member.
         member: u32,
@@ -253,8 +255,9 @@ pub enum Observation<'a> {
         /// How long ago the member answered, in nanoseconds, if it has answered since that message left.
         answered: Option<u64>,
     },
-    /// The node, a leader that is awake, has acted, and has heard nothing from a member for longer than the longest election
-    /// timeout on its own clock: no answer to this acquaintance, and it was met, or the group woke, longer ago than that.
+    /// The node, a leader that is awake, has acted, and has heard nothing from a member for longer than the longest
+    /// election timeout on its own clock: no answer to this acquaintance, and it was met, or the group woke, longer ago
+    /// than that.
     MemberUnheard {
         /// The member.
         member: u32,
@@ -263,14 +266,14 @@ pub enum Observation<'a> {
         /// The node's own clock, in nanoseconds.
         clock: u64,
     },
-    /// The node, a leader, is about to quit in its own term, and has heard nothing from this member for the longest election
-    /// timeout on its own clock. Told before the role that it takes.
+    /// The node, a leader, is about to quit in its own term, and has heard nothing from this member for the longest
+    /// election timeout on its own clock. Told before the role that it takes.
     MemberLost {
         /// The member.
         member: u32,
     },
-    /// What the node, a leader, knows of a member. Told whenever the acquaintance or the match index changes, the next index
-    /// falls, or nothing is under way any more.
+    /// What the node, a leader, knows of a member. Told whenever the acquaintance or the match index changes, the next
+    /// index falls, or nothing is under way any more.
     MemberProgress {
         /// The member.
         member: u32,
@@ -285,10 +288,10 @@ pub enum Observation<'a> {
         /// Bytes of entries in them.
         bytes: u64,
     },
-    /// The node, a leader, has dealt with a member's refusal of the entries after `prev_index`: the member's log has not the
-    /// leader's entry there. Told before the progress that comes of it. A refusal that something newer contradicts is not
-    /// told: one of another acquaintance, of what was acknowledged meanwhile, of what lies behind the place that is probed,
-    /// or of a member that gets a snapshot.
+    /// The node, a leader, has dealt with a member's refusal of the entries after `prev_index`: the member's log has
+    /// not the leader's entry there. Told before the progress that comes of it. A refusal that something newer
+    /// contradicts is not told: one of another acquaintance, of what was acknowledged meanwhile, of what lies behind
+    /// the place that is probed, or of a member that gets a snapshot.
     MemberRefused {
         /// The member.
         member: u32,
@@ -317,7 +320,8 @@ pub enum Observation<'a> {
         /// Who is to stand.
         member: u32,
     },
-    /// The word that the group goes quiet, without heartbeats until something happens, left the node, as leader of `term`.
+    /// The word that the group goes quiet, without heartbeats until something happens, left the node, as leader of
+    /// `term`.
     QuietOrdered {
         /// The term of its leadership.
         term: u64,

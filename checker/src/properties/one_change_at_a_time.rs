@@ -2,16 +2,16 @@
 //!
 //! A leader appends a configuration only when
 //!
-//! - it has committed an entry of its own term: before, a change of an earlier leader that it does not know of may still
-//!   win (the bug of single-server changes that Ongaro reported in 2015); and
+//! - it has committed an entry of its own term: before, a change of an earlier leader that it does not know of may
+//!   still win (the bug of single-server changes that Ongaro reported in 2015); and
 //! - the configuration before, in its log, is committed: so a joint one is left only when it is, and at most one is
 //!   uncommitted.
 //!
 //! The first entry of a log may be a configuration too: with it, the first leader writes down who founded the cluster.
 //!
 //! A commit and the append that it permits may come in one event, the append first; so an append whose permission is
-//! missing is judged when the event is over. What the new configuration may be is left to `quorum-overlap`. What a leader
-//! inherits uncommitted, in whatever number, is not its own doing and is not asked.
+//! missing is judged when the event is over. What the new configuration may be is left to `quorum-overlap`. What a
+//! leader inherits uncommitted, in whatever number, is not its own doing and is not asked.
 
 use super::PropertyInfo;
 use super::configuration::Placed;

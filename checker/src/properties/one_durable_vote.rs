@@ -1,5 +1,5 @@
-//! One durable vote: a node votes for at most one candidate in a term, across restarts, and its vote is durable before it
-//! leaves (Raft §5.2; thesis §3.8).
+//! One durable vote: a node votes for at most one candidate in a term, across restarts, and its vote is durable before
+//! it leaves (Raft §5.2; thesis §3.8).
 //!
 //! Keeps every vote of every node, as it left the node or became durable, for the whole run: 16 bytes for each. A vote
 //! may leave late, when the disk is already in a later term: then it is harmless, because the node cannot vote in its

@@ -1,5 +1,5 @@
-//! A group goes quiet, without heartbeats and elections, only when nothing is left to do: the leader has committed its whole log, and every
-//! member's disk holds it. A member that lacks something would never learn of it in the silence.
+//! A group goes quiet, without heartbeats and elections, only when nothing is left to do: the leader has committed its
+//! whole log, and every member's disk holds it. A member that lacks something would never learn of it in the silence.
 //!
 //! Not asked of a member that has lost its disk, or is in a later term than the leader: see [`LeaderProgress::holds`].
 

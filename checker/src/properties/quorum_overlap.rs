@@ -2,14 +2,14 @@
 //!
 //! What is asked, exactly: each decision is taken under a configuration. An election is under the one that the winner
 //! acts under; a commit, under the one that gave the leader its copies. A decision must overlap with the last commit of
-//! something new before it, and with the last election won since then. Two configurations overlap when some voter set of
-//! one and some voter set of the other cannot have majorities without a common node. Joint consensus (both neighbours of
-//! a joint configuration share a voter set with it) and changes by one server (neighbouring majorities meet) give just
-//! that.
+//! something new before it, and with the last election won since then. Two configurations overlap when some voter set
+//! of one and some voter set of the other cannot have majorities without a common node. Joint consensus (both
+//! neighbours of a joint configuration share a voter set with it) and changes by one server (neighbouring majorities
+//! meet) give just that.
 //!
 //! Decisions that come late are not decisions: a leader that learns that an old entry of its is committed, when others
-//! have long committed it, or a candidate that wins a term below that of the last decision, may act under a configuration
-//! that is long gone.
+//! have long committed it, or a candidate that wins a term below that of the last decision, may act under a
+//! configuration that is long gone.
 //!
 //! Not asked: configurations under which nobody decides, such as those of followers; pairs of decisions further apart
 //! (two uncommitted changes that never decided next to each other); whether a winner really had a quorum of votes.

@@ -1,8 +1,8 @@
 //! Reads are fresh: a read sees all that was committed anywhere when it was asked (Raft §8; thesis §6.4).
 //!
-//! Remembers, for each read that a node was asked, the highest index committed on any node then. Asked twice before it is
-//! answered, it is held to the first time. A crash forgets what a node was asked. Memory: one map entry for each read
-//! under way, and for each that was refused, until the node restarts. Whether the answer is right is left to
+//! Remembers, for each read that a node was asked, the highest index committed on any node then. Asked twice before it
+//! is answered, it is held to the first time. A crash forgets what a node was asked. Memory: one map entry for each
+//! read under way, and for each that was refused, until the node restarts. Whether the answer is right is left to
 //! linearizability.
 
 use hashbrown::HashMap;

@@ -1,7 +1,7 @@
 //! State Machine Safety: no two nodes commit or apply different entries at the same index (Raft figure 3, §5.4.3).
 //!
-//! Stateless: reads the global record of commits, which the first commit of an index fills for ever. The comparison is of
-//! hash chains, so one index answers for all before it.
+//! Stateless: reads the global record of commits, which the first commit of an index fills for ever. The comparison is
+//! of hash chains, so one index answers for all before it.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, chain_next};
@@ -61,8 +61,8 @@ pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
         .at_index(index))
 }
 
-/// Memory or disk of this step's node is about to hold a snapshot that ends with an entry of `term` at `index`, which is
-/// committed.
+/// Memory or disk of this step's node is about to hold a snapshot that ends with an entry of `term` at `index`, which
+/// is committed.
 pub fn installed(ghost: &Ghost, step: Step, index: u64, term: u64) -> Verdict {
     let first = ghost
         .committed_mark(index)

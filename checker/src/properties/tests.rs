@@ -1,8 +1,8 @@
 //! Tests of the properties: each fires on a stream that breaks it, and none on the streams of correct clusters.
 //!
 //! `cluster` is a small correct Raft that reports what it does; `clean` runs it under arbitrary schedules; `broken`
-//! holds one stream for each rule of each property; `legal` holds the surprising streams that are correct; `only` is about
-//! holding some properties, and `memory` about when two states of them are the same.
+//! holds one stream for each rule of each property; `legal` holds the surprising streams that are correct; `only` is
+//! about holding some properties, and `memory` about when two states of them are the same.
 
 mod broken;
 mod clean;

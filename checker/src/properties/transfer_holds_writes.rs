@@ -1,5 +1,6 @@
-//! A transfer of leadership holds writes: from when a leader takes the order to hand over until it has done so or given up,
-//! it appends no command (thesis §3.10, step 1). Otherwise the target, which must have all of the leader's log, may never catch up.
+//! A transfer of leadership holds writes: from when a leader takes the order to hand over until it has done so or given
+//! up, it appends no command (thesis §3.10, step 1). Otherwise the target, which must have all of the leader's log, may
+//! never catch up.
 //!
 //! Configurations are no commands: a joint one that is committed meanwhile is left. They are told right behind their
 //! entry, so an entry is judged when its event is over. How long a transfer may take is not asked here.
@@ -19,7 +20,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
 pub struct TransferHoldsWrites {
     /// (node, term of its leadership), of each that hands over.
     begun: Vec<(u32, u64)>,
-    /// An entry that such a leader appended in the event under way, and is no configuration as far as is known: step, term, index.
+    /// An entry that such a leader appended in the event under way, and is no configuration as far as is known: step,
+    /// term, index.
     open: Option<(Step, u64, u64)>,
 }
 

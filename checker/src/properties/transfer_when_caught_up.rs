@@ -1,5 +1,6 @@
-//! A leader hands over to a member that has everything: it tells a member to stand for election only once the member's log is its own
-//! (thesis §3.10, step 2). Told earlier, the member loses the election, and the group is without a leader for nothing.
+//! A leader hands over to a member that has everything: it tells a member to stand for election only once the member's
+//! log is its own (thesis §3.10, step 2). Told earlier, the member loses the election, and the group is without a
+//! leader for nothing.
 //!
 //! Not asked of a member that has lost its disk, or is in a later term than the leader: see [`LeaderProgress::holds`].
 

@@ -17,8 +17,8 @@ pub struct Violation {
     pub property: &'static str,
     /// Which of the property's rules was broken, in kebab-case: the part of the place that is the same in every run.
     pub rule: &'static str,
-    /// Event and time of what broke it. A property that can be judged only when the event is over is told later, and names this
-    /// event all the same.
+    /// Event and time of what broke it. A property that can be judged only when the event is over is told later, and
+    /// names this event all the same.
     pub at: At,
     /// The node that broke it, in that event.
     pub node: u32,
@@ -26,7 +26,8 @@ pub struct Violation {
     pub term: Option<u64>,
     /// The log index that it concerns, where there is one.
     pub index: Option<u64>,
-    /// Every node that it is about: [`node`](Self::node) first, then those that it contradicts or that have a part in it.
+    /// Every node that it is about: [`node`](Self::node) first, then those that it contradicts or that have a part in
+    /// it.
     pub nodes: Vec<u32>,
     /// Every log entry that it is about, ascending.
     pub entries: Vec<u64>,

@@ -1,7 +1,8 @@
 //! The shortest cycle of a component, of the kind that says most.
 //!
-//! The strongly connected components of each kind's edges tell in linear time whether there is such a cycle, and where. So
-//! a cycle is always found. Only the search for a shorter one, and for one with a single anti-dependency, has a budget.
+//! The strongly connected components of each kind's edges tell in linear time whether there is such a cycle, and where.
+//! So a cycle is always found. Only the search for a shorter one, and for one with a single anti-dependency, has a
+//! budget.
 
 use std::collections::VecDeque;
 

@@ -1,7 +1,8 @@
 //! The transactions of a history in a form that the levels of isolation are told by.
 //!
-//! Owns who wrote what: keys and values have small numbers, each version its writer. A transaction that failed is none, but what it would
-//! have written is known; it takes its place as one that does nothing. One of unknown outcome counts once somebody has seen what it wrote; what nobody has seen need not have happened.
+//! Owns who wrote what: keys and values have small numbers, each version its writer. A transaction that failed is none,
+//! but what it would have written is known; it takes its place as one that does nothing. One of unknown outcome counts
+//! once somebody has seen what it wrote; what nobody has seen need not have happened.
 
 use std::hash::BuildHasher;
 use std::ops::Range;
@@ -100,7 +101,8 @@ pub(super) struct Database<'h> {
     pub(super) is_list: Vec<bool>,
     /// What a key holds at the start.
     initial: Vec<OwnedValue>,
-    /// A table for each key, hashed by value: the keys in use at one time stay in the cache, and one table for all would not.
+    /// A table for each key, hashed by value: the keys in use at one time stay in the cache, and one table for all
+    /// would not.
     written: Vec<HashTable<Written>>,
     aborted: HashMap<(u32, Atom), OperationSource, FxBuildHasher>,
     pub(super) hints: Vec<Hinted>,

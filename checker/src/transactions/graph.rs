@@ -17,7 +17,8 @@ pub enum Edge {
     Session,
     /// The first had returned before the second was called.
     RealTime,
-    /// The second, of which the third transaction (the number) read the key, must be later than the first, which the third has seen.
+    /// The second, of which the third transaction (the number) read the key, must be later than the first, which the
+    /// third has seen.
     Seen(u32, u32),
     /// No reason of its own: a step between two nodes that stand for one thing.
     Step,

@@ -1,7 +1,8 @@
 //! The order of the writes to a register, as far as the database itself has told it.
 //!
-//! A write may name the value that it replaced (`prev`), or its place among the versions of its key (`revision`). Either
-//! orders two writes, and puts the readers of the earlier one before the later one. From snapshot isolation up, the value that a write replaced is also one that it has read, so no other write comes in between.
+//! A write may name the value that it replaced (`prev`), or its place among the versions of its key (`revision`).
+//! Either orders two writes, and puts the readers of the earlier one before the later one. From snapshot isolation up,
+//! the value that a write replaced is also one that it has read, so no other write comes in between.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! What the answers of transactions show: whose versions each has read, and what nothing can excuse.
 //!
-//! This is the inference of Elle (Kingsbury and Alvaro 2020). The order of versions comes from `lists`, and for registers
-//! from `hints`. Each value must be written only once to a key; where that is not so, nothing is said.
+//! This is the inference of Elle (Kingsbury and Alvaro 2020). The order of versions comes from `lists`, and for
+//! registers from `hints`. Each value must be written only once to a key; where that is not so, nothing is said.
 
 use super::database::{Database, Did, START, Unfit, Writer};
 use super::graph::Edge;

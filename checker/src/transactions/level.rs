@@ -10,18 +10,20 @@ use super::graph::{Edge, Edges};
 use super::infer::{Dependency, Inferred, View};
 use super::seen;
 
-/// A level of isolation, from the weakest to the strongest; each forbids what those before it do, but for the order of a client, which
-/// only [`Causal`](Self::Causal) and the `strong-session` ones look at.
+/// A level of isolation, from the weakest to the strongest; each forbids what those before it do, but for the order of
+/// a client, which only [`Causal`](Self::Causal) and the `strong-session` ones look at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
-    /// Nobody reads what failed or was not final, and no cycle of writes and reads of what was written (Adya 1999, PL-2: no G0, G1).
+    /// Nobody reads what failed or was not final, and no cycle of writes and reads of what was written (Adya 1999,
+    /// PL-2: no G0, G1).
     ReadCommitted,
     /// And whoever sees one write of a transaction sees all (Bailis et al. 2014; Biswas and Enea 2019).
     ReadAtomic,
-    /// And whoever sees a transaction sees all that it depended on, by reads and by the order of its client (Biswas and Enea 2019).
+    /// And whoever sees a transaction sees all that it depended on, by reads and by the order of its client (Biswas and
+    /// Enea 2019).
     Causal,
-    /// All reads are of one moment, and of two transactions that write one key one ends before the other begins (Adya 1999, PL-SI; Cerone
-    /// and Gotsman 2018, without the order of clients).
+    /// All reads are of one moment, and of two transactions that write one key one ends before the other begins (Adya
+    /// 1999, PL-SI; Cerone and Gotsman 2018, without the order of clients).
     SnapshotIsolation,
     /// And the order of each client is kept.
     StrongSessionSnapshotIsolation,
@@ -138,7 +140,8 @@ impl Nodes {
     }
 }
 
-/// The graph of what must come before what at `level`, as far as it is known. `None`: causal consistency has too many clients.
+/// The graph of what must come before what at `level`, as far as it is known. `None`: causal consistency has too many
+/// clients.
 pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, level: Level) -> Option<G> {
     let (nodes, txns) = (Nodes::of(level), database.txns.len());
     let mut graph = G::new(nodes.count(txns));
@@ -200,8 +203,8 @@ pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, leve
     Some(graph)
 }
 
-/// Visits the transactions by call, each with the one before it of the same client, or [`START`]. One of unknown outcome
-/// comes before nothing.
+/// Visits the transactions by call, each with the one before it of the same client, or [`START`]. One of unknown
+/// outcome comes before nothing.
 pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut visit: impl FnMut(u32, u32)) {
     let mut last = BTreeMap::new();
     for txn in by_call(database, inferred) {
@@ -228,8 +231,8 @@ pub(super) fn committed(inferred: &Inferred) -> impl Iterator<Item = u32> {
     (START + 1..inferred.is_committed.len() as u32).filter(is_committed)
 }
 
-/// Puts each transaction after all that had returned before its call. A chain of nodes, one for each run of returns, keeps
-/// the number of edges linear.
+/// Puts each transaction after all that had returned before its call. A chain of nodes, one for each run of returns,
+/// keeps the number of edges linear.
 fn real_time(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) {
     let (mut in_flight, mut last) = (BinaryHeap::new(), None);
     for txn in by_call(database, inferred) {

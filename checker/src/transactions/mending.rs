@@ -1,14 +1,15 @@
 //! An order of the transactions, mended until each of them reads what it has read.
 //!
-//! Begins with an order by time that keeps all that is known, and carries the transactions out in it, up to the first one that finds
-//! another version of a register than it has read; of snapshots also the first whose write comes upon another that was made in between.
-//! Then two transactions that wrote one key are in question: one of them comes first, with all that have read from it. Where that would
-//! close a cycle the other one does; else the choice that moves less is made, and taken back when it turns out wrong.
+//! Begins with an order by time that keeps all that is known, and carries the transactions out in it, up to the first
+//! one that finds another version of a register than it has read; of snapshots also the first whose write comes upon
+//! another that was made in between. Then two transactions that wrote one key are in question: one of them comes first,
+//! with all that have read from it. Where that would close a cycle the other one does; else the choice that moves less
+//! is made, and taken back when it turns out wrong.
 //!
-//! Only what the order gets wrong is ever decided, and that is little, since a database works off most transactions in the order in which
-//! it answers them. The order is kept up as edges are added (Pearce and Kelly 2006). When both choices are impossible, the latest choice that has
-//! to do with it is changed, and those in between that do not are passed over (Prosser 1993: conflict-directed backjumping). The problem is
-//! NP-complete, so there is a budget.
+//! Only what the order gets wrong is ever decided, and that is little, since a database works off most transactions in
+//! the order in which it answers them. The order is kept up as edges are added (Pearce and Kelly 2006). When both
+//! choices are impossible, the latest choice that has to do with it is changed, and those in between that do not are
+//! passed over (Prosser 1993: conflict-directed backjumping). The problem is NP-complete, so there is a budget.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -177,7 +178,8 @@ impl Mending {
         Some(Some(ends.collect()))
     }
 
-    /// Goes on from what is known to be right. Two transactions whose order is wrong, as they should be, or `None` within at the end.
+    /// Goes on from what is known to be right. Two transactions whose order is wrong, as they should be, or `None`
+    /// within at the end.
     fn carry_out(&mut self, budget: &mut Budget<'_>) -> Option<Option<Pair>> {
         while self.right < self.order.len() {
             budget.step(1)?;
@@ -321,8 +323,8 @@ impl Mending {
         writer.into_iter().chain(readers)
     }
 
-    /// Where two transactions exclude each other whatever else is chosen: what follows from that without a choice, and one of their orders.
-    /// With these edges there is a cycle.
+    /// Where two transactions exclude each other whatever else is chosen: what follows from that without a choice, and
+    /// one of their orders. With these edges there is a cycle.
     pub(super) fn contradiction(&self) -> Option<Vec<(u32, u32, Edge)>> {
         let impossible = self.impossible?;
         let forced = self.choices.iter().filter(|choice| choice.follows.is_empty());

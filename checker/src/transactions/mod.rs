@@ -1,13 +1,16 @@
 //! Transactions at every level of isolation, from read committed to strict serialisability.
 //!
-//! Owns the way from a history of transactions to a [`Report`]. `database` brings the transactions into a form, `infer` says what their answers
-//! show, with the order of versions from `lists` and `hints`; `level` makes a graph of that, `seen` adds what follows below snapshots and `polygraph` with `mending` what follows for
-//! registers, whose versions nobody knows the order of; `graph` and `cycles` find the shortest cycle, `report` has the words and `picture` the drawing.
+//! Owns the way from a history of transactions to a [`Report`]. `database` brings the transactions into a form, `infer`
+//! says what their answers show, with the order of versions from `lists` and `hints`; `level` makes a graph of that,
+//! `seen` adds what follows below snapshots and `polygraph` with `mending` what follows for registers, whose versions
+//! nobody knows the order of; `graph` and `cycles` find the shortest cycle, `report` has the words and `picture` the
+//! drawing.
 //!
-//! What a level asks for is in [`Level`]. The verdict is exact where every value is written once to a key: for lists it takes linear time at
-//! all levels (but a number for each client at *causal*); for registers it does below snapshots, and from there on the problem is
-//! NP-complete, with a budget whose end says *unknown*. A refusal names the anomaly as the literature does, and shows the transactions of the
-//! shortest cycle. A transaction that failed did not happen; one of unknown outcome did if somebody has read from it.
+//! What a level asks for is in [`Level`]. The verdict is exact where every value is written once to a key: for lists it
+//! takes linear time at all levels (but a number for each client at *causal*); for registers it does below snapshots,
+//! and from there on the problem is NP-complete, with a budget whose end says *unknown*. A refusal names the anomaly as
+//! the literature does, and shows the transactions of the shortest cycle. A transaction that failed did not happen; one
+//! of unknown outcome did if somebody has read from it.
 //!
 //! ```
 //! use checker::history::History;
@@ -82,7 +85,8 @@ pub struct Report {
     pub verdict: Verdict,
 }
 
-/// Checks the transactions of `history`, whose registers hold what `initial` says at the start, with at most `steps` steps of search.
+/// Checks the transactions of `history`, whose registers hold what `initial` says at the start, with at most `steps`
+/// steps of search.
 ///
 /// # Errors
 ///
@@ -133,8 +137,8 @@ pub fn check_until(
     })
 }
 
-/// An order in which the operations, of which `known` tells all that is known, may have taken effect one after another in real time, or
-/// those that contradict each other; `None`: nobody can tell within `budget`.
+/// An order in which the operations, of which `known` tells all that is known, may have taken effect one after another
+/// in real time, or those that contradict each other; `None`: nobody can tell within `budget`.
 pub(crate) fn strict_order(
     history: &History,
     initial: &[(OwnedValue, OwnedValue)],

@@ -1,7 +1,9 @@
-//! Registers, of which nobody knows in which order they were written: of any two transactions that wrote one key, either is first.
+//! Registers, of which nobody knows in which order they were written: of any two transactions that wrote one key,
+//! either is first.
 //!
-//! A choice that would close a cycle forces the other one (Papadimitriou's polygraphs; pruned as in Cobra, Tan et al. 2020); when both would,
-//! there is no order. [`mending`](super::mending) finds an order, if there is one; what is here shows why there is none.
+//! A choice that would close a cycle forces the other one (Papadimitriou's polygraphs; pruned as in Cobra, Tan et al.
+//! 2020); when both would, there is no order. [`mending`](super::mending) finds an order, if there is one; what is here
+//! shows why there is none.
 
 use super::database::{Database, START};
 use super::graph::{Edge, Edges, Graph};
@@ -69,7 +71,8 @@ struct Key {
     writers: Vec<(u32, Vec<u32>)>,
 }
 
-/// Of snapshots, what nobody has read has to be ordered too: of two transactions that write one key, one ends before the other begins.
+/// Of snapshots, what nobody has read has to be ordered too: of two transactions that write one key, one ends before
+/// the other begins.
 fn keys(database: &Database<'_>, inferred: &Inferred, is_snapshot: bool) -> Vec<Key> {
     let mut keys: Vec<Key> = Vec::new();
     let mut places = vec![usize::MAX; database.keys.len()];
@@ -205,7 +208,8 @@ fn prune(keys: &[Key], graph: &mut Graph, nodes: Nodes, after: &mut After, budge
     }
 }
 
-/// Writes down that the first writer comes before the second, and so do those who have read from it; how much of that is new.
+/// Writes down that the first writer comes before the second, and so do those who have read from it; how much of that
+/// is new.
 fn choose(
     key: &Key,
     first: usize,

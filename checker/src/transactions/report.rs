@@ -77,8 +77,9 @@ impl DirectKind {
 /// Something that a level forbids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
-    /// The name in the literature: `G0`, `G1a`, `G1b`, `G1c`, `G-single`, `G2-item`, with `-process` or `-realtime` where the order of a
-    /// client or real time is part of it; `internal`, `incompatible-order` and the like for what Elle calls so.
+    /// The name in the literature: `G0`, `G1a`, `G1b`, `G1c`, `G-single`, `G2-item`, with `-process` or `-realtime`
+    /// where the order of a client or real time is part of it; `internal`, `incompatible-order` and the like for what
+    /// Elle calls so.
     pub name: &'static str,
     /// The same in words: `dirty write`, `lost update`, `write skew`.
     pub about: &'static str,
@@ -205,7 +206,8 @@ fn has_read_from(database: &Database<'_>, reader: u32, writer: u32) -> bool {
     })
 }
 
-/// Whether two anti-dependencies follow each other: only such cycles does snapshot isolation allow (Fekete et al. 2005).
+/// Whether two anti-dependencies follow each other: only such cycles does snapshot isolation allow (Fekete et al.
+/// 2005).
 fn has_adjacent_reads(cycle: &Cycle) -> bool {
     let is_anti = |place: usize| matches!(cycle[place % cycle.len()].1, Edge::ReadWrite(_));
     (0..cycle.len()).any(|place| is_anti(place) && is_anti(place + 1))

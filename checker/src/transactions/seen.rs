@@ -1,8 +1,10 @@
-//! Read atomic and causal consistency: who has seen a transaction has seen all of it, and, for the second, all that it depended on.
+//! Read atomic and causal consistency: who has seen a transaction has seen all of it, and, for the second, all that it
+//! depended on.
 //!
-//! After Biswas and Enea 2019: if a transaction reads a key from one that wrote it, every other one that wrote the key and that it has seen
-//! comes before that. Both levels hold if that, and all that is known, has no cycle. As in AWDIT (Møldrup and Pavlogiannis 2025), of each
-//! client only the last transaction that wrote the key and was seen has to be looked at.
+//! After Biswas and Enea 2019: if a transaction reads a key from one that wrote it, every other one that wrote the key
+//! and that it has seen comes before that. Both levels hold if that, and all that is known, has no cycle. As in AWDIT
+//! (Møldrup and Pavlogiannis 2025), of each client only the last transaction that wrote the key and was seen has to be
+//! looked at.
 
 use super::database::{Database, START};
 use super::graph::{Bare, Edge, Edges};
@@ -12,7 +14,8 @@ use super::level::sessions;
 /// Most numbers that the clocks of causal consistency take: a number for each transaction and client.
 const CLOCKS_MAX: usize = 1 << 27;
 
-/// Puts `earlier`, which the reader of `view` has seen and which wrote its key up to `position`, before the writer of `view`.
+/// Puts `earlier`, which the reader of `view` has seen and which wrote its key up to `position`, before the writer of
+/// `view`.
 fn add(graph: &mut impl Edges, view: &View, earlier: u32, position: u32) {
     if position <= view.length || earlier == view.writer || earlier == view.txn {
         return;
@@ -36,7 +39,8 @@ pub(super) fn add_atomic(database: &Database<'_>, inferred: &Inferred, graph: &m
     }
 }
 
-/// Where a transaction stands in its session. One of unknown outcome is a session of its own, as nothing comes after it.
+/// Where a transaction stands in its session. One of unknown outcome is a session of its own, as nothing comes after
+/// it.
 #[derive(Clone, Copy, Default)]
 struct Turn {
     session: u32,
@@ -54,7 +58,8 @@ struct Write {
     rest: u32,
 }
 
-/// Adds what follows for causal consistency. `None`: there are too many clients. What was read in a circle is left to the graph.
+/// Adds what follows for causal consistency. `None`: there are too many clients. What was read in a circle is left to
+/// the graph.
 pub(super) fn add_causal(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) -> Option<()> {
     let txns = database.txns.len();
     let (mut turns, mut width) = (vec![Turn::default(); txns], 0);

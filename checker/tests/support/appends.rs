@@ -1,4 +1,5 @@
-//! Transactions over lists as Elle's generator draws them: few keys at a time, each of which is given up for a new one after some appends.
+//! Transactions over lists as Elle's generator draws them: few keys at a time, each of which is given up for a new one
+//! after some appends.
 
 use checker::history::{History, Op, OperationId, Output, OwnedValue};
 

@@ -1,7 +1,7 @@
 //! What the sentence of a refusal claims, read back out of its words and held against the history.
 //!
-//! Each sentence must be one that is known here, word for word: what is not in [`Claims::hold`] was never held, and counts as broken. The
-//! operations that it speaks of are found again by client, times and description.
+//! Each sentence must be one that is known here, word for word: what is not in [`Claims::hold`] was never held, and
+//! counts as broken. The operations that it speaks of are found again by client, times and description.
 
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use checker::linearizability::{Options, Refusal, check_history};
@@ -740,7 +740,8 @@ fn said(history: &History, id: OperationId) -> String {
     format!("`{}` by client {} {interval}", history.describe(id), operation.client)
 }
 
-/// What stands at each `{}` of `pattern`, if `words` are as it says. A `§` of the pattern is one of the words, with the blank after it.
+/// What stands at each `{}` of `pattern`, if `words` are as it says. A `§` of the pattern is one of the words, with the
+/// blank after it.
 fn matched<'w>(pattern: &str, words: &'w str) -> Option<Vec<&'w str>> {
     let mut pieces = pattern.split("{}");
     let mut rest = words.strip_prefix(pieces.next()?)?;

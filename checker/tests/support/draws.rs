@@ -11,7 +11,8 @@ impl Draws {
         Draws(ChaCha8Rng::seed_from_u64(seed))
     }
 
-    /// An integer below `bound`, which is not zero (Lemire 2019, without the rejection: the bias is below bound / 2^64).
+    /// An integer below `bound`, which is not zero (Lemire 2019, without the rejection: the bias is below bound /
+    /// 2^64).
     pub fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.0.next_u64()) * u128::from(bound)) >> 64) as u64
     }

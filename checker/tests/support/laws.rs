@@ -1,11 +1,11 @@
-//! What a refusal says, held against the history by somebody who does not trust the checker: every order is tried on the plain
-//! specification (`orders`), and nothing is used of what makes the checker quick.
+//! What a refusal says, held against the history by somebody who does not trust the checker: every order is tried on
+//! the plain specification (`orders`), and nothing is used of what makes the checker quick.
 //!
-//! The laws: cut at the named return, with what had not returned of unknown outcome, the history is refused; what had returned before
-//! is explained by the longest legal prefix; the core is impossible with all others set free, and holds the operation that is stuck;
-//! where it is said to be minimal, setting any of it free makes the rest possible, and then the context is enough; each state that is
-//! named is left by an order of what had returned before; the sentence is so (`claims`). Where only the proof of a method is known,
-//! there is no core.
+//! The laws: cut at the named return, with what had not returned of unknown outcome, the history is refused; what had
+//! returned before is explained by the longest legal prefix; the core is impossible with all others set free, and holds
+//! the operation that is stuck; where it is said to be minimal, setting any of it free makes the rest possible, and
+//! then the context is enough; each state that is named is left by an order of what had returned before; the sentence
+//! is so (`claims`). Where only the proof of a method is known, there is no core.
 
 use std::collections::BTreeSet;
 

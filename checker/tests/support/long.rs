@@ -1,4 +1,5 @@
-//! One large history: clients take turns at random, and an operation takes effect when its client's turn comes in between.
+//! One large history: clients take turns at random, and an operation takes effect when its client's turn comes in
+//! between.
 
 use checker::history::{History, Op, OperationId, Output, OwnedValue};
 
@@ -60,8 +61,8 @@ pub fn history(shape: Shape, seed: u64) -> Long {
     }
 }
 
-/// As [`history`], but broken anywhere: so many answers in a thousand are those that an earlier state would have given, and the shape's
-/// own stale answer comes at any time. It may happen to be linearizable.
+/// As [`history`], but broken anywhere: so many answers in a thousand are those that an earlier state would have given,
+/// and the shape's own stale answer comes at any time. It may happen to be linearizable.
 pub fn broken(shape: Shape, seed: u64, stale: u64) -> History {
     let mut maker = Maker::new(shape, seed);
     let stale_at = maker.draws.below(shape.operations as u64) as usize;

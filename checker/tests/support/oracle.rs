@@ -267,7 +267,8 @@ impl Oracle {
                         value: list([saga, from, to, amount]),
                     },
                     ending @ (3 | 4) => {
-                        // Where sagas are not few, most that end are open: or all that there is would soon be held for ever.
+                        // Where sagas are not few, most that end are open: or all that there is would soon be held for
+                        // ever.
                         let open = held.iter().find(|(_, taken)| taken.is_some()).map(|(saga, _)| *saga);
                         let open = open.filter(|_| values == Values::Distinct && draws.below(4) > 0);
                         let value = open.map_or(saga, integer);

@@ -1,5 +1,5 @@
-//! Every order of some operations, tried one after another on the plain specification with a memory for what has failed: brute
-//! force that shares nothing with what makes the checker quick.
+//! Every order of some operations, tried one after another on the plain specification with a memory for what has
+//! failed: brute force that shares nothing with what makes the checker quick.
 
 use checker::history::{History, Operation};
 use checker::models::Model;

@@ -1,5 +1,6 @@
-//! A store that copies each write to the other nodes before it answers, and asks nobody when it reads. It is wrong: two nodes that take writes of one
-//! key at the same time end with two values. `cargo run -- sweep --seeds 0..20` finds that out, and makes it small.
+//! A store that copies each write to the other nodes before it answers, and asks nobody when it reads. It is wrong: two
+//! nodes that take writes of one key at the same time end with two values. `cargo run -- sweep --seeds 0..20` finds
+//! that out, and makes it small.
 
 use serde::Serialize;
 use squall::prelude::*;

@@ -60,7 +60,8 @@ impl<S: System> Search<'_, S> {
         messages.filter_map(message).collect()
     }
 
-    /// Keeps the way to the state `origin` and the step from there that has broken something, without the steps that it can do without.
+    /// Keeps the way to the state `origin` and the step from there that has broken something, without the steps that it
+    /// can do without.
     pub(super) fn find_path(&mut self, mut origin: u32, cause: u32) {
         let mut path = vec![cause];
         while origin != 0 {
@@ -117,7 +118,8 @@ impl<S: System> Search<'_, S> {
             })
     }
 
-    /// What a judge says who is told of the path and of nothing else: with the numbers of its steps for those of events.
+    /// What a judge says who is told of the path and of nothing else: with the numbers of its steps for those of
+    /// events.
     pub(super) fn retold(&self) -> Result<(), S::Violation> {
         let mut judge = self.system.judge();
         self.tell_start(&mut judge)?;

@@ -66,7 +66,8 @@ impl TryFrom<String> for State {
 }
 
 impl Queue {
-    /// Adds a sweep with all its jobs, or nothing. Workers read `plan`. Returns `false` if its id is there already; it then only becomes the last one submitted.
+    /// Adds a sweep with all its jobs, or nothing. Workers read `plan`. Returns `false` if its id is there already; it
+    /// then only becomes the last one submitted.
     pub fn submit(&self, sweep: &Sweep, plan: &str) -> Result<bool, Error> {
         const INSERT: &str = "INSERT INTO squall_sweeps
             VALUES ($1, 0, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING";

@@ -63,7 +63,8 @@ impl Lease {
 
 impl Queue {
     /// Starts to take the jobs of `build`. No other worker, alive or dead, may have the same `name`. The jobs of a
-    /// worker that is silent for `lease` are handed out again; it is counted in whole seconds, and all must use the same.
+    /// worker that is silent for `lease` are handed out again; it is counted in whole seconds, and all must use the
+    /// same.
     pub fn worker(&self, build: &str, name: &str, lease: Duration) -> Worker<'_> {
         let (sender, events) = channel();
         let (stop, stopped) = watch::channel(false);

@@ -1,7 +1,7 @@
 //! What a harness finds without one of its parts: each part can be taken out of any scenario.
 //!
-//! An ablation changes a scenario as it was drawn for a seed, so that all else stays as it was. What is left is a scenario
-//! like any other, only with less in it.
+//! An ablation changes a scenario as it was drawn for a seed, so that all else stays as it was. What is left is a
+//! scenario like any other, only with less in it.
 
 use crate::recovery::RECOVERS;
 use crate::run::LINEARIZABLE;
@@ -194,7 +194,8 @@ mod tests {
     use crate::raft_kv::builtin;
     use crate::scenario::parse;
 
-    /// Every part out of every scenario leaves one that can be written down and read again, and takes nothing out twice.
+    /// Every part out of every scenario leaves one that can be written down and read again, and takes nothing out
+    /// twice.
     #[test]
     fn what_is_left_is_a_scenario_like_any_other() {
         for file in builtin() {

@@ -1,9 +1,9 @@
 //! How long the harness takes to find each planted bug.
 //!
-//! A *trial* runs one bug over its own range of seeds, scenarios by their shares or as a search chooses (`order`), until a run
-//! fails or the trial has used up its processor time. A bug has several trials over disjoint ranges, and as many *blind*
-//! ones, in which no white-box property is held: only what clients see, and assertions. A trial that ends without a
-//! finding is *censored*: it counts as longer than its budget, and is never dropped.
+//! A *trial* runs one bug over its own range of seeds, scenarios by their shares or as a search chooses (`order`),
+//! until a run fails or the trial has used up its processor time. A bug has several trials over disjoint ranges, and as
+//! many *blind* ones, in which no white-box property is held: only what clients see, and assertions. A trial that ends
+//! without a finding is *censored*: it counts as longer than its budget, and is never dropped.
 //!
 //! A trial runs on one thread, so its processor time is that thread's, whatever the others do; only the times depend on
 //! the machine. Owns trials and their statistics (`report`). Leaves to others: what a run is, printing, files.
@@ -131,8 +131,8 @@ pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnM
     resume(plan, &[], interrupted, |progress, _| observer(progress))
 }
 
-/// As [`measure`], after the trials that have ended before: those are counted and not run again. The observer hears of each trial as it
-/// ends.
+/// As [`measure`], after the trials that have ended before: those are counted and not run again. The observer hears of
+/// each trial as it ends.
 pub fn resume(
     plan: &Plan<'_>,
     known: &[Ended],

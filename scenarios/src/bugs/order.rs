@@ -1,8 +1,8 @@
 //! In which order a trial runs what: scenarios by their shares, or what a search chooses.
 //!
-//! A trial knows nothing of its bug. Each scenario has a *share* of the events of a trial, and the next run is one of the scenario
-//! that is furthest below its share; so many short runs stand beside few long ones, and which they are depends on events, which
-//! are the same on every machine, and never on times.
+//! A trial knows nothing of its bug. Each scenario has a *share* of the events of a trial, and the next run is one of
+//! the scenario that is furthest below its share; so many short runs stand beside few long ones, and which they are
+//! depends on events, which are the same on every machine, and never on times.
 
 use crate::explore::{Candidate, Outcome, Search, Strategy};
 use crate::scenario::Scenario;

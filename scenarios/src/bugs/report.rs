@@ -82,8 +82,8 @@ impl BugReport {
     }
 }
 
-/// The median over bugs of the median processor time to the detection, in microseconds; bugs that were not found in half of
-/// their trials come last. `None` without bugs.
+/// The median over bugs of the median processor time to the detection, in microseconds; bugs that were not found in
+/// half of their trials come last. `None` without bugs.
 pub fn median_of_medians<'a>(reports: impl IntoIterator<Item = &'a BugReport>) -> Option<Quantile> {
     let place = |quantile: &Quantile| match *quantile {
         Quantile::Exactly(value) => (false, value),

@@ -1,7 +1,8 @@
 //! Which scenario gets the next runs.
 //!
-//! Each has a weight, and gets events in proportion: the next runs are those of the scenario that has had the fewest events for its weight.
-//! Events stand for time, and are the same on every machine. More weight has what is new, what failed lately, and what reaches the rare.
+//! Each has a weight, and gets events in proportion: the next runs are those of the scenario that has had the fewest
+//! events for its weight. Events stand for time, and are the same on every machine. More weight has what is new, what
+//! failed lately, and what reaches the rare.
 
 use super::Ledger;
 use crate::sweep::Tally;
@@ -85,7 +86,8 @@ pub struct Share {
     pub before: u64,
 }
 
-/// The one that has had the fewest events for its weight, of several that with the fewest runs before; `None` if there is none.
+/// The one that has had the fewest events for its weight, of several that with the fewest runs before; `None` if there
+/// is none.
 pub fn next(shares: &[Share]) -> Option<usize> {
     let all = shares.iter().enumerate();
     let had = |one: &Share, other: &Share| u128::from(one.events) * u128::from(other.weight);

@@ -1,7 +1,9 @@
-//! A campaign: night after night of sweeps, on one commit after another, that never run a seed twice and remember what they found.
+//! A campaign: night after night of sweeps, on one commit after another, that never run a seed twice and remember what
+//! they found.
 //!
-//! Owns what is remembered ([`Entry`]) and what follows from it ([`Ledger`]), which scenario gets the next runs ([`choice`]), and what can
-//! be said of failures that nobody has seen yet ([`risk`]). Running, files and words are left to the command line.
+//! Owns what is remembered ([`Entry`]) and what follows from it ([`Ledger`]), which scenario gets the next runs
+//! ([`choice`]), and what can be said of failures that nobody has seen yet ([`risk`]). Running, files and words are
+//! left to the command line.
 
 pub mod choice;
 pub mod risk;
@@ -20,7 +22,8 @@ use std::collections::BTreeMap;
 pub enum Entry {
     /// A night begins. One before it that did not end was cut short.
     Night(Night),
-    /// A failure was found, which no night has seen before or somebody has seen mended; the runs around it are still under way.
+    /// A failure was found, which no night has seen before or somebody has seen mended; the runs around it are still
+    /// under way.
     Found(Box<Found>),
     /// A failure of an earlier night was tried again.
     Retried(Retried),

@@ -1,9 +1,10 @@
 //! What can be said of failures that nobody has seen yet.
 //!
-//! A failure that one run in thousands shows is like a rare species, and a campaign like a catch. How much of the catch was seen only once
-//! tells how much has not been seen at all: the chance that the next run shows something new is about the share of runs whose failure
-//! no other run had (I. J. Good, "The population frequencies of species", 1953). How many new ones so many more runs will show follows
-//! from how many were seen once, twice and so on (Good and Toulmin 1956), with the weights by which Efron and Thisted (1976) calm that sum.
+//! A failure that one run in thousands shows is like a rare species, and a campaign like a catch. How much of the catch
+//! was seen only once tells how much has not been seen at all: the chance that the next run shows something new is
+//! about the share of runs whose failure no other run had (I. J. Good, "The population frequencies of species", 1953).
+//! How many new ones so many more runs will show follows from how many were seen once, twice and so on (Good and
+//! Toulmin 1956), with the weights by which Efron and Thisted (1976) calm that sum.
 //!
 //! Both take it that the runs to come are drawn as those before were, from the same code.
 
@@ -72,7 +73,8 @@ impl Seen {
         })
     }
 
-    /// How many new ones so many more runs will show. There is nothing to go by for more runs than there were: it is then for as many.
+    /// How many new ones so many more runs will show. There is nothing to go by for more runs than there were: it is
+    /// then for as many.
     pub fn forecast(&self, runs: u64) -> Forecast {
         let runs = runs.min(self.runs);
         let ratio = runs as f64 / (self.runs as f64).max(1.0);
@@ -114,7 +116,8 @@ fn bounds(count: f64) -> (f64, f64) {
     (bound(count, -Z), bound(count + 1.0, Z))
 }
 
-/// The weight of what was seen so often: the chance that at least so many of [`OFTEN`] throws hit, each with a chance of 1 in 1 + `ratio`.
+/// The weight of what was seen so often: the chance that at least so many of [`OFTEN`] throws hit, each with a chance
+/// of 1 in 1 + `ratio`.
 fn calmed(times: u32, ratio: f64) -> f64 {
     let hit = 1.0 / (1.0 + ratio);
     // chances[n]: that of n hits so far.

@@ -269,7 +269,8 @@ fn is_of(call: &Call, model: Model) -> bool {
     of == model
 }
 
-/// The form as a JSON Schema (draft 2020-12). Actions and operations are described as far as their kind: the reader knows more.
+/// The form as a JSON Schema (draft 2020-12). Actions and operations are described as far as their kind: the reader
+/// knows more.
 pub fn json_schema() -> Value {
     let count = json!({ "type": "integer", "minimum": 0 });
     let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();

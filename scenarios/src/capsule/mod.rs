@@ -1,9 +1,9 @@
-//! A capsule: one run as a file that survives changes of the code. It holds everything that happened in the run beside what
-//! follows from it, so that no seed is needed to do it again, and what came of it, so that a run can be told to be the same, to
-//! fail no more, or to have become another.
+//! A capsule: one run as a file that survives changes of the code. It holds everything that happened in the run beside
+//! what follows from it, so that no seed is needed to do it again, and what came of it, so that a run can be told to be
+//! the same, to fail no more, or to have become another.
 //!
-//! `course` is what happens in a run, as data; `format` is the file; `replay` compares. What makes a capsule smaller is in
-//! [`crate::shrink`].
+//! `course` is what happens in a run, as data; `format` is the file; `replay` compares. What makes a capsule smaller is
+//! in [`crate::shrink`].
 
 mod format;
 mod replay;
@@ -229,7 +229,8 @@ impl Capsule {
         Ok(capsule)
     }
 
-    /// Carries it out. The capsule says which bug is planted, whatever the options say. A panic is the failure of the run.
+    /// Carries it out. The capsule says which bug is planted, whatever the options say. A panic is the failure of the
+    /// run.
     pub fn run(&self, options: RunOptions) -> RunReport {
         self.run_recorded(options, None)
     }
@@ -310,7 +311,8 @@ fn signature(report: &RunReport) -> Option<&str> {
     report.failure.as_ref().map(|failure| failure.signature.as_str())
 }
 
-/// A scenario in which nothing is left to be drawn. What its runs are expected to show is forgotten: a capsule says that itself.
+/// A scenario in which nothing is left to be drawn. What its runs are expected to show is forgotten: a capsule says
+/// that itself.
 fn explicit(mut scenario: Scenario, draw: &Draw) -> Scenario {
     draw.fix(&mut scenario);
     scenario.faults.clear();

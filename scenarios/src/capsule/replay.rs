@@ -1,7 +1,7 @@
 //! A capsule's run again, and how it compares with what the capsule says.
 //!
-//! A run is marked: at regular numbers of events, a part of the digest so far. Two runs of one course are the same up to the
-//! last mark that they share.
+//! A run is marked: at regular numbers of events, a part of the digest so far. Two runs of one course are the same up
+//! to the last mark that they share.
 
 use super::{Capsule, Recorded};
 use crate::run::{RunOptions, RunReport};

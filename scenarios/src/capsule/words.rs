@@ -12,9 +12,9 @@ use std::path::Path;
 /// Seeds of a capsule's scenario in which its failure is looked for.
 const SEEDS: u64 = 64;
 
-/// The capsule's scenario with its faults as `[[fault]]` sections at their times, where the format can say them; all else stands in
-/// comments. Its seeds draw operations and decisions of their own: it is the situation that is kept, not the run. Some of them are
-/// tried, and the text says which of them fails in the same way, if one does.
+/// The capsule's scenario with its faults as `[[fault]]` sections at their times, where the format can say them; all
+/// else stands in comments. Its seeds draw operations and decisions of their own: it is the situation that is kept, not
+/// the run. Some of them are tried, and the text says which of them fails in the same way, if one does.
 pub fn to_scenario(capsule: &Capsule) -> String {
     let scenario = sections(capsule);
     let bug = capsule.bug.map_or_else(String::new, |bug| format!(" --bug {}", bug.id));

@@ -1,8 +1,8 @@
-//! What a sweep leaves on disk: `report.html`, `results.json`, and for each signature a folder with the trace, the history and a summary
-//! of the first run that failed so, and story and page of the smallest.
+//! What a sweep leaves on disk: `report.html`, `results.json`, and for each signature a folder with the trace, the
+//! history and a summary of the first run that failed so, and story and page of the smallest.
 //!
-//! Story and page are made of a trace that is held in memory, so until a failure with a long one has been made smaller it has none:
-//! nothing that a sweep makes by itself grows with the length of a run.
+//! Story and page are made of a trace that is held in memory, so until a failure with a long one has been made smaller
+//! it has none: nothing that a sweep makes by itself grows with the length of a run.
 
 use super::error::CliError;
 use super::files::{self, Draft, Length};
@@ -27,7 +27,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Longest name of a folder, in bytes: signatures may hold paths.
 const NAME_MAX: usize = 150;
 
-/// The longest trace of which story and page are made unasked: they take some 900 bytes an event, and four times its size.
+/// The longest trace of which story and page are made unasked: they take some 900 bytes an event, and four times its
+/// size.
 const SHOWN_MAX: Length = Length {
     events: 50_000,
     bytes: 10 << 20,
@@ -146,8 +147,8 @@ pub fn write_failure(out: &Path, subject: &Subject, group: &Group, of: u64) -> R
     Ok(written)
 }
 
-/// Writes the story and the page of the capsule that a failure was made smaller to, in place of those of the whole run. Where there is
-/// neither, because both runs are long, says how they are made.
+/// Writes the story and the page of the capsule that a failure was made smaller to, in place of those of the whole run.
+/// Where there is neither, because both runs are long, says how they are made.
 pub fn show_smaller(global: &Global, written: &Written, smallest: Option<&Path>) {
     let trace = smallest.and_then(|capsule| output::spared(|| trace_of_capsule(capsule, SHOWN_MAX)).ok());
     match (trace, &written.long) {

@@ -1,8 +1,8 @@
-//! What continuous integration reads: JUnit XML, annotations of GitHub, and a summary in Markdown. Each failure has its seed and
-//! the line that runs it again.
+//! What continuous integration reads: JUnit XML, annotations of GitHub, and a summary in Markdown. Each failure has its
+//! seed and the line that runs it again.
 //!
-//! A result of a command is a [`Suite`] here; the three forms are made of that, to standard output (`--format`) or to files
-//! (`--junit`, `--markdown`). Where `GITHUB_STEP_SUMMARY` names a file, the summary is added to it too.
+//! A result of a command is a [`Suite`] here; the three forms are made of that, to standard output (`--format`) or to
+//! files (`--junit`, `--markdown`). Where `GITHUB_STEP_SUMMARY` names a file, the summary is added to it too.
 
 use super::error::CliError;
 use super::files::Draft;
@@ -94,8 +94,8 @@ pub struct Failed {
     pub artefacts: Option<String>,
 }
 
-/// Writes a verdict in the format that was asked for, and then the files that were asked for. What cannot be written is told, and
-/// changes nothing of the verdict.
+/// Writes a verdict in the format that was asked for, and then the files that were asked for. What cannot be written is
+/// told, and changes nothing of the verdict.
 pub fn result(global: &Global, drafts: Drafts, json: &impl Serialize, suite: &Suite, human: impl FnOnce() -> String) {
     let line = suite.in_short();
     match global.format {

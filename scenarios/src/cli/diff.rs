@@ -188,7 +188,8 @@ fn told(equal: usize, before: &[TraceEvent], a: &Shown, b: &Shown) -> (DiffResul
     // Where one is cut short before it parts from the other, nobody knows whether it would.
     let is_open = one.is_none() && a.cut_short.is_some() || other.is_none() && b.cut_short.is_some();
     let parts = !is_open && (one.is_some() || other.is_some());
-    // What a file says of its run may differ where the runs do not: its name, how it was asked for, and by which version.
+    // What a file says of its run may differ where the runs do not: its name, how it was asked for, and by which
+    // version.
     let came_out_otherwise = described.iter().any(|(name, ..)| is_of_end(name));
     let same = !parts && !came_out_otherwise;
     let same = (!(same && is_open)).then_some(same);
@@ -436,7 +437,8 @@ fn cut(text: &str, most: usize) -> String {
     shown
 }
 
-/// Whether a character is not shown itself but changes how others are: control characters, and what turns the direction of writing.
+/// Whether a character is not shown itself but changes how others are: control characters, and what turns the direction
+/// of writing.
 fn is_layout(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

@@ -1,4 +1,5 @@
-//! Whether a capsule's run ended as it should, and what continuous integration is told of it: shared by `replay` and `corpus verify`.
+//! Whether a capsule's run ended as it should, and what continuous integration is told of it: shared by `replay` and
+//! `corpus verify`.
 
 use super::ci::{Case, Failed};
 use super::exit;

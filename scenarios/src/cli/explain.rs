@@ -34,7 +34,8 @@ const LAST: usize = 6;
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExplainArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept a failure
+    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
+    /// a failure
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
     /// Explain this event instead of the failure

@@ -26,7 +26,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExportArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept a failure
+    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
+    /// a failure
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
     /// The format

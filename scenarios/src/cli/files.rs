@@ -1,5 +1,5 @@
-//! What the command line reads and writes: scenarios, traces, histories. A name that ends in `.zst` is written compressed; what is
-//! read may be compressed whatever its name.
+//! What the command line reads and writes: scenarios, traces, histories. A name that ends in `.zst` is written
+//! compressed; what is read may be compressed whatever its name.
 
 use super::error::CliError;
 use super::output;
@@ -375,8 +375,8 @@ struct WitnessFile {
     orders: Vec<Vec<usize>>,
 }
 
-/// A file that is yet to be written: what cannot be made is known before anything runs, and an old file stays as it is until the new
-/// one is whole.
+/// A file that is yet to be written: what cannot be made is known before anything runs, and an old file stays as it is
+/// until the new one is whole.
 #[derive(Debug)]
 pub struct Draft(Whole);
 
@@ -392,7 +392,8 @@ impl Draft {
         })
     }
 
-    /// Begins a file that goes with a verdict, if one was asked for: if it cannot be made that is said, and the command does without.
+    /// Begins a file that goes with a verdict, if one was asked for: if it cannot be made that is said, and the command
+    /// does without.
     pub fn beside(path: Option<&Path>) -> Option<Self> {
         let path = path?;
         output::spared(|| Self::create(path))

@@ -1,7 +1,9 @@
-//! Processes of our own: for runs that may harm theirs (`--isolate`), and for what is made of a failure once it has been found.
+//! Processes of our own: for runs that may harm theirs (`--isolate`), and for what is made of a failure once it has
+//! been found.
 //!
-//! Both are this very binary, under a command that is not for people. Owns the arguments of `--isolate`, that command, and how a sweep
-//! has a failure kept: whatever happens to the process that makes trace, page and smallest capsule, the sweep and its verdict stand.
+//! Both are this very binary, under a command that is not for people. Owns the arguments of `--isolate`, that command,
+//! and how a sweep has a failure kept: whatever happens to the process that makes trace, page and smallest capsule, the
+//! sweep and its verdict stand.
 
 use super::artefacts;
 use super::error::CliError;
@@ -31,8 +33,8 @@ const TICK: Duration = Duration::from_millis(100);
 /// Whether runs get processes of their own, and what each may use.
 #[derive(Args, Clone, Debug, Default)]
 pub struct IsolateArgs {
-    /// Make each run in a process of its own: an abort, a stack overflow, a loop without end or too much memory is a failure of that
-    /// seed alone (`process/aborted`, `process/timeout`, …)
+    /// Make each run in a process of its own: an abort, a stack overflow, a loop without end or too much memory is a
+    /// failure of that seed alone (`process/aborted`, `process/timeout`, …)
     #[arg(long)]
     isolate: bool,
     /// With --isolate: processor time that a run may use, and ten times as much by the clock; 60s if not given

@@ -1,8 +1,9 @@
 //! The journal of a sweep: `journal.jsonl` in its folder, from which `squall sweep --resume DIR` goes on.
 //!
-//! The first line says what is swept; each line after that is a [`Record`]. A line is written in one piece, and one that tells of a failure
-//! is on the disk before anybody is told. The last line may be torn, by a kill or a full disk, and is dropped. A journal of another
-//! sweep, or of another build, is refused: its counts would be added to runs that have nothing to do with them.
+//! The first line says what is swept; each line after that is a [`Record`]. A line is written in one piece, and one
+//! that tells of a failure is on the disk before anybody is told. The last line may be torn, by a kill or a full disk,
+//! and is dropped. A journal of another sweep, or of another build, is refused: its counts would be added to runs that
+//! have nothing to do with them.
 
 use super::error::CliError;
 use super::output::{self, notice};
@@ -295,8 +296,8 @@ impl Journal {
         Ok(file)
     }
 
-    /// Takes up the journal in a folder: what it is of, and how far it is. `wanted` is what the command line says is swept, if it says
-    /// so.
+    /// Takes up the journal in a folder: what it is of, and how far it is. `wanted` is what the command line says is
+    /// swept, if it says so.
     ///
     /// # Errors
     /// When there is none, it cannot be read, or it is of another sweep or another build.
@@ -321,7 +322,8 @@ impl Journal {
         Ok((Self { path, file }, header, begun))
     }
 
-    /// What the journal in a folder says, of a sweep that is over or was killed; `None` if that came before it said anything.
+    /// What the journal in a folder says, of a sweep that is over or was killed; `None` if that came before it said
+    /// anything.
     ///
     /// # Errors
     /// When there is no such folder, or the journal cannot be read or is of another build.

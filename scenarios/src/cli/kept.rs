@@ -1,4 +1,5 @@
-//! What a folder stands for where a file is asked for: of a failure that a sweep kept, its smallest capsule or else its trace.
+//! What a folder stands for where a file is asked for: of a failure that a sweep kept, its smallest capsule or else its
+//! trace.
 
 use super::seed;
 use clap::builder::{PathBufValueParser, TypedValueParser};

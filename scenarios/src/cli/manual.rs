@@ -1,4 +1,5 @@
-//! `squall completions` and `squall man`: what a shell and a reader of manuals need, made from the arguments themselves.
+//! `squall completions` and `squall man`: what a shell and a reader of manuals need, made from the arguments
+//! themselves.
 
 use super::files::Draft;
 use super::output::{self, notice};

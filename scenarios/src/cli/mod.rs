@@ -1,8 +1,8 @@
 //! The command line: what it takes, and which code it exits with.
 //!
-//! Owns the arguments and the way from a command to an exit code. Each command has a module of its own; what they share is
-//! in `subject` (which scenario, with which changes), `seed` (the ways to write seeds), `output` (the formats), `files` (what
-//! is read and written) and `error`. Results go to standard output and nothing else does.
+//! Owns the arguments and the way from a command to an exit code. Each command has a module of its own; what they share
+//! is in `subject` (which scenario, with which changes), `seed` (the ways to write seeds), `output` (the formats),
+//! `files` (what is read and written) and `error`. Results go to standard output and nothing else does.
 
 mod artefacts;
 mod bugs;
@@ -148,7 +148,8 @@ struct Global {
         value_name = "WHEN"
     )]
     color: Color,
-    /// How progress is shown, on standard error; `auto` draws a bar on a terminal and writes a line every 10 s elsewhere
+    /// How progress is shown, on standard error; `auto` draws a bar on a terminal and writes a line every 10 s
+    /// elsewhere
     #[arg(
         long,
         global = true,
@@ -158,7 +159,8 @@ struct Global {
         value_name = "HOW"
     )]
     progress: ProgressStyle,
-    /// The system under test, where a file does not name it (`squall list systems`); the first of them if it is left out
+    /// The system under test, where a file does not name it (`squall list systems`); the first of them if it is left
+    /// out
     #[arg(long, global = true, value_name = "NAME")]
     system: Option<String>,
     /// For tests: lets the n-th call that writes something fail
@@ -252,7 +254,8 @@ fn command() -> clap::Command {
     }
 }
 
-/// A text with examples, in which a scenario and planted bugs that this program's system does not have are some that it has.
+/// A text with examples, in which a scenario and planted bugs that this program's system does not have are some that it
+/// has.
 fn with_own_names(text: &str, system: &Info) -> String {
     let mut text = text.to_owned();
     let has = |scenario: &str| system.scenarios.iter().any(|builtin| builtin.name == scenario);
@@ -294,7 +297,8 @@ fn renamed(mut command: clap::Command) -> clap::Command {
     command.mut_subcommands(renamed)
 }
 
-/// A sweep goes on in its own folder, so `--resume` and `--out` exclude each other; a folder that the environment names yields.
+/// A sweep goes on in its own folder, so `--resume` and `--out` exclude each other; a folder that the environment names
+/// yields.
 fn refuse_two_folders(matches: &clap::ArgMatches) {
     let Some(("sweep", sweep)) = matches.subcommand() else {
         return;

@@ -1,5 +1,5 @@
-//! The operations of histories, as `squall list operations` and `squall schema history` tell them: from the checker's own table, with a line
-//! that the checker reads for each.
+//! The operations of histories, as `squall list operations` and `squall schema history` tell them: from the checker's
+//! own table, with a line that the checker reads for each.
 
 use checker::history::{History, OPERATIONS, OpInfo, OperationId, OwnedValue};
 use checker::models::{MODELS, Model, Visitor, visit};
@@ -96,7 +96,8 @@ fn answered(info: &OpInfo, output: &Value) -> String {
     Value::from(line).to_string()
 }
 
-/// The models that know an operation, whatever it is answered with: a read of a bank is answered otherwise than one of a counter.
+/// The models that know an operation, whatever it is answered with: a read of a bank is answered otherwise than one of
+/// a counter.
 fn knowing(info: &OpInfo) -> Vec<&'static str> {
     let outputs = [json!("a"), json!(1), json!(["a"]), json!([["a", 9], ["b", 9]])];
     let lines = outputs.iter().map(|output| answered(info, output));

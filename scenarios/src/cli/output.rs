@@ -1,7 +1,7 @@
 //! How results look: JSON or text, tables, numbers for people. Owns every write to standard output.
 //!
-//! Two ways lead there. [`result`] is for commands whose only product is what they print: if that cannot be written they have failed.
-//! [`verdict`] is for those that judge: what they found stands, whether it can be printed or not.
+//! Two ways lead there. [`result`] is for commands whose only product is what they print: if that cannot be written
+//! they have failed. [`verdict`] is for those that judge: what they found stands, whether it can be printed or not.
 
 use super::error::CliError;
 use super::{Format, Global, seed};
@@ -50,8 +50,8 @@ pub fn raw(bytes: &[u8]) -> Result<(), CliError> {
     unless_gone(Out.write_all(bytes).and_then(|()| Out.flush()))
 }
 
-/// Writes a result that is a verdict, or what goes with one. If it cannot be printed, that and the verdict in one line are told on
-/// standard error; nothing of it changes how the command ends.
+/// Writes a result that is a verdict, or what goes with one. If it cannot be printed, that and the verdict in one line
+/// are told on standard error; nothing of it changes how the command ends.
 pub fn verdict(global: &Global, json: &impl Serialize, line: &str, human: impl FnOnce() -> String) {
     printed(line, || put(&text_of(global, json, human)));
 }
@@ -83,8 +83,8 @@ pub fn ahead(text: &str) {
     }
 }
 
-/// Tells of a failure the moment it is found, whatever becomes of the command afterwards: with the results for people, and on
-/// standard error where those are one document.
+/// Tells of a failure the moment it is found, whatever becomes of the command afterwards: with the results for people,
+/// and on standard error where those are one document.
 pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Display, replay: &str) {
     let seed = of.map_or_else(|| "(whole sweep)".to_owned(), seed::shown);
     let (scenario, failure) = (plain::line(scenario), failure.to_string());

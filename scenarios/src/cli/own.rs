@@ -1,5 +1,5 @@
-//! Commands that a program has beside those of the engine: registered by its `main`, listed in `--help`, and carried out under the same
-//! global options, formats, signals and exit codes.
+//! Commands that a program has beside those of the engine: registered by its `main`, listed in `--help`, and carried
+//! out under the same global options, formats, signals and exit codes.
 
 pub use super::output::{BAD, GOOD, grouped, span};
 pub use super::seed::{parse_size, parse_time};

@@ -26,7 +26,8 @@ pub struct Display<'a> {
 }
 
 impl<'a> Display<'a> {
-    /// In the style that was asked for; what has to be kept goes to the journal. `limit` is the time that the sweep has.
+    /// In the style that was asked for; what has to be kept goes to the journal. `limit` is the time that the sweep
+    /// has.
     pub fn new(
         global: &'a Global,
         subjects: &'a [Subject],

@@ -121,8 +121,8 @@ pub fn recorded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global
     (report, result)
 }
 
-/// Tells how a run ended before anything else is done with it: the head of the result for people, and a failure on standard error where
-/// the result is a document that is yet to come.
+/// Tells how a run ended before anything else is done with it: the head of the result for people, and a failure on
+/// standard error where the result is a document that is yet to come.
 fn told(global: &Global, result: &RunResult, is_more_to_come: bool) {
     if global.format == Format::Human {
         output::ahead(&result.head());
@@ -198,7 +198,8 @@ pub fn trace_of(path: &Path) -> Result<Trace, CliError> {
     trace_of_capsule(path, Length::HELD)
 }
 
-/// Reads the trace in a file, or that of the run of the capsule in it, event by event: the latter lies in a file that nobody sees.
+/// Reads the trace in a file, or that of the run of the capsule in it, event by event: the latter lies in a file that
+/// nobody sees.
 pub fn reader_of(path: &Path) -> Result<TraceReader, CliError> {
     if !files::is_capsule(path) {
         return TraceReader::open(path);

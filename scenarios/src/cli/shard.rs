@@ -1,4 +1,5 @@
-//! A part of a sweep's seeds, for one of several machines: `--shard 2/8`, or `--shard auto` where a scheduler says which.
+//! A part of a sweep's seeds, for one of several machines: `--shard 2/8`, or `--shard auto` where a scheduler says
+//! which.
 
 use crate::sweep::Seeds;
 use std::fmt;

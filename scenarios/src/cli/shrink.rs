@@ -179,8 +179,8 @@ impl Smallest {
     }
 }
 
-/// Makes the failure of a sweep's seed smaller and writes it to `folder`, unless a smaller capsule of its signature is there. What
-/// stands in the way is told, and is no trouble of the sweep.
+/// Makes the failure of a sweep's seed smaller and writes it to `folder`, unless a smaller capsule of its signature is
+/// there. What stands in the way is told, and is no trouble of the sweep.
 pub fn in_sweep(
     global: &Global,
     subject: &Subject,
@@ -221,8 +221,8 @@ pub fn in_sweep(
         .ok()
 }
 
-/// Gives the capsule that an earlier sweep left at `path` a name of its own, if it is of another planted bug than `next`: the same property may
-/// fail for two reasons.
+/// Gives the capsule that an earlier sweep left at `path` a name of its own, if it is of another planted bug than
+/// `next`: the same property may fail for two reasons.
 fn set_aside(path: &Path, next: &Capsule) -> Result<(), CliError> {
     let Some(earlier) = files::capsule(path).ok().filter(|earlier| earlier.bug != next.bug) else {
         return Ok(());

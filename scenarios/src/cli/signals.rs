@@ -1,7 +1,8 @@
 //! Ctrl-C and its like: SIGINT, SIGTERM and SIGHUP.
 //!
-//! A command that can end early with what it has takes [`interruption`]: the first signal sets the flag, the second ends the process
-//! at once. All other commands end at the first. Either way no half of a file stays behind, and the code says which signal it was.
+//! A command that can end early with what it has takes [`interruption`]: the first signal sets the flag, the second
+//! ends the process at once. All other commands end at the first. Either way no half of a file stays behind, and the
+//! code says which signal it was.
 
 use super::exit;
 use crate::whole;
@@ -48,8 +49,8 @@ fn came(signal: i32) {
     }
 }
 
-/// Begins to listen. A SIGHUP that was ignored at the start (`nohup`) stays so; a limit on the size of files is an error of the write
-/// that meets it, not the end of the process.
+/// Begins to listen. A SIGHUP that was ignored at the start (`nohup`) stays so; a limit on the size of files is an
+/// error of the write that meets it, not the end of the process.
 ///
 /// # Errors
 /// When the system does not let signals be caught.

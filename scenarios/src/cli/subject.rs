@@ -1,5 +1,5 @@
-//! What a command runs: a scenario with its overrides and perhaps a planted bug. Owns finding and reading it, and the one
-//! line that runs a seed of it again.
+//! What a command runs: a scenario with its overrides and perhaps a planted bug. Owns finding and reading it, and the
+//! one line that runs a seed of it again.
 
 use super::error::CliError;
 use super::{Global, files, isolate, output, seed};
@@ -52,7 +52,8 @@ fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<Stri
     })
 }
 
-/// Whether a name stands for several built-in scenarios. What is a path is one: the shell has done what is to be done with patterns there.
+/// Whether a name stands for several built-in scenarios. What is a path is one: the shell has done what is to be done
+/// with patterns there.
 fn is_pattern(name: &str) -> bool {
     name.contains(['*', '?', '[']) && !name.contains('/') && !Path::new(name).exists()
 }
@@ -119,7 +120,8 @@ impl Subject {
         }
     }
 
-    /// All that are named, or all built-in ones. A name with `*`, `?` or `[…]` stands for the built-in ones that it matches.
+    /// All that are named, or all built-in ones. A name with `*`, `?` or `[…]` stands for the built-in ones that it
+    /// matches.
     ///
     /// # Errors
     /// As [`load`](Self::load), and when a pattern is none or matches nothing.
@@ -243,7 +245,8 @@ impl Changes {
     }
 }
 
-/// The part of a line that names a scenario's system, with a space before it; empty for the one that is meant where none is named.
+/// The part of a line that names a scenario's system, with a space before it; empty for the one that is meant where
+/// none is named.
 pub fn system_option(scenario: &Scenario) -> String {
     system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quoted(&name)))
 }

@@ -59,14 +59,16 @@ pub struct SweepArgs {
     /// Built-in scenarios or paths to .toml files; all built-in ones if none are named
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of them
+    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of
+    /// them
     #[arg(long, value_name = "TAG", conflicts_with_all = ["resume", "failed"])]
     tag: Vec<String>,
-    /// The seeds of each scenario: A..B (without B), A+N (N from A up) or S,S,…; 0..1000 if neither this nor --time is given
+    /// The seeds of each scenario: A..B (without B), A+N (N from A up) or S,S,…; 0..1000 if neither this nor --time is
+    /// given
     #[arg(long, value_parser = seed::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
-    /// Run only the K-th of N parts of the seeds (2/8), or the one that the scheduler of this job says (auto: Slurm, Kubernetes, GitLab and
-    /// others); `squall merge` puts them together
+    /// Run only the K-th of N parts of the seeds (2/8), or the one that the scheduler of this job says (auto: Slurm,
+    /// Kubernetes, GitLab and others); `squall merge` puts them together
     #[arg(long, value_name = "K/N", value_parser = Shard::parse, conflicts_with_all = ["resume", "failed"])]
     shard: Option<Shard>,
     /// Start no run after this time (500ms, 60s, 10m, 2h); without --seeds, seeds from 0 up until then
@@ -75,14 +77,15 @@ pub struct SweepArgs {
     /// Threads; as many as there are processors if not given
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// The folder for report.html, results.json, failures/SIGNATURE/ and journal.jsonl, from which a sweep that was killed goes on;
-    /// target/squall, without a journal, if not given
+    /// The folder for report.html, results.json, failures/SIGNATURE/ and journal.jsonl, from which a sweep that was
+    /// killed goes on; target/squall, without a journal, if not given
     #[arg(long, value_name = "DIR", env = "SQUALL_OUT")]
     out: Option<PathBuf>,
     /// Go on with the sweep of this --out folder: what was swept is in its journal; --time counts anew
     #[arg(long, value_name = "DIR")]
     resume: Option<PathBuf>,
-    /// Run only what failed in the last sweep again: of each signature the first seed, as results.json of the --out folder has them
+    /// Run only what failed in the last sweep again: of each signature the first seed, as results.json of the --out
+    /// folder has them
     #[arg(long, conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism"])]
     failed: bool,
     /// How many seeds are run twice and compared: 1/N, all or off; 1/20 if not given

@@ -22,7 +22,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ViewArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept a failure
+    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
+    /// a failure
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
     /// Where the page goes; beside the trace if not given

@@ -1,7 +1,8 @@
 //! `squall explain --when`: from which moment on a failure could no longer be avoided.
 //!
-//! At checkpoints along the run the world is forked, and many random futures of each are followed for as long as the run itself
-//! took to fail, and a little more. How many of them fail in the same way says how much had been decided by then.
+//! At checkpoints along the run the world is forked, and many random futures of each are followed for as long as the
+//! run itself took to fail, and a little more. How many of them fail in the same way says how much had been decided by
+//! then.
 
 use super::error::CliError;
 use super::output::{DIM, Table, notice};

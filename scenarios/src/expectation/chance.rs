@@ -8,8 +8,8 @@ pub const ACCIDENT: u64 = 1_000_000;
 /// What stands for a chance of one.
 const ONE: u128 = 1_000_000_000_000_000_000;
 
-/// After how many runs it is a finding that something of this rate never came about: the least number for which the chance of
-/// that, each run for itself, is below one in [`ACCIDENT`].
+/// After how many runs it is a finding that something of this rate never came about: the least number for which the
+/// chance of that, each run for itself, is below one in [`ACCIDENT`].
 pub fn runs_to_tell(rate: Rate) -> u64 {
     let is_enough = |runs: u64| silence(rate, runs) * u128::from(ACCIDENT) < ONE;
     // A rate of one in a million, the lowest, needs 14 millions.

@@ -1,4 +1,5 @@
-//! What a sweep of a scenario must show, each with its rate: what `[expect]` names, and whatever the scenario switches on.
+//! What a sweep of a scenario must show, each with its rate: what `[expect]` names, and whatever the scenario switches
+//! on.
 
 use super::Rate;
 use crate::scenario::{Fault, FaultKind, Fires, Scenario, When};
@@ -128,8 +129,8 @@ fn share(millionths: u64) -> Rate {
     Rate { of, runs: 1_000_000 }
 }
 
-/// What befalls each of `count` things with a chance of so many millionths comes about in half of the runs in which it is likely
-/// to, or in proportionally fewer.
+/// What befalls each of `count` things with a chance of so many millionths comes about in half of the runs in which it
+/// is likely to, or in proportionally fewer.
 fn each(ppm: u32, count: u64) -> Rate {
     share(u64::from(ppm).saturating_mul(count) / 2)
 }

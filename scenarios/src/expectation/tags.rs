@@ -4,9 +4,9 @@ use super::due::{What, due};
 use crate::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 
-/// The words by which a scenario can be chosen: the kinds of its faults, the classes of faults and the situations that a sweep of it must
-/// show, and the model of its clients; `membership`, `transfer` and `campaign` where an operator gives such orders, and `swarm` where each
-/// seed draws a scenario of its own.
+/// The words by which a scenario can be chosen: the kinds of its faults, the classes of faults and the situations that
+/// a sweep of it must show, and the model of its clients; `membership`, `transfer` and `campaign` where an operator
+/// gives such orders, and `swarm` where each seed draws a scenario of its own.
 ///
 /// They follow from the scenario, so that none is missing or out of date.
 pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {

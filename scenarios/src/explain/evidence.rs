@@ -1,5 +1,6 @@
-//! What the verdict of a property rests on beside the chain of causes. What decides it may have caused nothing: the leader that had just
-//! spoken when a vote was promised, the vote that was counted twice, the last message before a silence.
+//! What the verdict of a property rests on beside the chain of causes. What decides it may have caused nothing: the
+//! leader that had just spoken when a vote was promised, the vote that was counted twice, the last message before a
+//! silence.
 
 use super::Scene;
 use super::units::is_of_leader;

@@ -1,9 +1,9 @@
 //! A failure in words: what was violated and by whom, how it came to that, and what each node did last.
 //!
-//! Owns the [`Explanation`] of a trace. `units` puts events together that belong together and follows causes from one to the
-//! next, `words` says what an event says, `story` chooses what is worth telling beside the bare chain of causes, `columns` lays
-//! the last events of each node beside each other. Everything is read from a [`Timeline`], so that this tells the same story as
-//! the page and the exports.
+//! Owns the [`Explanation`] of a trace. `units` puts events together that belong together and follows causes from one
+//! to the next, `words` says what an event says, `story` chooses what is worth telling beside the bare chain of causes,
+//! `columns` lays the last events of each node beside each other. Everything is read from a [`Timeline`], so that this
+//! tells the same story as the page and the exports.
 
 mod columns;
 mod elections;
@@ -69,7 +69,8 @@ pub struct Explanation {
     pub property: Option<Property>,
     /// What was found, in a sentence or two.
     pub message: Option<String>,
-    /// Which event was judged, and the nodes, entries and operations that it is about; null for a failure that is no event's.
+    /// Which event was judged, and the nodes, entries and operations that it is about; null for a failure that is no
+    /// event's.
     pub violation: Option<Violated>,
     /// For what clients saw: which operations contradict each other, and why.
     pub operations: Option<String>,
@@ -215,8 +216,8 @@ pub fn failed_at(timeline: &Timeline<'_>) -> Option<u64> {
     Some(timeline.events[focus].t)
 }
 
-/// What changed a node, or struck one, after one true time and up to another, in nanoseconds; if nothing did, all that nodes went
-/// through.
+/// What changed a node, or struck one, after one true time and up to another, in nanoseconds; if nothing did, all that
+/// nodes went through.
 pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence> {
     let units = Units::new(timeline);
     let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&timeline.events[*row].t);

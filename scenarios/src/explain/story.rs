@@ -1,6 +1,6 @@
-//! What is worth telling beside the chain of causes: that chain says how a message came to be sent, and not how its sender came
-//! to believe what it believed. So for each node in question the story has what made it what it was, for each entry in question
-//! where it was appended, committed and removed, and the faults that were in force.
+//! What is worth telling beside the chain of causes: that chain says how a message came to be sent, and not how its
+//! sender came to believe what it believed. So for each node in question the story has what made it what it was, for
+//! each entry in question where it was appended, committed and removed, and the faults that were in force.
 
 use super::elections::elections;
 use super::evidence::evidence;
@@ -204,7 +204,8 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     last_hops(scene, chain, hops)
 }
 
-/// What a node's log and state rest on: its last start, and the last snapshots that it took and got, before that and since.
+/// What a node's log and state rest on: its last start, and the last snapshots that it took and got, before that and
+/// since.
 fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let timeline = scene.timeline;
     let last = |kind: &str, until: Row| {
@@ -274,7 +275,8 @@ fn operations(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     rows
 }
 
-/// Where the request arrived that an answer is to. What let the answer go may have been something else, such as an acknowledgement.
+/// Where the request arrived that an answer is to. What let the answer go may have been something else, such as an
+/// acknowledgement.
 fn request_of(scene: &Scene<'_, '_>, answer: Row) -> Option<Row> {
     let events = &scene.timeline.events;
     let response = events[scene.units.root(answer)];
@@ -379,7 +381,8 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
     told.collect()
 }
 
-/// The leases that nodes have, each by its node's own clock, and how fast these clocks run; nothing where nobody has one.
+/// The leases that nodes have, each by its node's own clock, and how fast these clocks run; nothing where nobody has
+/// one.
 fn leases(timeline: &Timeline<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let nodes = 0..timeline.nodes();
     let last = |node: usize, fits: &dyn Fn(&TraceEvent) -> bool| {
@@ -456,8 +459,8 @@ fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {
 /// So many entries below what is committed are compared.
 const COMPARED_MAX: u64 = 10_000;
 
-/// Nodes whose logs differ from what somebody has committed: a divergence where both have committed the entry. Where only one has,
-/// the other's entry is to be overwritten yet; that is nothing to remark of a run that passed.
+/// Nodes whose logs differ from what somebody has committed: a divergence where both have committed the entry. Where
+/// only one has, the other's entry is to be overwritten yet; that is nothing to remark of a run that passed.
 fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let all = 0..scene.lives.len();
     let commit = |node: usize| scene.state(node, focus).commit;

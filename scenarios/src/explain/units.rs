@@ -1,5 +1,5 @@
-//! Events that belong together: what set a place off and all that it did about it, in one moment. A chain of causes goes from
-//! unit to unit, so a message is one hop and not a send and an arrival.
+//! Events that belong together: what set a place off and all that it did about it, in one moment. A chain of causes
+//! goes from unit to unit, so a message is one hop and not a send and an arrival.
 
 use super::words;
 use crate::timeline::{Row, Timeline, place};
@@ -79,8 +79,8 @@ impl<'t, 'a> Units<'t, 'a> {
         self.members(self.roots[row]).last().unwrap_or(row).max(row)
     }
 
-    /// The units that led to an event, first cause first, and whether there were more. Unless the `whole` chain is wanted, it
-    /// ends where something began of itself: at a client's operation or at a timer of a node.
+    /// The units that led to an event, first cause first, and whether there were more. Unless the `whole` chain is
+    /// wanted, it ends where something began of itself: at a client's operation or at a timer of a node.
     pub fn chain(&self, row: Row, whole: bool) -> (Vec<Row>, bool) {
         let mut chain = Vec::new();
         let mut at = Some(row);
@@ -186,7 +186,8 @@ impl<'t, 'a> Units<'t, 'a> {
             .then(|| format!("{sends} (attempt {})", self.attempts(root)))
     }
 
-    /// As [`sentences`](Self::sentences), of a story that ends with an event: what was written for it and is not durable by then is said.
+    /// As [`sentences`](Self::sentences), of a story that ends with an event: what was written for it and is not
+    /// durable by then is said.
     pub fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
         let mut told = self.sentences(roots);
         for &root in roots {
@@ -200,8 +201,8 @@ impl<'t, 'a> Units<'t, 'a> {
         told
     }
 
-    /// What became of what a unit wrote, where the disk has not confirmed it when an event comes. A sync that began later vouches for earlier
-    /// writes, and what a crash left nobody knows: then this says nothing.
+    /// What became of what a unit wrote, where the disk has not confirmed it when an event comes. A sync that began
+    /// later vouches for earlier writes, and what a crash left nobody knows: then this says nothing.
     fn became_of_write(&self, root: Row, end: Row) -> Option<&'static str> {
         let events = &self.timeline.events;
         let is_asked = |row: &Row| events[*row].kind == "sync-start";
@@ -245,7 +246,8 @@ impl<'t, 'a> Units<'t, 'a> {
         }
     }
 
-    /// Units in sentences. That a disk is done is told with what was written, where nothing else follows from it at once.
+    /// Units in sentences. That a disk is done is told with what was written, where nothing else follows from it at
+    /// once.
     pub fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
         let (mut told, mut places): (Vec<Sentence>, BTreeMap<Row, usize>) = (Vec::new(), BTreeMap::new());
         for &root in roots {

@@ -1,8 +1,9 @@
 //! Search by states: many runs, of which those that reached something new are changed and run again.
 //!
-//! `search` chooses what to run, by one of three strategies; `plan` changes plans of faults. Here candidates are run, on many
-//! threads, and folded in the order in which they were chosen, so that a search of so many runs from a seed is the same
-//! whatever the threads. What a state is, is told by [`Watcher::abstraction`](crate::situations::Watcher::abstraction).
+//! `search` chooses what to run, by one of three strategies; `plan` changes plans of faults. Here candidates are run,
+//! on many threads, and folded in the order in which they were chosen, so that a search of so many runs from a seed is
+//! the same whatever the threads. What a state is, is told by
+//! [`Watcher::abstraction`](crate::situations::Watcher::abstraction).
 
 mod plan;
 mod search;
@@ -94,7 +95,8 @@ pub struct Progress {
     pub elapsed: Duration,
 }
 
-/// Explores, and tells the observer how far it is and all that was found so far. When `interrupted` becomes true, the generation that is under way is finished and counted.
+/// Explores, and tells the observer how far it is and all that was found so far. When `interrupted` becomes true, the
+/// generation that is under way is finished and counted.
 pub fn explore(
     exploration: &Exploration<'_>,
     interrupted: &AtomicBool,

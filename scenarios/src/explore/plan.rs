@@ -1,8 +1,9 @@
 //! Plans of faults as material: taken apart into strikes, changed, and put together again.
 //!
-//! A *strike* is what begins and ends together: a cut and its mending, a hold and its release, an impairment and its end, or one action that ends by itself.
-//! Every change stays within what a scenario may do: disks that are damaged stay those that the budget admits, clocks get no
-//! rate and no step that the scenario has not drawn, and all faults begin during `time.chaos`.
+//! A *strike* is what begins and ends together: a cut and its mending, a hold and its release, an impairment and its
+//! end, or one action that ends by itself. Every change stays within what a scenario may do: disks that are damaged
+//! stay those that the budget admits, clocks get no rate and no step that the scenario has not drawn, and all faults
+//! begin during `time.chaos`.
 
 use simulator::{CutId, Duration, FaultAction, Held, NodeId, OneWay, PlannedFault, Stream, Target, Time};
 

@@ -1,7 +1,8 @@
 //! What to run next: the strategies.
 //!
-//! A search gives candidates in *generations* of fixed size, all of them drawn before any is judged, and learns from them in
-//! their order. So what it tries depends on its first seed and on what the runs did, never on who ran them how fast.
+//! A search gives candidates in *generations* of fixed size, all of them drawn before any is judged, and learns from
+//! them in their order. So what it tries depends on its first seed and on what the runs did, never on who ran them how
+//! fast.
 
 use super::plan::{self, Bounds, Strike};
 use crate::nemesis;
@@ -25,9 +26,9 @@ const DEPTH: u64 = 6;
 pub enum Strategy {
     /// Seeds, one after the other.
     Random,
-    /// Few strikes, at random times: most bugs need a few events in the right order, and the fewer there are the likelier is any
-    /// given order of them. After the probabilistic concurrency testing of Burckhardt et al. (2010), whose priority changes
-    /// are here messages that are held, and strikes of the scenario.
+    /// Few strikes, at random times: most bugs need a few events in the right order, and the fewer there are the
+    /// likelier is any given order of them. After the probabilistic concurrency testing of Burckhardt et al. (2010),
+    /// whose priority changes are here messages that are held, and strikes of the scenario.
     Pct,
     /// Runs that reached states which no run before had reached are kept, and their faults changed.
     Coverage,
@@ -233,7 +234,8 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The plan that a seed draws, and what may be changed of it; `None` where it draws no scenario that fits the overrides.
+/// The plan that a seed draws, and what may be changed of it; `None` where it draws no scenario that fits the
+/// overrides.
 fn drawn(scenario: &Scenario, seed: u64) -> Option<(Vec<PlannedFault>, Bounds)> {
     let scenario = swarm::resolve(scenario, seed).ok()?;
     let draw = Draw::new(&scenario, seed);

@@ -110,8 +110,8 @@ fn a_plan_that_is_taken_apart_and_put_together_does_the_same() {
     }
 }
 
-/// Whatever is changed: clocks keep the rates that were drawn, disks are damaged only where they were, faults begin in time, every
-/// cut is mended, and the plan fits the world.
+/// Whatever is changed: clocks keep the rates that were drawn, disks are damaged only where they were, faults begin in
+/// time, every cut is mended, and the plan fits the world.
 #[test]
 fn changed_plans_stay_within_what_the_scenario_may_do() {
     let mut changed = 0;

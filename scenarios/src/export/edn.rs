@@ -1,9 +1,9 @@
-//! What the clients saw of one key, as Jepsen records it: a map for each invocation and each completion, in real-time order, with
-//! the true time in nanoseconds and its place in the history.
+//! What the clients saw of one key, as Jepsen records it: a map for each invocation and each completion, in real-time
+//! order, with the true time in nanoseconds and its place in the history.
 //!
-//! A compare-and-set that found another value is a `:fail`, as Jepsen has it: whoever reads the file back knows that it did not
-//! happen, and no more that another value was there. An append is an `:append`. Values are texts; a key without one reads as
-//! the empty text.
+//! A compare-and-set that found another value is a `:fail`, as Jepsen has it: whoever reads the file back knows that it
+//! did not happen, and no more that another value was there. An append is an `:append`. Values are texts; a key without
+//! one reads as the empty text.
 
 use super::ExportError;
 use crate::timeline::{Timeline, operations};
@@ -35,7 +35,8 @@ pub fn write(timeline: &Timeline<'_>, key: Option<&str>, out: &mut dyn Write) ->
     Ok(())
 }
 
-/// Calls of an instant come before its returns, for operations that touch overlap; but a client's own return before its next call.
+/// Calls of an instant come before its returns, for operations that touch overlap; but a client's own return before its
+/// next call.
 fn call_phase(end: Option<&(u64, u8)>, call: u64) -> u8 {
     match end {
         Some((time, phase)) if *time == call => phase + 1,

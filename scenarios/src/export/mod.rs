@@ -1,8 +1,8 @@
 //! A trace in the formats of other tools.
 //!
-//! Owns the list of formats and the way to each; one file beside this for each format that is more than the trace's own lines.
-//! All that are more than a line for each event are written from a [`Timeline`], so that they tell what the page tells; a line of CSV
-//! needs its event alone, so a trace of any length passes through.
+//! Owns the list of formats and the way to each; one file beside this for each format that is more than the trace's own
+//! lines. All that are more than a line for each event are written from a [`Timeline`], so that they tell what the page
+//! tells; a line of CSV needs its event alone, so a trace of any length passes through.
 
 mod csv;
 mod edn;

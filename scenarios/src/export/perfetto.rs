@@ -1,8 +1,9 @@
 //! Chrome's trace events, as ui.perfetto.dev shows them: a process for each node and client, and one for the faults.
 //!
-//! The rules of the viewer that shape this: slices of one thread must not overlap, so what nodes are is slices, and what may overlap
-//! (faults, syncs, operations) is asynchronous; an arrow binds to slices, so a message has a short slice at either end. Slices of
-//! one instant are laid one after another, [`SHORT`] each. Times are microseconds with three decimals.
+//! The rules of the viewer that shape this: slices of one thread must not overlap, so what nodes are is slices, and
+//! what may overlap (faults, syncs, operations) is asynchronous; an arrow binds to slices, so a message has a short
+//! slice at either end. Slices of one instant are laid one after another, [`SHORT`] each. Times are microseconds with
+//! three decimals.
 
 use crate::timeline::operations::{self, Outcome};
 use crate::timeline::state::{self, NodeState, Tells};

@@ -1,7 +1,7 @@
 //! A log with vector clocks, as ShiViz reads it: the pattern of a line, a blank line, one line for each event.
 //!
-//! The clocks follow from the causes: an arrival has seen what the sender had seen when it sent. What happens at no node and no
-//! client has no clock and is left out.
+//! The clocks follow from the causes: an arrival has seen what the sender had seen when it sent. What happens at no
+//! node and no client has no clock and is left out.
 
 use crate::timeline::Timeline;
 use std::io::{self, Write};

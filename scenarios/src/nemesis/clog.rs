@@ -50,7 +50,8 @@ impl Planner<'_> {
         self.add_end(until, FaultAction::Release { id });
     }
 
-    /// Some of the nodes, one after another in random order, as long as faults strike; then they are released in another random order.
+    /// Some of the nodes, one after another in random order, as long as faults strike; then they are released in
+    /// another random order.
     pub(super) fn swizzle_clog(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
         let mut nodes: Vec<u16> = (0..self.draw.all_nodes()).collect();
         self.stream.shuffle(&mut nodes);

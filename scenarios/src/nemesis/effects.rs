@@ -1,8 +1,8 @@
 //! Which `[[fault]]` of a scenario had an effect in a run.
 //!
-//! That something was planned, or even done, is no effect: a cut must stop a message, a crash at a disk operation must come to
-//! that operation. Cuts, holds and impairments are told from each other by their names; of other kinds it is known which strikes could do
-//! something, and whether effects of their class were counted in the run.
+//! That something was planned, or even done, is no effect: a cut must stop a message, a crash at a disk operation must
+//! come to that operation. Cuts, holds and impairments are told from each other by their names; of other kinds it is
+//! known which strikes could do something, and whether effects of their class were counted in the run.
 
 use simulator::{ClientOf, CutId, DiskFault, Exposure, FaultAction, FaultClass, Process, World};
 use std::collections::BTreeSet;

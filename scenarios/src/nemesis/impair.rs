@@ -7,8 +7,8 @@ use crate::scenario::{DurationRange, Impaired, Impairment};
 use simulator::{Duration, FaultAction, Latency, Ratio, Time};
 
 impl Planner<'_> {
-    /// Plans one strike. Where several links are named each is an impairment of its own, so that shrinking may leave some out; they end
-    /// together.
+    /// Plans one strike. Where several links are named each is an impairment of its own, so that shrinking may leave
+    /// some out; they end together.
     pub(super) fn impair(&mut self, at: Time, lasts: DurationRange, links: &Impaired, by: &Impairment) {
         let until = at + self.span(lasts);
         let by = simulator::Impairment {

@@ -14,7 +14,8 @@ pub struct Shape {
 }
 
 impl Shape {
-    /// The nodes in `order` fall apart as `split` says. `size` is the size of the first of two groups, where it is drawn.
+    /// The nodes in `order` fall apart as `split` says. `size` is the size of the first of two groups, where it is
+    /// drawn.
     pub fn new(split: Split, order: &[u16], size: usize) -> Self {
         let half = order.len() / 2;
         match split {

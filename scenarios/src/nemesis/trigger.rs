@@ -1,7 +1,7 @@
 //! Faults that wait for a situation: when one is reached, they strike as a planned fault of that moment would, or end.
 //!
-//! Owns which strikes are due when. Noticing situations is for the watcher, applying strikes for whoever drives the run. Each
-//! trigger draws from a stream of its own.
+//! Owns which strikes are due when. Noticing situations is for the watcher, applying strikes for whoever drives the
+//! run. Each trigger draws from a stream of its own.
 
 use super::until::{Lasting, end_of};
 use super::{Origin, Planner};

@@ -18,8 +18,8 @@ pub(super) struct Lasting {
     pub over: Option<Time>,
 }
 
-/// What ends a strike that hit this node, if it hit one, and when it is over by itself. `rates` are the drifts that clocks have from the
-/// start. `None` for what does not last.
+/// What ends a strike that hit this node, if it hit one, and when it is over by itself. `rates` are the drifts that
+/// clocks have from the start. `None` for what does not last.
 pub(super) fn end_of(
     action: &FaultAction,
     node: Option<NodeId>,

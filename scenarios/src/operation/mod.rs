@@ -1,5 +1,5 @@
-//! What clients and operators ask for, and what they are told: the vocabulary of all workloads. A system turns an operation into a
-//! request of its own, and says what its response means.
+//! What clients and operators ask for, and what they are told: the vocabulary of all workloads. A system turns an
+//! operation into a request of its own, and says what its response means.
 
 pub mod objects;
 mod store;

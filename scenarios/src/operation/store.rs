@@ -1,7 +1,9 @@
-//! A state machine that carries out what clients ask for, each operation once: what a replicated system of one's own can replicate.
+//! A state machine that carries out what clients ask for, each operation once: what a replicated system of one's own
+//! can replicate.
 //!
-//! Owns the map of texts, the other [objects](super::objects), and for each session the number and the reply of its latest operation. It
-//! reads no clock and draws no number, so replicas that apply the same commands in the same order hold the same.
+//! Owns the map of texts, the other [objects](super::objects), and for each session the number and the reply of its
+//! latest operation. It reads no clock and draws no number, so replicas that apply the same commands in the same order
+//! hold the same.
 
 use super::objects::{Call, Object};
 use super::{Key, Operation, Reply, Value};
@@ -35,8 +37,9 @@ impl Command {
     }
 }
 
-/// An operation in encodings that do not say of themselves what they hold, such as that of [`Records`](crate::records::Records): there is no
-/// way back to an [`Operation`], whose JSON names it within its fields.
+/// An operation in encodings that do not say of themselves what they hold, such as that of
+/// [`Records`](crate::records::Records): there is no way back to an [`Operation`], whose JSON names it within its
+/// fields.
 mod compact {
     use super::{Call, Key, Operation, Value};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -103,8 +106,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Carries a command out, unless it was before: then this is the reply that it got. `None` if its session has gone on to a later
-    /// operation, so that nobody waits for a reply.
+    /// Carries a command out, unless it was before: then this is the reply that it got. `None` if its session has gone
+    /// on to a later operation, so that nobody waits for a reply.
     pub fn apply(&mut self, command: &Command) -> Option<Reply> {
         if let Some((latest, reply)) = self.sessions.get(&command.session) {
             match command.sequence.cmp(latest) {

@@ -1,9 +1,10 @@
 //! What is left to do until a cluster has recovered, and whether it becomes less.
 //!
-//! All of it is bounded and counted in one direction, each at its best so far: operations that clients are still to be served,
-//! entries of the log as it was when the faults ended that a node has not got, not applied, or does not know to be committed,
-//! bytes of a snapshot that is under way. So what moves for ever without coming any nearer is no progress. What clients have added to
-//! the log since then counts where less of it is left than when it was last looked at.
+//! All of it is bounded and counted in one direction, each at its best so far: operations that clients are still to be
+//! served, entries of the log as it was when the faults ended that a node has not got, not applied, or does not know to
+//! be committed, bytes of a snapshot that is under way. So what moves for ever without coming any nearer is no
+//! progress. What clients have added to the log since then counts where less of it is left than when it was last looked
+//! at.
 
 use crate::system::System;
 use crate::workloads::WorldOf;

@@ -9,9 +9,9 @@ use crate::workloads::operator::Operator;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
 use std::collections::BTreeSet;
 
-/// Which nodes never come back, and what keeps them: a random set without which the others can go on. Those that were down when
-/// the faults ended come first: who dies in the middle of something, and is never seen again, leaves more behind than who had
-/// long been idle.
+/// Which nodes never come back, and what keeps them: a random set without which the others can go on. Those that were
+/// down when the faults ended come first: who dies in the middle of something, and is never seen again, leaves more
+/// behind than who had long been idle.
 pub fn losses<S: System>(
     system: &S,
     world: &WorldOf<S>,

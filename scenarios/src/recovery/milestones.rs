@@ -100,9 +100,9 @@ const OPERATIONS: u64 = 8;
 const LOOKS: u64 = 4;
 
 impl Progress {
-    /// At the end of the faults. Members that are far behind have `allowance` more; nothing takes longer than `time.settle` and
-    /// that. But nobody is judged by less than what elections and operations may take at the latencies and sync times of the
-    /// scenario, and whoever is on the way has more time: see [`Progress::goes_on`].
+    /// At the end of the faults. Members that are far behind have `allowance` more; nothing takes longer than
+    /// `time.settle` and that. But nobody is judged by less than what elections and operations may take at the
+    /// latencies and sync times of the scenario, and whoever is on the way has more time: see [`Progress::goes_on`].
     pub fn new<S: System>(
         system: &S,
         scenario: &Scenario,
@@ -152,8 +152,8 @@ impl Progress {
         }
     }
 
-    /// A deadline has come. Whether the cluster is still on its way, so that the deadline moves: what was left of the work has
-    /// become less within the time that the slowest links, disks and clients of the run need for a part of it.
+    /// A deadline has come. Whether the cluster is still on its way, so that the deadline moves: what was left of the
+    /// work has become less within the time that the slowest links, disks and clients of the run need for a part of it.
     pub fn goes_on<S: System>(
         &mut self,
         system: &S,
@@ -210,8 +210,8 @@ impl Progress {
         is_reached
     }
 
-    /// The next milestone that is missed, and when. When each has been reached, but they do not hold all at once, what is left is to
-    /// converge again.
+    /// The next milestone that is missed, and when. When each has been reached, but they do not hold all at once, what
+    /// is left is to converge again.
     pub fn next_deadline(&self) -> (Milestone, Time) {
         let open = Milestone::ALL
             .into_iter()
@@ -222,8 +222,8 @@ impl Progress {
     }
 }
 
-/// By when every node that is up has come to its next timer. A clock that was set back makes a node wait longer for a leader that it has
-/// heard of, and ignore candidates meanwhile; it goes by its own clock, and does not know better.
+/// By when every node that is up has come to its next timer. A clock that was set back makes a node wait longer for a
+/// leader that it has heard of, and ignore candidates meanwhile; it goes by its own clock, and does not know better.
 fn elections_begin_by<S: System>(system: &S, world: &WorldOf<S>) -> Time {
     let timer = |id: NodeId| {
         let deadline = system.waits_until(world.process(id)?)?;

@@ -1,8 +1,8 @@
 //! A run that stands still at a moment, from which it may go on in many ways.
 //!
-//! The world, the checkers and what they have seen are cloned; chance is another from there on (`World::reseed`), and the plan of
-//! faults stays. So one moment has as many futures as there are numbers, and how many of them fail says what that moment has
-//! decided already.
+//! The world, the checkers and what they have seen are cloned; chance is another from there on (`World::reseed`), and
+//! the plan of faults stays. So one moment has as many futures as there are numbers, and how many of them fail says
+//! what that moment has decided already.
 
 use super::judgement::Judgement;
 use super::runner::runner;
@@ -39,10 +39,12 @@ pub(super) struct Begun<'a, S: System> {
 }
 
 impl<'a> Fork<'a> {
-    /// A run before its first event. `draw` is what the seed draws of the scenario, which is the one that the seed runs: [`swarm::resolve`](crate::swarm::resolve).
+    /// A run before its first event. `draw` is what the seed draws of the scenario, which is the one that the seed
+    /// runs: [`swarm::resolve`](crate::swarm::resolve).
     ///
     /// # Errors
-    /// The failure of a run that fails before anything happens, and one that is inconclusive for a system whose nodes cannot be copied.
+    /// The failure of a run that fails before anything happens, and one that is inconclusive for a system whose nodes
+    /// cannot be copied.
     pub fn new(
         scenario: &'a Scenario,
         draw: &'a Draw,
@@ -67,8 +69,8 @@ impl<'a> Fork<'a> {
         )
     }
 
-    /// A run on a course of its own before its first event: a capsule's. `draw` is what a run of its scenario draws, with the course's own
-    /// damageable nodes.
+    /// A run on a course of its own before its first event: a capsule's. `draw` is what a run of its scenario draws,
+    /// with the course's own damageable nodes.
     ///
     /// # Errors
     /// As [`new`](Self::new), and of a course that does not fit its scenario.
@@ -121,8 +123,8 @@ impl<'a> Fork<'a> {
         self.run.advance(to)
     }
 
-    /// How one of its futures fails, if it does so until a true time. Futures of the same number are the same. What clients have
-    /// seen by then is held against the model only with `judge`, for that takes its time.
+    /// How one of its futures fails, if it does so until a true time. Futures of the same number are the same. What
+    /// clients have seen by then is held against the model only with `judge`, for that takes its time.
     pub fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
         self.run.future(number, until, judge)
     }

@@ -1,7 +1,7 @@
 //! What the run makes of its clients' history: held once against the scenario's model, and told as it is.
 //!
-//! Owns the one judgement of a run. The failure, the trace, and through it `explain`, the page and the exports say what came of it
-//! here; nobody judges again.
+//! Owns the one judgement of a run. The failure, the trace, and through it `explain`, the page and the exports say what
+//! came of it here; nobody judges again.
 
 use super::LINEARIZABLE;
 use crate::scenario::Model;

@@ -125,8 +125,8 @@ impl<S: System> Run<'_, S> {
         while let Some(step) = self.world.step_until(self.faults_end) {
             self.stepped(&step)?;
         }
-        // So do those that have stopped of their own accord: whoever is down already cannot be kept down, and what its log says
-        // counts too.
+        // So do those that have stopped of their own accord: whoever is down already cannot be kept down, and what its
+        // log says counts too.
         let is_away = |world: &WorldOf<S>, node| !world.is_up(node) && !world.is_retired(node);
         while self.world.nodes().any(|node| is_away(&self.world, node))
             && let Some(step) = self.world.step_until(self.faults_end + BACK_WITHIN)
@@ -197,8 +197,8 @@ impl<S: System> Run<'_, S> {
     }
 }
 
-/// Whether a step can have brought the cluster closer to its recovery: nodes become alike by a message, a sync or what they have
-/// applied, and clients are through with their share at a timer of their own.
+/// Whether a step can have brought the cluster closer to its recovery: nodes become alike by a message, a sync or what
+/// they have applied, and clients are through with their share at a timer of their own.
 fn may_recover(step: &Step) -> bool {
     matches!(
         step.kind,

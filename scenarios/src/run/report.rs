@@ -36,8 +36,8 @@ pub struct RunReport {
     pub effective: Vec<bool>,
     /// How often each situation was reached.
     pub situations: Situations,
-    /// When after the faults the cluster reached each [`Milestone`](crate::recovery::Milestone): in thousandths of the longest
-    /// election timeout, rounded up, and 0 where it did not.
+    /// When after the faults the cluster reached each [`Milestone`](crate::recovery::Milestone): in thousandths of the
+    /// longest election timeout, rounded up, and 0 where it did not.
     pub recovered: [u64; 4],
     /// Events handled.
     pub events: u64,

@@ -1,7 +1,8 @@
-//! The systems of this program as what runs them: one step from a scenario, which names its system, to code that was made for it.
+//! The systems of this program as what runs them: one step from a scenario, which names its system, to code that was
+//! made for it.
 //!
-//! Whatever is above a run (sweeps, shrinking, capsules, the command line) knows no system's types; one call through a table leads to
-//! a run, and everything within one is made for its system.
+//! Whatever is above a run (sweeps, shrinking, capsules, the command line) knows no system's types; one call through a
+//! table leads to a run, and everything within one is made for its system.
 
 use super::fork::{Begun, Forked};
 use super::{Given, RunOptions, RunReport, Steering, carry_out, prepared};
@@ -44,8 +45,8 @@ impl<S: System> Runner for Of<S> {
 
 static RUNNERS: RwLock<Vec<(&'static str, &'static dyn Runner)>> = RwLock::new(Vec::new());
 
-/// Makes a system known to this program under its name; the first one is the default. A second system of the same name is not taken:
-/// what is known of the first is given.
+/// Makes a system known to this program under its name; the first one is the default. A second system of the same name
+/// is not taken: what is known of the first is given.
 pub fn register<S: System>(system: S) -> &'static Info {
     let mut runners = RUNNERS.write().unwrap_or_else(PoisonError::into_inner);
     let info = system::register(&system);

@@ -1,4 +1,5 @@
-//! Who gets to see what nodes tell of themselves: the properties, the situations, and the check of what clients are told.
+//! Who gets to see what nodes tell of themselves: the properties, the situations, and the check of what clients are
+//! told.
 
 use crate::situations::{Sign, Situation, Watcher};
 use crate::system::Tell;

@@ -272,7 +272,8 @@ impl<S: System> Run<'_, S> {
         Err(Box::new(failure))
     }
 
-    /// In what the states of two nodes differ, as a sentence. Nothing is said of nodes that have not applied the same entries.
+    /// In what the states of two nodes differ, as a sentence. Nothing is said of nodes that have not applied the same
+    /// entries.
     fn difference(&self, nodes: &[u32]) -> Option<String> {
         const SHOWN_MAX: usize = 3;
         let &[one, other] = nodes else { return None };
@@ -311,7 +312,8 @@ impl<S: System> Run<'_, S> {
         recorded.find(|one| one.command == command).map(|one| one.event)
     }
 
-    /// Tells in the trace why the run did not pass: which event was judged and whom it is about, or that it is no event's doing.
+    /// Tells in the trace why the run did not pass: which event was judged and whom it is about, or that it is no
+    /// event's doing.
     pub(super) fn tell(&mut self, failure: &Failure) {
         let Failure {
             property,

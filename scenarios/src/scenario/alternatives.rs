@@ -1,10 +1,12 @@
 //! Lists in place of single values: each seed draws one of them, from a stream that is named after the setting.
 //!
-//! The settings whose type is a [`Choice`](super::Choice) keep their list themselves. For all others a list means several scenarios
-//! of one text, and a seed gets its own by [`Scenario::of_seed`]. Every combination is read once, so that none can turn out to
-//! contradict itself in the middle of a sweep; a system's own settings, which nothing is held against, need no combinations.
+//! The settings whose type is a [`Choice`](super::Choice) keep their list themselves. For all others a list means
+//! several scenarios of one text, and a seed gets its own by [`Scenario::of_seed`]. Every combination is read once, so
+//! that none can turn out to contradict itself in the middle of a sweep; a system's own settings, which nothing is held
+//! against, need no combinations.
 //!
-//! Owns finding the lists, checking their combinations and drawing. Leaves to others: which keys may be lists (`section.rs`).
+//! Owns finding the lists, checking their combinations and drawing. Leaves to others: which keys may be lists
+//! (`section.rs`).
 
 use super::document::{self, Node, Table, Value};
 use super::error::Misfit;
@@ -24,8 +26,8 @@ const MAX_COMBINATIONS: usize = 4_096;
 pub struct Alternatives {
     /// The dotted path of the setting, as overrides write it: `network.queue`, `fault.0.max_down`.
     pub path: String,
-    /// The values as they are written in TOML, in the order of the file; at least one. One that is listed twice is drawn twice as
-    /// often.
+    /// The values as they are written in TOML, in the order of the file; at least one. One that is listed twice is
+    /// drawn twice as often.
     pub options: Vec<String>,
     /// The same as values, for a setting that the system declares; empty for all others.
     pub(super) values: Vec<SettingValue>,
@@ -41,8 +43,8 @@ impl Alternatives {
 /// Where the reader notes lists that stand for one value: their paths.
 pub(super) type Lists = Rc<RefCell<Vec<String>>>;
 
-/// Reads a document in which lists may stand for single values. What comes back has the first value of each list, and the lists
-/// beside it.
+/// Reads a document in which lists may stand for single values. What comes back has the first value of each list, and
+/// the lists beside it.
 pub(super) fn read(document: &mut Table, known: &Known) -> Result<Scenario> {
     let lists = Lists::default();
     watch(document, &lists);
@@ -153,7 +155,8 @@ impl Scenario {
     /// The scenario that a seed runs, with one value of each list; it draws nothing for a swarm.
     ///
     /// # Errors
-    /// Never for a scenario that was parsed: every combination has been read. A value that was built by hand may be refused.
+    /// Never for a scenario that was parsed: every combination has been read. A value that was built by hand may be
+    /// refused.
     pub fn of_seed(&self, seed: u64) -> std::result::Result<Cow<'_, Self>, ScenarioError> {
         if self.alternatives.is_empty() {
             return Ok(Cow::Borrowed(self));

@@ -1,7 +1,8 @@
 //! `[[node]]`: settings that some nodes have apart from the others.
 //!
-//! What a system declares, each of its nodes may have in its own way: a node with a window of one message in a cluster of wide ones, say.
-//! Settings that every system has (`election`, `heartbeat`) are those of the whole cluster, because properties and recovery go by them.
+//! What a system declares, each of its nodes may have in its own way: a node with a window of one message in a cluster
+//! of wide ones, say. Settings that every system has (`election`, `heartbeat`) are those of the whole cluster, because
+//! properties and recovery go by them.
 
 use super::document::{Mark, Value};
 use super::error::Misfit;

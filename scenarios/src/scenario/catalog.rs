@@ -1,5 +1,5 @@
-//! Scenarios that come with a system, embedded in the binary. They are written in the users' format and are read by the users' path;
-//! nothing about them is special but that they can be named without a path.
+//! Scenarios that come with a system, embedded in the binary. They are written in the users' format and are read by the
+//! users' path; nothing about them is special but that they can be named without a path.
 
 use super::{document, read, section::Section};
 
@@ -33,8 +33,8 @@ macro_rules! files {
     ($($name:literal),+ $(,)?) => { &[$(($name, include_str!(concat!("../../catalog/", $name, ".toml")))),+] };
 }
 
-/// Scenarios for any system, name and text of each, from the gentlest to the harshest: the files of `catalog/`. They ask for nothing that only
-/// some systems have, and destroy nothing that a disk has vouched for.
+/// Scenarios for any system, name and text of each, from the gentlest to the harshest: the files of `catalog/`. They
+/// ask for nothing that only some systems have, and destroy nothing that a disk has vouched for.
 pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "calm",
     "bad-network",

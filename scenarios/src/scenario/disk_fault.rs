@@ -3,7 +3,8 @@
 use super::fault::Target;
 use super::spec::DurationRange;
 
-/// The kinds that strike disks. Those without a target destroy durable data: they strike the nodes that `[budget]` admits.
+/// The kinds that strike disks. Those without a target destroy durable data: they strike the nodes that `[budget]`
+/// admits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskKind {
     /// `disk-error`: every sync of one node fails with an I/O error.

@@ -174,8 +174,8 @@ pub enum Problem {
         /// All words allowed.
         known: Vec<String>,
     },
-    /// A list that is empty, too long or repeats itself where it must not; a text that is not formed as it must be; values
-    /// that contradict each other.
+    /// A list that is empty, too long or repeats itself where it must not; a text that is not formed as it must be;
+    /// values that contradict each other.
     #[error("{what}")]
     Unfit {
         /// The problem, with the values.

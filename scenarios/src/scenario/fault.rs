@@ -1,7 +1,7 @@
 //! What a `[[fault]]` says: a kind with its own settings, and when it strikes.
 //!
-//! Owns the types. Leaves to others: reading them (`read_fault.rs`), and turning them into a plan of timed actions for a
-//! seed (whoever runs the scenario).
+//! Owns the types. Leaves to others: reading them (`read_fault.rs`), and turning them into a plan of timed actions for
+//! a seed (whoever runs the scenario).
 
 use super::disk_fault::DiskKind;
 use super::flips::Flips;
@@ -20,7 +20,8 @@ pub struct Fault {
     /// `fires`: in how many of the runs it has an effect.
     pub fires: Fires,
     /// `until`: the situation that ends it, on whichever node, if `for` is not over sooner; only for kinds that
-    /// [may end early](FaultKind::may_end_early). With it, `for` may be left out: then the fault lasts as long as faults do.
+    /// [may end early](FaultKind::may_end_early). With it, `for` may be left out: then the fault lasts as long as
+    /// faults do.
     pub until: Option<&'static str>,
 }
 
@@ -44,8 +45,9 @@ pub enum When {
         /// Nanoseconds after the start of the run.
         ns: u64,
     },
-    /// `every = "2s..4s"`: throughout `time.chaos`; each pause, the first one included, is drawn from the range. 1 ms to 1 h.
-    /// Pauses are counted from strike to strike, so a fault that lasts longer than the pause overlaps with itself.
+    /// `every = "2s..4s"`: throughout `time.chaos`; each pause, the first one included, is drawn from the range. 1 ms
+    /// to 1 h. Pauses are counted from strike to strike, so a fault that lasts longer than the pause overlaps with
+    /// itself.
     Every(DurationRange),
     /// `when = "leader-elected"`: as often as a situation is reached during `time.chaos`, within limits.
     Reached(Trigger),
@@ -73,10 +75,12 @@ pub enum FaultKind {
         lasts: DurationRange,
         /// `split`: who still reaches whom; default `random`.
         split: Split,
-        /// `clients`: whether each client falls into a group at random as well; default false (clients reach every node).
+        /// `clients`: whether each client falls into a group at random as well; default false (clients reach every
+        /// node).
         clients: bool,
     },
-    /// `cut-clients`: some of the clients, at least one, are cut off from some of the nodes, at least one; both at random.
+    /// `cut-clients`: some of the clients, at least one, are cut off from some of the nodes, at least one; both at
+    /// random.
     CutClients {
         /// `for`: until the links mend; 1 us to 1 h.
         lasts: DurationRange,
@@ -96,8 +100,8 @@ pub enum FaultKind {
         lasts: DurationRange,
         /// `clients`: whether the node is cut from the clients too; default false.
         clients: bool,
-        /// `keeps`: how many of the other nodes it still reaches, both ways; who they are is drawn when it strikes; 0 to 6;
-        /// default 0.
+        /// `keeps`: how many of the other nodes it still reaches, both ways; who they are is drawn when it strikes; 0
+        /// to 6; default 0.
         keeps: u32,
     },
     /// `one-way`: one node is cut in one direction only.
@@ -149,7 +153,8 @@ pub enum FaultKind {
         target: Target,
         /// `side`: whether what it sends, what it receives, or both is held; default `out`.
         side: Side,
-        /// `message`: only messages of this kind, one of [`Known::message_kinds`](super::Known::message_kinds); default: every kind.
+        /// `message`: only messages of this kind, one of [`Known::message_kinds`](super::Known::message_kinds);
+        /// default: every kind.
         message: Option<&'static str>,
         /// `skip`: so many that would fit pass first, 0 to 1,000,000; default 0.
         skip: u32,
@@ -210,17 +215,18 @@ pub enum FaultKind {
         /// `for`: time until the restart, drawn for each node; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `crash-at-disk`: one node crashes at one of its next disk operations, between it and the one before or in its middle.
+    /// `crash-at-disk`: one node crashes at one of its next disk operations, between it and the one before or in its
+    /// middle.
     CrashAtDisk {
         /// `target`: which node; default `any`.
         target: Target,
         /// `for`: time until the restart; 1 us to 1 h.
         lasts: DurationRange,
-        /// `within`: how many of the next operations it may be, each as likely, 1 to 100,000; default 20. Operations are writes, the
-        /// starts of syncs, and their completions.
+        /// `within`: how many of the next operations it may be, each as likely, 1 to 100,000; default 20. Operations
+        /// are writes, the starts of syncs, and their completions.
         within: u32,
-        /// `middle`: how often it is in the middle of one (ppm): a part of the write, a sync under way, a completion that nobody is
-        /// told of; default 50%.
+        /// `middle`: how often it is in the middle of one (ppm): a part of the write, a sync under way, a completion
+        /// that nobody is told of; default 50%.
         middle_ppm: u32,
     },
     /// `crash-loop`: one node crashes, and crashes again each time that it has started.
@@ -241,8 +247,8 @@ pub enum FaultKind {
         /// `identity`: under which name the node comes back; default `new`.
         identity: Identity,
     },
-    /// `upgrade`: each node in turn stops and starts with other settings: those of `[cluster]` with some flipped, and at the next
-    /// strike those of `[cluster]` again.
+    /// `upgrade`: each node in turn stops and starts with other settings: those of `[cluster]` with some flipped, and
+    /// at the next strike those of `[cluster]` again.
     Upgrade {
         /// `for`: how long each is down; 1 us to 1 h.
         lasts: DurationRange,
@@ -406,8 +412,8 @@ impl FaultKind {
         }
     }
 
-    /// How many nodes may be down at once while a `crash` strikes a cluster of `nodes`, where the scenario does not say:
-    /// half of them, rounded down, but at least one. (With 4 nodes this takes the quorum away for a while.)
+    /// How many nodes may be down at once while a `crash` strikes a cluster of `nodes`, where the scenario does not
+    /// say: half of them, rounded down, but at least one. (With 4 nodes this takes the quorum away for a while.)
     pub fn max_down_of(max_down: Option<u32>, nodes: u32) -> u32 {
         max_down.unwrap_or((nodes / 2).max(1))
     }
@@ -472,7 +478,8 @@ pub enum Side {
 /// Under which name a node whose disk is gone comes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Identity {
-    /// `new`: a spare takes its place, when the operator has removed the old name and added the spare's; the old one never returns.
+    /// `new`: a spare takes its place, when the operator has removed the old name and added the spare's; the old one
+    /// never returns.
     New,
     /// `old`: its own, told that its disk is new: it gets the log, and never votes again.
     Old,

@@ -1,8 +1,8 @@
 //! `[time]` and `[recovery]`, and whether a cluster can keep the bounds that they set.
 //!
-//! A bound that no cluster could keep would make every run of the scenario fail, whatever the code under test does. What is
-//! certain to be so is refused here, with the reason; a bound that is merely tight is for the run to see to. So is a combination in
-//! which Raft itself promises no progress.
+//! A bound that no cluster could keep would make every run of the scenario fail, whatever the code under test does.
+//! What is certain to be so is refused here, with the reason; a bound that is merely tight is for the run to see to. So
+//! is a combination in which Raft itself promises no progress.
 
 use super::Result;
 use super::document::{Mark, Value};
@@ -39,7 +39,8 @@ pub fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()
     ))
 }
 
-/// Refuses a cluster whose nodes stand for election together, again and again: their timeouts must differ by more than a request for votes takes.
+/// Refuses a cluster whose nodes stand for election together, again and again: their timeouts must differ by more than
+/// a request for votes takes.
 fn apart_enough(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
     if pace.chance_ppm >= CHANCE_MIN {
         return Ok(());
@@ -56,9 +57,9 @@ fn apart_enough(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()>
     ))
 }
 
-/// Refuses members that are removed in a cluster that has neither pre-vote nor the quorum check all the time: a server that misses its
-/// removal hears from no leader any more, stands for election again and again and deposes whoever leads (Raft thesis, section 4.2.3).
-/// A scenario that expects such a failure may have it.
+/// Refuses members that are removed in a cluster that has neither pre-vote nor the quorum check all the time: a server
+/// that misses its removal hears from no leader any more, stands for election again and again and deposes whoever leads
+/// (Raft thesis, section 4.2.3). A scenario that expects such a failure may have it.
 pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
     let Some(removes) = read.who_removes() else {
         return Ok(());
@@ -125,7 +126,8 @@ pub struct Removals<'a> {
 }
 
 impl Removals<'_> {
-    /// What makes a setting be off on some node at some time, if anything does: the place of the fault that flips it, and words.
+    /// What makes a setting be off on some node at some time, if anything does: the place of the fault that flips it,
+    /// and words.
     fn who_switches_off(&self, flip: Flip, key: &str, is_on: bool) -> Option<(Option<usize>, String)> {
         let flips = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { flips, .. } if flips.has(flip));
         if let Some(index) = self.faults.iter().position(flips) {

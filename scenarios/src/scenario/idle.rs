@@ -1,7 +1,7 @@
 //! What a scenario switches on although nothing can come of it, whatever a seed draws.
 //!
-//! Says only what is certain: a fault or a setting that is merely unlikely to have an effect is for a sweep to notice. Each rule
-//! names the means that are missing, so that the remedy is to add them.
+//! Says only what is certain: a fault or a setting that is merely unlikely to have an effect is for a sweep to notice.
+//! Each rule names the means that are missing, so that the remedy is to add them.
 
 use super::fault::{Fault, FaultKind, Split, Thaw, When};
 use super::flips::Flip;

@@ -33,12 +33,13 @@ pub enum Impaired {
 /// By what links are worse than usual; at least one of these is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Impairment {
-    /// `loss`: share of messages (ppm) that are lost beside those that the network loses; default 0. Connections of clients lose none.
+    /// `loss`: share of messages (ppm) that are lost beside those that the network loses; default 0. Connections of
+    /// clients lose none.
     pub loss_ppm: u32,
     /// `latency`: what is added to the latency of each message; up to 10 min; default 0.
     pub latency: DurationRange,
-    /// `bandwidth`: bytes per second that each direction of a link carries, 64 B to 1,024 MiB; `None`, written "off", is the default: no
-    /// bound. What waits is bounded by `network.queue` and `network.queue_bytes`.
+    /// `bandwidth`: bytes per second that each direction of a link carries, 64 B to 1,024 MiB; `None`, written "off",
+    /// is the default: no bound. What waits is bounded by `network.queue` and `network.queue_bytes`.
     pub bandwidth: Option<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! The keys of `[network]` that make links unlike each other, bound what they carry and damage it: type, reading, writing.
+//! The keys of `[network]` that make links unlike each other, bound what they carry and damage it: type, reading,
+//! writing.
 
 use super::Result;
 use super::read::{MINUTE, SECOND, WHOLE};
@@ -18,11 +19,13 @@ pub struct Links {
     pub huge_ppm: u32,
     /// `huge_max`: the longest such delay, up to 10 min; the shortest is the largest usual latency; default 1 min.
     pub huge_max_ns: u64,
-    /// `bandwidth`: bytes per second that a link carries, 64 B to 1,024 MiB; `None`, written "off", is the default: no bound.
+    /// `bandwidth`: bytes per second that a link carries, 64 B to 1,024 MiB; `None`, written "off", is the default: no
+    /// bound.
     pub bandwidth: Option<u64>,
     /// `queue`: how many messages wait on a link at most where there is a bandwidth, 1 to 1,000,000; default 1,000.
     pub queue: u32,
-    /// `queue_bytes`: how many bytes wait on a link at most where there is a bandwidth, 64 B to 1,024 MiB; default 1 MiB.
+    /// `queue_bytes`: how many bytes wait on a link at most where there is a bandwidth, 64 B to 1,024 MiB; default 1
+    /// MiB.
     pub queue_bytes: u64,
     /// `corrupt`: share of messages (ppm) whose frame has bits flipped or its end cut off on the way; default 0.
     pub corrupt_ppm: u32,

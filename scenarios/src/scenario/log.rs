@@ -1,8 +1,9 @@
-//! The settings that replicated logs with a leader have in common: keys of `[cluster]`, offered to every system that is one.
+//! The settings that replicated logs with a leader have in common: keys of `[cluster]`, offered to every system that is
+//! one.
 //!
-//! A system says in [`System::settings`](crate::system::System::settings) which of them it has. What a swarm draws of them depends on
-//! each other (`swarm/masks.rs`), and so does what the reader refuses (`feasible.rs`, `read_cluster.rs`): that is why the engine knows
-//! these by name, and no other setting.
+//! A system says in [`System::settings`](crate::system::System::settings) which of them it has. What a swarm draws of
+//! them depends on each other (`swarm/masks.rs`), and so does what the reader refuses (`feasible.rs`,
+//! `read_cluster.rs`): that is why the engine knows these by name, and no other setting.
 
 use super::read::{KIB, MIB, MILLISECOND, MINUTE, WHOLE};
 use super::setting::{Setting, SettingValue, Settings};
@@ -183,10 +184,12 @@ pub const ALL: &[Setting] = &[
     CODEC,
 ];
 
-/// Those that the reader holds against each other, or against other parts of a scenario: of lists of them every combination is read.
+/// Those that the reader holds against each other, or against other parts of a scenario: of lists of them every
+/// combination is read.
 pub(super) const RELATED: [&str; 4] = [PRE_VOTE.name, CHECK_QUORUM.name, LEASE.name, PRIORITIES.name];
 
-/// What a scenario sets of these, as far as other parts of it depend on that. What the system does not have is as it is by default.
+/// What a scenario sets of these, as far as other parts of it depend on that. What the system does not have is as it is
+/// by default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRules {
     /// Whether all nodes have [`PRE_VOTE`] on.

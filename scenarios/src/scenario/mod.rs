@@ -24,9 +24,9 @@
 //! ```
 //!
 //! The reader's path is the data's path: text → `document` (a tree with places, overrides applied) → `read`,
-//! `read_cluster` and `read_fault` (sections, through the typed access of `section`) → `spec` and `fault` (the types) → `write` (back to text).
-//! This module owns the format and depends on nothing else of the project: names that only the rest knows, of properties
-//! and fault classes, come in as [`Known`]. It draws nothing and runs nothing.
+//! `read_cluster` and `read_fault` (sections, through the typed access of `section`) → `spec` and `fault` (the types) →
+//! `write` (back to text). This module owns the format and depends on nothing else of the project: names that only the
+//! rest knows, of properties and fault classes, come in as [`Known`]. It draws nothing and runs nothing.
 
 mod alternatives;
 mod apart;
@@ -144,8 +144,8 @@ impl Eq for Known {}
 /// Reads and checks a scenario. `source_name` is what errors call it: the path of the file, or the built-in's name.
 ///
 /// `overrides` are applied to the document before it is checked, in order: a dotted path (`cluster.nodes`,
-/// `workload.mix.read`, `fault.0.every`) and a value, which is read as TOML where it is TOML (`5`, `true`, `[1, 4]`) and
-/// is a text otherwise (`2s..4s`).
+/// `workload.mix.read`, `fault.0.every`) and a value, which is read as TOML where it is TOML (`5`, `true`, `[1, 4]`)
+/// and is a text otherwise (`2s..4s`).
 ///
 /// # Errors
 ///

@@ -1,7 +1,7 @@
 //! Nodes and links that a fault names: groups of nodes, and single links.
 //!
-//! Owns the types, reading and writing them, and which nodes they part. A scenario has at most [`NODES_MAX`] nodes, so a set of them
-//! is a mask.
+//! Owns the types, reading and writing them, and which nodes they part. A scenario has at most [`NODES_MAX`] nodes, so
+//! a set of them is a mask.
 
 use super::Result;
 use super::document::Mark;
@@ -13,8 +13,8 @@ use std::fmt;
 /// Most nodes of a cluster, spares included.
 pub(super) const NODES_MAX: usize = 10;
 
-/// Groups of nodes, written `"n0 n1 n2 | n3"`: two nodes hear each other when they are in a group together. A node may be in several
-/// groups; those that no group names are in one more group together.
+/// Groups of nodes, written `"n0 n1 n2 | n3"`: two nodes hear each other when they are in a group together. A node may
+/// be in several groups; those that no group names are in one more group together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Groups {
     /// A mask for each group; bit 0 is node 0.

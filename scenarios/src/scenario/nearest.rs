@@ -3,9 +3,9 @@
 /// Longest word for which a suggestion is looked for: the measure is quadratic, and no key is nearly as long.
 const MAX_WORD: usize = 64;
 
-/// The nearest of `known` to `word` by edit distance (insertions, deletions, substitutions, swaps of neighbours), ignoring
-/// case. Of several the first that starts with the same letter wins, or else the first. `None` if even that one differs in
-/// more than a third of the longer word's letters.
+/// The nearest of `known` to `word` by edit distance (insertions, deletions, substitutions, swaps of neighbours),
+/// ignoring case. Of several the first that starts with the same letter wins, or else the first. `None` if even that
+/// one differs in more than a third of the longer word's letters.
 pub fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     if word.len() > MAX_WORD {
         return None;

@@ -1,6 +1,6 @@
-//! How fast a cluster can be at its slowest, once the faults have ended: what elections and operations take under the latencies,
-//! sync times and timeouts of a scenario. Bounds on recovery are held against this, so that none is judged by that no cluster
-//! could keep.
+//! How fast a cluster can be at its slowest, once the faults have ended: what elections and operations take under the
+//! latencies, sync times and timeouts of a scenario. Bounds on recovery are held against this, so that none is judged
+//! by that no cluster could keep.
 //!
 //! Integers only; times in nanoseconds.
 
@@ -10,7 +10,8 @@ use super::spec::{Cluster, Disk, DurationRange, Network, Scenario, Workload};
 /// Least and most that things take in the second phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pace {
-    /// One election, from the last word of a leader to the first of the next: the longest timeout, the votes, their writes.
+    /// One election, from the last word of a leader to the first of the next: the longest timeout, the votes, their
+    /// writes.
     pub election_ns: u64,
     /// So many elections that all of them come to nothing with a chance below one in a million.
     pub elections_ns: u64,
@@ -68,8 +69,8 @@ impl Pace {
         }
     }
 
-    /// How long a serving client waits for an answer at most before it asks another node: long enough for all that may be before
-    /// its operation in the log.
+    /// How long a serving client waits for an answer at most before it asks another node: long enough for all that may
+    /// be before its operation in the log.
     pub fn patience_ns(&self, workload: &Workload) -> u64 {
         const LONGEST: u64 = 60_000_000_000;
         (workload.timeout_ns / 4).max(self.operation_ns).max(LONGEST)
@@ -83,8 +84,9 @@ impl Pace {
 
 const WHOLE: u64 = 1_000_000;
 
-/// The chance that an election ends with a leader, in parts per million. It does not when a second candidate stands up while the first
-/// one's request is under way: the others' timeouts, drawn over `spread`, must all lie `split` behind the first.
+/// The chance that an election ends with a leader, in parts per million. It does not when a second candidate stands up
+/// while the first one's request is under way: the others' timeouts, drawn over `spread`, must all lie `split` behind
+/// the first.
 fn chance(split: u64, spread: u64, voters: u64) -> u64 {
     let free = u128::from(spread.saturating_sub(split)) * u128::from(WHOLE) / u128::from(spread.max(1));
     let free = u64::try_from(free).unwrap_or(0);

@@ -96,7 +96,8 @@ pub enum QuantityError {
 /// Longest integer or fractional part that is looked at: 18 digits times the largest unit stay far inside an `i128`.
 const MAX_DIGITS: usize = 18;
 
-/// Reads one quantity, in the family's smallest unit. A leading minus is accepted here and refused by the caller's bounds.
+/// Reads one quantity, in the family's smallest unit. A leading minus is accepted here and refused by the caller's
+/// bounds.
 pub fn parse(family: &'static Family, text: &str) -> Result<i128, QuantityError> {
     let trimmed = text.trim();
     let unsigned = trimmed.strip_prefix('-').unwrap_or(trimmed);
@@ -147,8 +148,8 @@ pub fn parse_range(family: &'static Family, text: &str) -> Result<(i128, i128), 
     Ok((parse(family, first)?, parse(family, second)?))
 }
 
-/// Writes a quantity so that [`parse`] gives it back: in the largest unit that needs at most three decimals, or none for
-/// minutes, hours and sizes.
+/// Writes a quantity so that [`parse`] gives it back: in the largest unit that needs at most three decimals, or none
+/// for minutes, hours and sizes.
 pub fn format(family: &'static Family, value: i128) -> String {
     if value == 0 {
         return format!("0{}", family.zero_unit);

@@ -1,6 +1,8 @@
-//! From a document to a [`Scenario`]: every section with its keys, defaults and bounds, and what must hold between them.
+//! From a document to a [`Scenario`]: every section with its keys, defaults and bounds, and what must hold between
+//! them.
 //!
-//! Owns all sections except the cluster (`read_cluster.rs`), who gives it orders (`read_operator.rs`) and the faults (`read_fault.rs`). Leaves the checks of a single value to `section.rs`.
+//! Owns all sections except the cluster (`read_cluster.rs`), who gives it orders (`read_operator.rs`) and the faults
+//! (`read_fault.rs`). Leaves the checks of a single value to `section.rs`.
 
 use super::document::{Mark, Node, Table, Value};
 use super::error::{Misfit, Problem, shown};

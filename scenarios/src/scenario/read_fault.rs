@@ -1,4 +1,5 @@
-//! From one `[[fault]]` to a [`Fault`]: which keys belong to which kind, when a fault strikes, and what several kinds share.
+//! From one `[[fault]]` to a [`Fault`]: which keys belong to which kind, when a fault strikes, and what several kinds
+//! share.
 //!
 //! The settings of each kind are read in the modules below, one for each domain.
 

@@ -1,8 +1,8 @@
 //! What becomes of the rates of `[expect]` when an override changes what a swarm draws from.
 //!
-//! The rates that a file names are those of its own share and classes. Under another share they are scaled to what they are at least, if
-//! nothing that is expected needs more than three classes to be on, or off. Of other classes nothing is known: whoever draws from
-//! those says himself what must come about.
+//! The rates that a file names are those of its own share and classes. Under another share they are scaled to what they
+//! are at least, if nothing that is expected needs more than three classes to be on, or off. Of other classes nothing
+//! is known: whoever draws from those says himself what must come about.
 
 use super::rate::{Expected, Rate};
 use super::read::WHOLE;

@@ -1,8 +1,9 @@
 //! The format as data: every key with its form, bounds and default, found by watching the reader at work.
 //!
-//! The strict reader is the only list of keys that there is. [`keys`] has it read a document in which every section and every kind
-//! of fault is present, while each access through `section.rs` notes what was asked for; so a key that is read cannot be missing
-//! here, and one that is not read cannot be in it. [`json_schema`] writes the same as a JSON Schema (draft 2020-12), for editors.
+//! The strict reader is the only list of keys that there is. [`keys`] has it read a document in which every section and
+//! every kind of fault is present, while each access through `section.rs` notes what was asked for; so a key that is
+//! read cannot be missing here, and one that is not read cannot be in it. [`json_schema`] writes the same as a JSON
+//! Schema (draft 2020-12), for editors.
 
 use super::document::{self, Entry, Node, Table, Value};
 use super::error::Problem;
@@ -223,7 +224,8 @@ fn renamed(noted: &Record, from: &str, to: &str, record: &Record) {
     record.borrow_mut().extend(renamed);
 }
 
-/// Reads a `[[fault]]` of a kind in each way in which it can strike; what it lacks is taken from the reader's own example.
+/// Reads a `[[fault]]` of a kind in each way in which it can strike; what it lacks is taken from the reader's own
+/// example.
 fn fault(kind: &str, head: &str, known: &Known, record: &Record) {
     for strikes in ["at = \"1s\"", "every = \"1s\"", "when = \"leader-elected\""] {
         let mut text = format!("{head}[[fault]]\nkind = \"{kind}\"\n{strikes}\n");

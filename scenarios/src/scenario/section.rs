@@ -1,7 +1,8 @@
-//! Typed access to one table of a scenario: a key with its default and its bounds in, a checked value or a [`Misfit`] out.
+//! Typed access to one table of a scenario: a key with its default and its bounds in, a checked value or a [`Misfit`]
+//! out.
 //!
-//! Owns the checks that are the same for every key: unknown keys, types, units, bounds, lists of choices. Which keys there
-//! are, and what they must be to each other, is said in `read.rs` and `read_fault.rs`.
+//! Owns the checks that are the same for every key: unknown keys, types, units, bounds, lists of choices. Which keys
+//! there are, and what they must be to each other, is said in `read.rs` and `read_fault.rs`.
 
 use super::document::{Mark, Node, Table, Value};
 use super::error::{Misfit, Problem, shown};
@@ -196,8 +197,8 @@ impl<'d> Section<'d> {
         self.word_or(key, default, known, "", |_, _, _| None)
     }
 
-    /// One of `known` words, or a text that `other` knows to read: `None` if it is none of its kind. `example`, if there is one, is
-    /// such a text.
+    /// One of `known` words, or a text that `other` knows to read: `None` if it is none of its kind. `example`, if
+    /// there is one, is such a text.
     pub fn word_or<T: Copy + PartialEq>(
         &self,
         key: &str,
@@ -385,7 +386,8 @@ impl<'d> Section<'d> {
         }
     }
 
-    /// Whether each seed may have settings of its own in this section: what a sweep must show is the same for all of them.
+    /// Whether each seed may have settings of its own in this section: what a sweep must show is the same for all of
+    /// them.
     fn may_be_list(&self) -> bool {
         !self.prefix.starts_with("expect.") && !self.prefix.starts_with("swarm.")
     }

@@ -1,9 +1,11 @@
-//! Settings of a system: the keys of `[system]`, and those of `[cluster]` that only some systems have, each declared once.
+//! Settings of a system: the keys of `[system]`, and those of `[cluster]` that only some systems have, each declared
+//! once.
 //!
-//! A [`Setting`] gives its name, what it does, its bounds and its default, and the values that a swarm draws. From that one declaration come
-//! the reader and the writer, `--set system.NAME=VALUE`, lists of values (each seed draws one, from a stream that is named after the
-//! setting), the swarm's draw, what shrinking tries, the schema and `squall list settings`. The system asks for the value by the same
-//! name: [`Cluster::flag`](crate::system::Cluster::flag) and its like. What replicated logs have in common is declared in
+//! A [`Setting`] gives its name, what it does, its bounds and its default, and the values that a swarm draws. From that
+//! one declaration come the reader and the writer, `--set system.NAME=VALUE`, lists of values (each seed draws one,
+//! from a stream that is named after the setting), the swarm's draw, what shrinking tries, the schema and
+//! `squall list settings`. The system asks for the value by the same name:
+//! [`Cluster::flag`](crate::system::Cluster::flag) and its like. What replicated logs have in common is declared in
 //! [`log`](super::log).
 
 use super::error::Misfit;
@@ -22,7 +24,8 @@ pub struct Setting {
     form: Form,
     default: SettingValue,
     drawn: &'static [SettingValue],
-    /// For a key of `[cluster]`: how many draws of the stream `setup` come before the one that chooses from a list of its values.
+    /// For a key of `[cluster]`: how many draws of the stream `setup` come before the one that chooses from a list of
+    /// its values.
     in_cluster: Option<u32>,
 }
 
@@ -149,8 +152,8 @@ impl Setting {
         Self { drawn: values, ..self }
     }
 
-    /// The same as a key of `[cluster]`, of whose values a list is drawn from by the draw number `place` of the stream `setup`: the
-    /// seeds of scenarios that are older than the streams of settings go on to mean what they did.
+    /// The same as a key of `[cluster]`, of whose values a list is drawn from by the draw number `place` of the stream
+    /// `setup`: the seeds of scenarios that are older than the streams of settings go on to mean what they did.
     pub(super) const fn in_cluster(self, place: u32) -> Self {
         Self {
             in_cluster: Some(place),

@@ -45,7 +45,8 @@ pub struct Scenario {
     pub workload: Workload,
     /// `[operator]`: who changes the membership and moves the leadership; `None` if the file has no such section.
     pub operator: Option<Operator>,
-    /// `[[operator]]` with `at`: orders at given times, in the order of the file; at most [`MAX_ORDERS`](super::MAX_ORDERS).
+    /// `[[operator]]` with `at`: orders at given times, in the order of the file; at most
+    /// [`MAX_ORDERS`](super::MAX_ORDERS).
     pub orders: Vec<ScriptedOrder>,
     /// `[[fault]]`, in the order of the file; at most [`MAX_FAULTS`](super::MAX_FAULTS).
     pub faults: Vec<Fault>,
@@ -55,21 +56,22 @@ pub struct Scenario {
     pub expect: Expect,
     /// `[swarm]`: that each seed draws a scenario of its own from this one; `None` if the file has no such section.
     pub swarm: Option<Swarm>,
-    /// The lists that stand for single values, in the order in which they are read; the value of each field is the first of its list.
-    /// See [`Scenario::of_seed`].
+    /// The lists that stand for single values, in the order in which they are read; the value of each field is the
+    /// first of its list. See [`Scenario::of_seed`].
     pub alternatives: Vec<Alternatives>,
 }
 
 impl Scenario {
-    /// Lets the faults end at another time (ns). Orders that would be given later fall away, and so does an operator who gives none.
+    /// Lets the faults end at another time (ns). Orders that would be given later fall away, and so does an operator
+    /// who gives none.
     pub fn end_faults_at(&mut self, chaos_ns: u64) {
         self.time.chaos_ns = chaos_ns;
         self.operator = self.operator.filter(|operator| operator.every.min_ns < chaos_ns);
         self.orders.retain(|scripted| scripted.at_ns < chaos_ns);
     }
 
-    /// The smallest number of voters that a run can have, which so many nodes found: what the operator leaves, and one less by each
-    /// order at a given time that may take one away.
+    /// The smallest number of voters that a run can have, which so many nodes found: what the operator leaves, and one
+    /// less by each order at a given time that may take one away.
     pub fn fewest_voters(&self, founders: u32) -> u32 {
         let at_random = self.operator.map_or(u32::MAX, |operator| operator.min_voters);
         let sets = self.orders.iter().filter_map(|scripted| match &scripted.order {
@@ -86,12 +88,12 @@ impl Scenario {
 /// `[recovery]`: what the second phase of a run is like, in which faults have ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Recovery {
-    /// `lasting`: what keeps some nodes, drawn for each seed and never so many that the others have no quorum, from ever coming
-    /// back; default `none`: all nodes come back.
+    /// `lasting`: what keeps some nodes, drawn for each seed and never so many that the others have no quorum, from
+    /// ever coming back; default `none`: all nodes come back.
     pub lasting: Lasting,
-    /// `elect`: within how many election timeouts, of the longest that `cluster.election` gives, a node must lead; 1 to 100,000;
-    /// default 20. All four are counted from the end of the faults, and `time.settle` bounds them;
-    /// none counts for less than [`Pace`](super::Pace) allows for, and the last three move on while what is left becomes less.
+    /// `elect`: within how many election timeouts, of the longest that `cluster.election` gives, a node must lead; 1 to
+    /// 100,000; default 20. All four are counted from the end of the faults, and `time.settle` bounds them; none counts
+    /// for less than [`Pace`](super::Pace) allows for, and the last three move on while what is left becomes less.
     pub elect: u32,
     /// `converge`: likewise, until all members are in the leader's state; default 40.
     pub converge: u32,
@@ -121,7 +123,8 @@ pub struct Swarm {
     pub share_ppm: u32,
     /// `classes`: the classes that may be on; `None`, the default, for all that there are.
     pub classes: Option<Vec<String>>,
-    /// The overrides that [`parse`](super::parse) was given, apart from those of `[swarm]`: they are applied to what is drawn.
+    /// The overrides that [`parse`](super::parse) was given, apart from those of `[swarm]`: they are applied to what is
+    /// drawn.
     pub overrides: Vec<(String, String)>,
 }
 
@@ -130,16 +133,16 @@ pub struct Swarm {
 pub struct Cluster {
     /// `nodes`: voting members at the start, 1 to 7; default 3. They have the numbers from 0 on.
     pub nodes: Choice<u32>,
-    /// `spares`: nodes beyond `nodes` that run and are no members at first, 0 to 4; default 0. They have the numbers after
-    /// the members'. The largest choices of `nodes` and `spares` together are at most 10.
+    /// `spares`: nodes beyond `nodes` that run and are no members at first, 0 to 4; default 0. They have the numbers
+    /// after the members'. The largest choices of `nodes` and `spares` together are at most 10.
     pub spares: Choice<u32>,
     /// `election`: the election timeout, drawn anew for each wait; 1 ms to 60 s; default 150 ms to 300 ms.
     pub election: DurationRange,
     /// `heartbeat`: pause between a leader's heartbeats; 1 ms to 10 s and shorter than the shortest election timeout;
     /// default 50 ms.
     pub heartbeat_ns: u64,
-    /// `apply`: how long the state machine takes for what it is given at once, drawn each time; up to 10 s; default 0: it applies
-    /// at once. Ends with `time.chaos`.
+    /// `apply`: how long the state machine takes for what it is given at once, drawn each time; up to 10 s; default 0:
+    /// it applies at once. Ends with `time.chaos`.
     pub apply: DurationRange,
 }
 
@@ -148,12 +151,14 @@ pub struct Cluster {
 pub struct Timing {
     /// `chaos`: how long the faults strike while clients work, from the start of the run; 100 ms to 1 h; default 20 s.
     pub chaos_ns: u64,
-    /// `settle`: after everything has healed, the time within which the cluster must elect a leader, converge and serve, or be on
-    /// its way; 100 ms to 10 min, and no less than one election and one operation may take; default 10 s, or twice that.
+    /// `settle`: after everything has healed, the time within which the cluster must elect a leader, converge and
+    /// serve, or be on its way; 100 ms to 10 min, and no less than one election and one operation may take; default 10
+    /// s, or twice that.
     pub settle_ns: u64,
     /// `max_events`: after so many events a run breaks off as inconclusive; default 200 million.
     pub max_events: u32,
-    /// `max_time`: after so much true time a run breaks off as inconclusive, whatever it waits for; 1 s to 24 h; default 4 h.
+    /// `max_time`: after so much true time a run breaks off as inconclusive, whatever it waits for; 1 s to 24 h;
+    /// default 4 h.
     pub max_time_ns: u64,
 }
 
@@ -187,8 +192,9 @@ pub struct Network {
     pub reorder_delay_ns: u64,
     /// `client_latency`: the one-way delay between a client and a node; up to 1 min; default 1 ms to 5 ms.
     pub client_latency: DurationRange,
-    /// `clients`: whether clients speak with nodes over `connections` (in order, and each message once or, where a cut or a crash breaks
-    /// the connection, not at all) or by `datagrams`, which suffer all that messages between nodes do; default: as the system does.
+    /// `clients`: whether clients speak with nodes over `connections` (in order, and each message once or, where a cut
+    /// or a crash breaks the connection, not at all) or by `datagrams`, which suffer all that messages between nodes
+    /// do; default: as the system does.
     pub client_connections: bool,
     /// What makes links unlike each other.
     pub links: Links,
@@ -204,27 +210,28 @@ pub struct Disk {
     /// `slow_max`: the longest slow sync; not below the longest usual one, up to 1 min; default ten times the longest
     /// usual sync, or 1 min if that is less.
     pub slow_max_ns: u64,
-    /// `lost`: at a crash, the share of unsynced writes (ppm) that vanish; default 50%. `lost` and `torn` together are at
-    /// most 100%; what remains is kept as if it had been synced.
+    /// `lost`: at a crash, the share of unsynced writes (ppm) that vanish; default 50%. `lost` and `torn` together are
+    /// at most 100%; what remains is kept as if it had been synced.
     pub lost_ppm: u32,
     /// `torn`: at a crash, the share of unsynced writes (ppm) of which only a part remains; default 0.
     pub torn_ppm: u32,
-    /// `reorder`: the share of crashes (ppm) that find the disk reordering its unsynced writes: then a later one may be kept
-    /// though an earlier one is lost; default 0, each crash keeps a beginning of them.
+    /// `reorder`: the share of crashes (ppm) that find the disk reordering its unsynced writes: then a later one may be
+    /// kept though an earlier one is lost; default 0, each crash keeps a beginning of them.
     pub reorder_ppm: u32,
-    /// `error`: share of syncs (ppm) that fail with an I/O error: what they cover is kept, lost or torn as at a crash; default
-    /// 0.
+    /// `error`: share of syncs (ppm) that fail with an I/O error: what they cover is kept, lost or torn as at a crash;
+    /// default 0.
     pub error_ppm: u32,
     /// `rot_age`: only what has been durable for so long, and was followed by something durable, decays or is hit by a
     /// misdirected write; up to 1 min; default 1 s. A service that notes how far its file is durable needs some time to
     /// do so, and must have it: damage that nothing vouches against cannot be told from a torn write.
     pub rot_age_ns: u64,
-    /// `distrust`: whether the nodes whose disks may be damaged (see `[budget]`) take each restart for one after which the
-    /// disk may have forgotten what it was told to keep: they never vote again; default false.
+    /// `distrust`: whether the nodes whose disks may be damaged (see `[budget]`) take each restart for one after which
+    /// the disk may have forgotten what it was told to keep: they never vote again; default false.
     pub distrust: bool,
 }
 
-/// `[budget]`: how much of the cluster's durable data the faults may destroy: by lying syncs, rot and misdirected writes.
+/// `[budget]`: how much of the cluster's durable data the faults may destroy: by lying syncs, rot and misdirected
+/// writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budget {
     /// `damage`: whose; default `minority`.
@@ -269,8 +276,8 @@ pub struct Workload {
     pub operations: Choice<u32>,
     /// `value_bytes`: the size of a written value, 1 B to 64 KiB; default 8 B.
     pub value_bytes: Choice<u64>,
-    /// `sticky`: whether a client stays with the node that it started with instead of following redirects to the leader;
-    /// default false.
+    /// `sticky`: whether a client stays with the node that it started with instead of following redirects to the
+    /// leader; default false.
     pub sticky: Choice<bool>,
 }
 
@@ -301,7 +308,8 @@ pub enum Model {
     Bank,
     /// `lock`: locks with fencing tokens, and what they protect.
     Lock,
-    /// `orders`: orders that move along a table of legal transitions; `keys` is the number of orders that are open at a time.
+    /// `orders`: orders that move along a table of legal transitions; `keys` is the number of orders that are open at a
+    /// time.
     Orders,
 }
 
@@ -380,13 +388,13 @@ pub struct Operator {
     /// `min_voters`: no order asks for fewer voters, 1 to 10 and at most as many as the smallest choices of
     /// `cluster.nodes` and `cluster.spares` together; default 1.
     pub min_voters: u32,
-    /// `timeout`: how long an order may take before the operator gives it up and its outcome is unknown; 1 ms to 10 min;
-    /// default 2 s.
+    /// `timeout`: how long an order may take before the operator gives it up and its outcome is unknown; 1 ms to 10
+    /// min; default 2 s.
     pub timeout_ns: u64,
 }
 
-/// `[[operator]]` with `at`: an operator with one order, who gives it at its time and again until it is carried out, at the latest
-/// until `time.chaos` is over. Each is somebody else: orders at the same time meet each other.
+/// `[[operator]]` with `at`: an operator with one order, who gives it at its time and again until it is carried out, at
+/// the latest until `time.chaos` is over. Each is somebody else: orders at the same time meet each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScriptedOrder {
     /// `at`: when it is first given (ns); less than `time.chaos`.
@@ -467,21 +475,22 @@ impl OrderMix {
 pub struct Expect {
     /// `properties`: names of the properties to check, in the order written; default: all that the caller knows.
     pub properties: Vec<String>,
-    /// `fired`: fault classes that must fire over a sweep, each in how many of the runs at least; `None` if the file names none.
-    /// What it switches on must have an effect all the same.
+    /// `fired`: fault classes that must fire over a sweep, each in how many of the runs at least; `None` if the file
+    /// names none. What it switches on must have an effect all the same.
     pub fired: Option<Vec<Expected>>,
     /// `reach`: situations that must be reached over a sweep, each in how many of the runs at least; default: none.
     pub reach: Vec<Expected>,
-    /// `never`: situations that no run may reach from `never_from` to its end; default: none. A run that reaches one breaks off as
-    /// a safety violation.
+    /// `never`: situations that no run may reach from `never_from` to its end; default: none. A run that reaches one
+    /// breaks off as a safety violation.
     pub never: Vec<String>,
-    /// `never_from`: from which true time on (ns), up to 1 h; by default from when the first fault with `at` or `every` can strike,
-    /// so that what a cluster does to find its first leader does not count, and from the start where there is no such fault.
+    /// `never_from`: from which true time on (ns), up to 1 h; by default from when the first fault with `at` or `every`
+    /// can strike, so that what a cluster does to find its first leader does not count, and from the start where there
+    /// is no such fault.
     pub never_from_ns: u64,
     /// `verdict`: how every run should end; default `pass`.
     pub verdict: Verdict,
-    /// `online`: whether what clients are told is judged while the run goes on, which then stops at the first answer that nothing
-    /// explains; default true. Otherwise it is judged at the end.
+    /// `online`: whether what clients are told is judged while the run goes on, which then stops at the first answer
+    /// that nothing explains; default true. Otherwise it is judged at the end.
     pub online: bool,
 }
 
@@ -498,9 +507,11 @@ pub enum Verdict {
     Inconclusive,
 }
 
-/// A count, a flag, a size or a setting that can be "off", for which a scenario gives one value or a list; each seed draws one from the list.
+/// A count, a flag, a size or a setting that can be "off", for which a scenario gives one value or a list; each seed
+/// draws one from the list.
 ///
-/// Never empty, and at most [`MAX_CHOICES`](super::MAX_CHOICES) long. A value that is listed twice is drawn twice as often.
+/// Never empty, and at most [`MAX_CHOICES`](super::MAX_CHOICES) long. A value that is listed twice is drawn twice as
+/// often.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choice<T> {
     options: Vec<T>,

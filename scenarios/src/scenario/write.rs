@@ -11,8 +11,8 @@ use super::{OFF, SCHEMA, setting};
 use std::fmt::{Display, Write};
 
 impl Scenario {
-    /// The scenario as a file that [`parse`](super::parse) reads back to an equal value. Comments of the file that it came
-    /// from are gone, and defaults are spelled out.
+    /// The scenario as a file that [`parse`](super::parse) reads back to an equal value. Comments of the file that it
+    /// came from are gone, and defaults are spelled out.
     pub fn to_toml(&self) -> String {
         let mut out = Writer::new(&self.alternatives);
         out.text("schema", SCHEMA);

@@ -173,8 +173,8 @@ fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
 
 /// Without a node; those after it take the numbers below theirs.
 ///
-/// None where that might make a failure of its own: where nodes never come back, or where a majority of what is left may lose
-/// its data.
+/// None where that might make a failure of its own: where nodes never come back, or where a majority of what is left
+/// may lose its data.
 pub(super) fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
     let draw = Draw::new(&capsule.scenario, 0);
     if draw.all_nodes() <= 1 || !capsule.course.losses.is_empty() {

@@ -1,4 +1,5 @@
-//! What can be taken away from a capsule or made simpler in it: one pass each, in the order in which a search goes through them.
+//! What can be taken away from a capsule or made simpler in it: one pass each, in the order in which a search goes
+//! through them.
 
 use super::change::{
     decisions, faults, lists, merged_clients, operations, span_of, with_decisions, without_client, without_decisions,
@@ -30,8 +31,8 @@ pub(super) enum Cuts {
         candidates: fn(&Capsule) -> Vec<Capsule>,
         /// How many sets of fresh decisions are tried too: none, or at least so many.
         fresh: u64,
-        /// How much larger the capsule may become, in tenths of an event and less than that: 1 for changes that make something
-        /// plainer, more for those which let others succeed that come later.
+        /// How much larger the capsule may become, in tenths of an event and less than that: 1 for changes that make
+        /// something plainer, more for those which let others succeed that come later.
         slack: u64,
     },
     /// Other decisions.
@@ -248,9 +249,10 @@ fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Crashes that waited for a situation come at a disk operation instead of at a time. In a capsule such a crash stands at an instant,
-/// behind the very events that brought it about; whatever is cut before makes them come at another time, and the crash miss them. At the
-/// next disk operation after a time it strikes as before where little is changed, and the same write where much is.
+/// Crashes that waited for a situation come at a disk operation instead of at a time. In a capsule such a crash stands
+/// at an instant, behind the very events that brought it about; whatever is cut before makes them come at another time,
+/// and the crash miss them. At the next disk operation after a time it strikes as before where little is changed, and
+/// the same write where much is.
 fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
     let is_exact = |strike: &Strike| strike.after > 0 && matches!(strike.action, FaultAction::Crash { .. });
     let Some(index) = capsule.course.faults.iter().rposition(is_exact) else {

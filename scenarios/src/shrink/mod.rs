@@ -1,17 +1,18 @@
 //! From a capsule to the smallest one that fails in the same way.
 //!
-//! Owns the search: what is tried in which order, and what counts as smaller. `cuts` and `settings` say what can be taken away or made
-//! simpler, `change` how a capsule is changed, `pool` tries many candidates at once.
+//! Owns the search: what is tried in which order, and what counts as smaller. `cuts` and `settings` say what can be
+//! taken away or made simpler, `change` how a capsule is changed, `pool` tries many candidates at once.
 //!
 //! Lists (faults, operations, decisions) are cut by delta debugging (Zeller and Hildebrandt, "Simplifying and isolating
-//! failure-inducing input", 2002): large pieces first, then halves of them down to single items. Clients and nodes are removed one by
-//! one, settings go back to their defaults, spans are halved. A candidate is tried with the decisions that the capsule has and,
-//! because whatever is taken away shifts what chance meets, with fresh ones; those that turn out not to matter go later.
+//! failure-inducing input", 2002): large pieces first, then halves of them down to single items. Clients and nodes are
+//! removed one by one, settings go back to their defaults, spans are halved. A candidate is tried with the decisions
+//! that the capsule has and, because whatever is taken away shifts what chance meets, with fresh ones; those that turn
+//! out not to matter go later.
 //!
-//! A candidate counts if its run fails with the signature of the original and it is smaller. Of the candidates of one round the
-//! first that counts is taken, whichever was tried first by the clock; so for a number of attempts the result is always the same, and
-//! depends on the machine only where time ends the search. The time that a cluster has to recover is never cut: a bound that
-//! is too short makes failures of its own.
+//! A candidate counts if its run fails with the signature of the original and it is smaller. Of the candidates of one
+//! round the first that counts is taken, whichever was tried first by the clock; so for a number of attempts the result
+//! is always the same, and depends on the machine only where time ends the search. The time that a cluster has to
+//! recover is never cut: a bound that is too short makes failures of its own.
 
 mod change;
 mod cuts;
@@ -167,8 +168,8 @@ pub fn shrink(
     })
 }
 
-/// The same, with the faults' end right after the run's where the failure came before it: nothing that happened is changed, and an
-/// attempt that does not fail is over sooner.
+/// The same, with the faults' end right after the run's where the failure came before it: nothing that happened is
+/// changed, and an attempt that does not fail is over sooner.
 fn without_the_rest(mut capsule: Capsule) -> Capsule {
     let end = cuts::end_of(&capsule).max(cuts::CHAOS_MIN);
     let chaos = end.min(capsule.scenario.time.chaos_ns);
@@ -176,7 +177,8 @@ fn without_the_rest(mut capsule: Capsule) -> Capsule {
     capsule
 }
 
-/// What a capsule costs to be understood, in tenths of an event. Faults and operations are what a reader has to hold in mind.
+/// What a capsule costs to be understood, in tenths of an event. Faults and operations are what a reader has to hold in
+/// mind.
 pub(crate) fn cost(size: &Size) -> u64 {
     let Size {
         nodes,
@@ -322,7 +324,8 @@ impl Search<'_> {
         }
     }
 
-    /// Takes the first candidate that counts, first with its own decisions, then with fresh ones; gives what it came with.
+    /// Takes the first candidate that counts, first with its own decisions, then with fresh ones; gives what it came
+    /// with.
     fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
         let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
         let mut variants: Vec<Variant> = capsules.iter().cloned().map(Variant::own).collect();

@@ -47,7 +47,8 @@ impl Variant {
     }
 }
 
-/// Runs a candidate, for at most so many events if that is said, and makes of it a capsule of what really happened: what did not come about is not in it.
+/// Runs a candidate, for at most so many events if that is said, and makes of it a capsule of what really happened:
+/// what did not come about is not in it.
 ///
 /// # Errors
 /// The failure's message when the run breaks off before its first event; none when it passes.

@@ -1,5 +1,5 @@
-//! Settings of a capsule's scenario: plainer ones, those under which less has to happen before the failure, and those under which less
-//! happens meanwhile. None of them takes from a cluster what it needs to recover.
+//! Settings of a capsule's scenario: plainer ones, those under which less has to happen before the failure, and those
+//! under which less happens meanwhile. None of them takes from a cluster what it needs to recover.
 
 use super::cuts::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
@@ -37,7 +37,8 @@ pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
 /// How far away clients that ask seldom are, in nanoseconds.
 const FAR: u64 = 50_000_000;
 
-/// Clients that are far away, so that one which is refused again and again asks less often; heartbeats as seldom as elections allow.
+/// Clients that are far away, so that one which is refused again and again asks less often; heartbeats as seldom as
+/// elections allow.
 pub(super) fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
     if capsule.scenario.network.client_latency.max_ns < FAR {

@@ -1,9 +1,10 @@
-//! What a cluster's state is like, as one number: the same for states that differ only in what a search should not tell apart.
+//! What a cluster's state is like, as one number: the same for states that differ only in what a search should not tell
+//! apart.
 //!
-//! Absolute terms, indexes and the names of the nodes are left out; what is kept of each node is its role, how far its term,
-//! log, commit index and disk are behind the foremost, its part in the configuration, and whether it is receiving a snapshot,
-//! holds a lease, or has cut links. Nodes are put in order, so that clusters which are alike up to their numbers are one. Which
-//! kinds of messages are under way comes from whoever sees the network.
+//! Absolute terms, indexes and the names of the nodes are left out; what is kept of each node is its role, how far its
+//! term, log, commit index and disk are behind the foremost, its part in the configuration, and whether it is receiving
+//! a snapshot, holds a lease, or has cut links. Nodes are put in order, so that clusters which are alike up to their
+//! numbers are one. Which kinds of messages are under way comes from whoever sees the network.
 
 use super::cluster::{Mask, bit};
 use super::view::View;

@@ -132,7 +132,8 @@ static DECLARED: RwLock<Vec<Sometimes>> = RwLock::new(Vec::new());
 pub(super) const MOST: usize = 128;
 
 impl Situation {
-    /// Makes a situation known under its name, if it is not. Two systems that declare one of the same name count the same.
+    /// Makes a situation known under its name, if it is not. Two systems that declare one of the same name count the
+    /// same.
     ///
     /// # Panics
     /// When a program declares more than there is room for.

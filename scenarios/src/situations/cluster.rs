@@ -1,4 +1,5 @@
-//! What holds for the cluster as a whole: who reaches whom, and which states follow from that and from all nodes together.
+//! What holds for the cluster as a whole: who reaches whom, and which states follow from that and from all nodes
+//! together.
 //!
 //! A state counts when it begins: [`States`] remembers which hold.
 

@@ -1,9 +1,9 @@
 //! Situations of interest that a run reached, counted: what a fault is for is to bring them about.
 //!
-//! One vocabulary serves three ends: reports count situations, `[expect] reach` demands them, and a `[[fault]]` may strike
-//! `when` one is reached. [`Situation`] is the list; [`Watcher`] follows a run's observations, signs and steps and says which
-//! were reached, on which node; `view` is what it knows of one node, `cluster` what follows from all of them together, and
-//! `abstraction` the state of all of them as one number, for a search that wants to see new ones.
+//! One vocabulary serves three ends: reports count situations, `[expect] reach` demands them, and a `[[fault]]` may
+//! strike `when` one is reached. [`Situation`] is the list; [`Watcher`] follows a run's observations, signs and steps
+//! and says which were reached, on which node; `view` is what it knows of one node, `cluster` what follows from all of
+//! them together, and `abstraction` the state of all of them as one number, for a search that wants to see new ones.
 //! Judging is left to the checker: nothing here is right or wrong.
 
 mod abstraction;
@@ -21,8 +21,8 @@ pub use watcher::Watcher;
 
 use catalog::MOST;
 
-/// Something about messages and answers that no [`Observation`](checker::properties::Observation) tells, because no property
-/// needs it.
+/// Something about messages and answers that no [`Observation`](checker::properties::Observation) tells, because no
+/// property needs it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Sign {
     /// A granted vote arrived.
@@ -57,7 +57,8 @@ pub enum Sign {
     TornTail,
     /// A node that started again found a log file that it had written anew.
     RewrittenLog,
-    /// A node that started again found a log file that it had written anew, and had not given up the old part of it for good.
+    /// A node that started again found a log file that it had written anew, and had not given up the old part of it for
+    /// good.
     RewriteCutShort,
 }
 

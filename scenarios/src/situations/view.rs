@@ -1,5 +1,5 @@
-//! What the watcher knows of one node: role, log, members, lease. Sets of nodes are bit masks; a log is kept as the runs of its
-//! terms, so that following it costs no memory per entry.
+//! What the watcher knows of one node: role, log, members, lease. Sets of nodes are bit masks; a log is kept as the
+//! runs of its terms, so that following it costs no memory per entry.
 
 use super::cluster::{Mask, mask};
 use checker::properties::Role;

@@ -12,7 +12,8 @@ const MASS: u64 = 1_000_000_000;
 /// Terms whose candidates are remembered.
 const TERMS: usize = 4;
 
-/// Follows a run and counts what it amounts to. Costs no allocation for an observation, apart from new terms and members.
+/// Follows a run and counts what it amounts to. Costs no allocation for an observation, apart from new terms and
+/// members.
 #[derive(Clone, Debug)]
 pub struct Watcher {
     now: u64,

@@ -320,7 +320,8 @@ pub const CLASSES: &[Class] = &[
     network::IMPAIR,
 ];
 
-/// Those that a swarm draws only where it names its classes: they came when the seeds of the others were in use, and would change them.
+/// Those that a swarm draws only where it names its classes: they came when the seeds of the others were in use, and
+/// would change them.
 pub(super) const ONLY_NAMED: &[&str] = &["impair"];
 
 fn partition(scenario: &mut Scenario, draws: &mut Draws, split: Split) {

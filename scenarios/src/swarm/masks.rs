@@ -4,8 +4,8 @@ use super::draws::Draws;
 use crate::scenario::{Choice, DurationRange, Lasting, Scenario, SettingValue, log};
 
 const MILLISECOND: u64 = 1_000_000;
-/// How far clocks may differ in rate under a lease, in parts per million: as little as clocks do, or so much that a lease which
-/// forgot it would outlive an election.
+/// How far clocks may differ in rate under a lease, in parts per million: as little as clocks do, or so much that a
+/// lease which forgot it would outlive an election.
 const LEASE_PPM: [u32; 2] = [20_000, 200_000];
 
 /// Bytes of a large value.

@@ -1,12 +1,13 @@
-//! Swarm testing: each seed of a scenario with `[swarm]` draws a scenario of its own (Groce et al., "Swarm Testing", 2012).
+//! Swarm testing: each seed of a scenario with `[swarm]` draws a scenario of its own (Groce et al., "Swarm Testing",
+//! 2012).
 //!
-//! What everybody has on all the time hides what only shows without it. So each seed draws which *classes* of faults are on at all
-//! (`classes`), how hard they strike, and *masks* (`masks`): settings of the cluster and habits of the clients under which bugs show
-//! that the usual ones cover. What comes out is an ordinary scenario without `[swarm]`, as data: it is printed, it is in the trace,
-//! and overrides are applied to it last.
+//! What everybody has on all the time hides what only shows without it. So each seed draws which *classes* of faults
+//! are on at all (`classes`), how hard they strike, and *masks* (`masks`): settings of the cluster and habits of the
+//! clients under which bugs show that the usual ones cover. What comes out is an ordinary scenario without `[swarm]`,
+//! as data: it is printed, it is in the trace, and overrides are applied to it last.
 //!
-//! Each class and each mask draws from a stream of its own, so that one more class shifts no other. Combinations that are outside
-//! of what Raft promises are not drawn; each says why where it is left out.
+//! Each class and each mask draws from a stream of its own, so that one more class shifts no other. Combinations that
+//! are outside of what Raft promises are not drawn; each says why where it is left out.
 
 mod classes;
 mod draws;
@@ -21,8 +22,8 @@ use draws::Draws;
 use simulator::{Ratio, Stream};
 use std::borrow::Cow;
 
-/// The scenario that a seed runs: the given one, with one value of each list that stands for a value, and for one with `[swarm]` what
-/// the seed draws from it.
+/// The scenario that a seed runs: the given one, with one value of each list that stands for a value, and for one with
+/// `[swarm]` what the seed draws from it.
 ///
 /// # Errors
 /// When an override does not fit what was drawn, for example one of a fault that this seed does not have.
@@ -36,8 +37,8 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
         return Ok(Cow::Owned(drawn));
     }
     keep_removals_harmless(&mut drawn, &swarm.overrides);
-    // A fault that comes too late in every case is drawn all the same, and no scenario that is read may have one: at its earliest
-    // it comes in the last moment.
+    // A fault that comes too late in every case is drawn all the same, and no scenario that is read may have one: at
+    // its earliest it comes in the last moment.
     let last = drawn.time.chaos_ns - 1;
     for fault in &mut drawn.faults {
         if let When::Every(pause) = &mut fault.when {
@@ -49,8 +50,8 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
     Ok(Cow::Owned(overridden.of_seed(seed)?.into_owned()))
 }
 
-/// Where an override takes away the pre-vote that is drawn wherever members change, the quorum check stays on instead: without either,
-/// a node that missed its removal may disturb for ever (Raft thesis, section 4.2.3).
+/// Where an override takes away the pre-vote that is drawn wherever members change, the quorum check stays on instead:
+/// without either, a node that missed its removal may disturb for ever (Raft thesis, section 4.2.3).
 fn keep_removals_harmless(drawn: &mut Scenario, overrides: &[(String, String)]) {
     let sets_pre_vote = overrides
         .iter()
@@ -105,7 +106,8 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64) -> Scenario {
     drawn
 }
 
-/// What a seed drew, for people: each setting that differs from the scenario's own as a line, and of a swarm each fault.
+/// What a seed drew, for people: each setting that differs from the scenario's own as a line, and of a swarm each
+/// fault.
 pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
     let (before, after) = (base.to_toml(), drawn.to_toml());
     if base.swarm.is_none() {

@@ -1,10 +1,11 @@
 //! Runs in processes of their own, so that one bad run costs one run.
 //!
-//! Each thread of the sweep has a worker: a process that is told the number of a job, runs it and answers with what came of it. A worker
-//! that dies, or has to be killed because its limit is reached, takes one run with it; that is the run's failure, and a new worker goes
-//! on. What a run counts is the same as without.
+//! Each thread of the sweep has a worker: a process that is told the number of a job, runs it and answers with what
+//! came of it. A worker that dies, or has to be killed because its limit is reached, takes one run with it; that is the
+//! run's failure, and a new worker goes on. What a run counts is the same as without.
 //!
-//! Owns both ends of the pipe and what the end of a worker says about its run. Leaves to others: which program a worker is.
+//! Owns both ends of the pipe and what the end of a worker says about its run. Leaves to others: which program a worker
+//! is.
 
 use super::journal::Early;
 use super::{Outcome, Sweep, Tally, job, split, threads};
@@ -31,7 +32,8 @@ pub const PROCESS: &str = "process";
 pub const NOT_STARTED: &str = "not-started";
 /// How often the limit of time is looked at.
 const TICK: Duration = Duration::from_millis(100);
-/// How many times its limit of processor time a run may take by the clock on the wall: it may have to wait for a processor.
+/// How many times its limit of processor time a run may take by the clock on the wall: it may have to wait for a
+/// processor.
 const WAITING: u32 = 10;
 /// How many of the last lines of a worker's standard error are kept.
 const LINES: usize = 6;
@@ -41,7 +43,8 @@ const LINE_MAX: usize = 400;
 /// What one run may use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Limits {
-    /// Processor time of a run; ten times as much by the clock on the wall. A run that is done twice may use twice as much.
+    /// Processor time of a run; ten times as much by the clock on the wall. A run that is done twice may use twice as
+    /// much.
     pub time: Duration,
     /// Address space of a worker, in bytes.
     pub memory: u64,
@@ -78,7 +81,8 @@ pub struct Isolation {
 #[derive(Serialize, Deserialize)]
 struct Answer(Early);
 
-/// The end of the pipe at which runs are made: reads numbers of jobs, one in each line, and answers each, until there are no more.
+/// The end of the pipe at which runs are made: reads numbers of jobs, one in each line, and answers each, until there
+/// are no more.
 ///
 /// # Errors
 /// When the other end is gone.

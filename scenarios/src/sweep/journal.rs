@@ -1,8 +1,9 @@
 //! What a sweep writes down as it goes, so that one that was killed can be taken up again.
 //!
-//! Records are deltas: [`Record::Progressed`] says what a stretch of jobs came to, in the order of their numbers, and [`Record::Early`]
-//! what is known of a job before its turn. Added up ([`Begun::add`]) they give where the sweep was; what was under way is run again, and
-//! as runs are deterministic the report in the end is that of a sweep which was never killed.
+//! Records are deltas: [`Record::Progressed`] says what a stretch of jobs came to, in the order of their numbers, and
+//! [`Record::Early`] what is known of a job before its turn. Added up ([`Begun::add`]) they give where the sweep was;
+//! what was under way is run again, and as runs are deterministic the report in the end is that of a sweep which was
+//! never killed.
 
 use super::{Begun, Group, Outcome, SweepReport, Tally, is_enough};
 use crate::pairs::Pairs;
@@ -36,7 +37,8 @@ impl Record {
         }
     }
 
-    /// What a whole sweep came to, in one record. What only all runs together show is left out: it follows from the counts.
+    /// What a whole sweep came to, in one record. What only all runs together show is left out: it follows from the
+    /// counts.
     pub fn of(report: &SweepReport) -> Self {
         let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
         let found = || report.groups.iter().filter(|group| group.seed.is_some());

@@ -37,7 +37,8 @@ impl Merged {
         }
     }
 
-    /// Adds the part that had `seeds`. Of one that was killed, failures that were printed ahead of their turn count too.
+    /// Adds the part that had `seeds`. Of one that was killed, failures that were printed ahead of their turn count
+    /// too.
     pub fn add(&mut self, seeds: &Seeds, mut part: Part) {
         let took = part.took.unwrap_or_default();
         self.parts += 1;
@@ -62,8 +63,8 @@ impl Merged {
         }
     }
 
-    /// Adds a failure from an attempt that does not count, as one more run, unless the parts have its signature. Returns whether
-    /// it was added. So a failure that depends on the machine is not lost when its shard is run again.
+    /// Adds a failure from an attempt that does not count, as one more run, unless the parts have its signature.
+    /// Returns whether it was added. So a failure that depends on the machine is not lost when its shard is run again.
     pub fn rescue(&mut self, group: &Group) -> bool {
         let is_known = self
             .all
@@ -98,7 +99,8 @@ impl Merged {
     }
 }
 
-/// The report of sweeps that each had one of these scenarios, which is given by its place, and were made one after the other.
+/// The report of sweeps that each had one of these scenarios, which is given by its place, and were made one after the
+/// other.
 pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> SweepReport {
     let mut all = Begun::new(scenarios.len());
     let (mut wall, mut cpu, mut interrupted) = (Duration::ZERO, Some(Duration::ZERO), false);

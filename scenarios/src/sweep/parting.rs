@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// How many events one of two runs may be ahead of the other.
 const AHEAD: usize = 64;
 
-/// Where two runs part that tell their events to the sinks they are given, with the event of each; `None` if they do not. The first
-/// runs in a thread of its own.
+/// Where two runs part that tell their events to the sinks they are given, with the event of each; `None` if they do
+/// not. The first runs in a thread of its own.
 pub fn of_runs(one: impl FnOnce(Box<dyn TraceSink>) + Send, other: impl FnOnce(Box<dyn TraceSink>)) -> Option<String> {
     let (sender, receiver) = sync_channel(AHEAD);
     #[expect(

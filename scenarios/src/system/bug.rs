@@ -47,8 +47,8 @@ impl PlantedBug {
     }
 }
 
-/// Declares what can be left out of a protocol, to see whether that is found: an enum with a variant for each, and the list of them as
-/// [`PlantedBug`]s.
+/// Declares what can be left out of a protocol, to see whether that is found: an enum with a variant for each, and the
+/// list of them as [`PlantedBug`]s.
 ///
 /// ```
 /// use squall::prelude::*;

@@ -1,4 +1,5 @@
-//! The systems of this program: what is known of each without running it. A system is registered once, under its name, and stays.
+//! The systems of this program: what is known of each without running it. A system is registered once, under its name,
+//! and stays.
 
 use super::System;
 use super::bug::{NotPlanted, PlantedBug, UnknownBug};

@@ -1,7 +1,7 @@
 //! The system under test, as the engine sees it: what a system says of itself, and what it is told.
 //!
-//! [`System`] is the trait that somebody's own code implements; everything in it beyond the first tier has a default, and each tier
-//! lights up more of the tool:
+//! [`System`] is the trait that somebody's own code implements; everything in it beyond the first tier has a default,
+//! and each tier lights up more of the tool:
 //!
 //! | tier | the system gives | and gets |
 //! |---|---|---|
@@ -56,13 +56,14 @@ pub trait System: Sized + Send + Sync + 'static {
     /// What a node is told at each boot.
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ConfigOf<Self>;
 
-    /// The request by which a client asks for an operation. All attempts at one operation have the same session and sequence number,
-    /// whichever node they go to. `None` for an operation that the system does not have, such as an operator's order; of the workloads
-    /// that it serves it has all.
+    /// The request by which a client asks for an operation. All attempts at one operation have the same session and
+    /// sequence number, whichever node they go to. `None` for an operation that the system does not have, such as an
+    /// operator's order; of the workloads that it serves it has all.
     fn request(&self, operation: Operation, attempt: Attempt) -> Option<RequestOf<Self>>;
 
-    /// Whether an operation that is asked for twice takes effect once, because the system knows it again by its session and number. One
-    /// of which this is not so is asked for once: without an answer its outcome is unknown. By default all are.
+    /// Whether an operation that is asked for twice takes effect once, because the system knows it again by its session
+    /// and number. One of which this is not so is asked for once: without an answer its outcome is unknown. By default
+    /// all are.
     fn is_idempotent(&self, operation: &Operation) -> bool {
         let _ = operation;
         true
@@ -82,20 +83,20 @@ pub trait System: Sized + Send + Sync + 'static {
         &[]
     }
 
-    /// Its settings: keys of `[system]` in a scenario file, and those of [`scenario::log`](crate::scenario::log) that it has, keys of
-    /// `[cluster]`.
+    /// Its settings: keys of `[system]` in a scenario file, and those of [`scenario::log`](crate::scenario::log) that
+    /// it has, keys of `[cluster]`.
     fn settings(&self) -> &'static [Setting] {
         &[]
     }
 
-    /// Whether clients speak with its nodes over connections, as over TCP, unless a scenario says otherwise; by default they do. By
-    /// datagrams a request may come twice, or long after it was sent.
+    /// Whether clients speak with its nodes over connections, as over TCP, unless a scenario says otherwise; by default
+    /// they do. By datagrams a request may come twice, or long after it was sent.
     fn has_client_connections(&self) -> bool {
         true
     }
 
-    /// A copy of a node's process that goes on as the original would, for runs that are forked: `explain --when`. `None`, the default,
-    /// where it cannot be copied.
+    /// A copy of a node's process that goes on as the original would, for runs that are forked: `explain --when`.
+    /// `None`, the default, where it cannot be copied.
     fn copy(&self, process: &Self::Process) -> Option<Self::Process> {
         let _ = process;
         None
@@ -112,8 +113,9 @@ pub trait System: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Index and term of the last entry for which the snapshot stands that its founders begin with; `(0, 0)`, the default, where they
-    /// begin with an empty log. Some libraries begin behind index 0, so that whoever joins later needs a snapshot first.
+    /// Index and term of the last entry for which the snapshot stands that its founders begin with; `(0, 0)`, the
+    /// default, where they begin with an empty log. Some libraries begin behind index 0, so that whoever joins later
+    /// needs a snapshot first.
     fn founded_at(&self) -> (u64, u64) {
         (0, 0)
     }
@@ -123,8 +125,8 @@ pub trait System: Sized + Send + Sync + 'static {
         Situation::of_the_world().collect()
     }
 
-    /// The situations of its own, counted in reports, demanded by `[expect] reach` and waited for by a fault's `when`; told through
-    /// [`Tell::sometimes`].
+    /// The situations of its own, counted in reports, demanded by `[expect] reach` and waited for by a fault's `when`;
+    /// told through [`Tell::sometimes`].
     fn sometimes(&self) -> &'static [Sometimes] {
         &[]
     }
@@ -134,7 +136,8 @@ pub trait System: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// What the replicated state of a node holds, by name: shown where two nodes should have the same and have not. By default nothing.
+    /// What the replicated state of a node holds, by name: shown where two nodes should have the same and have not. By
+    /// default nothing.
     fn state(&self, process: &Self::Process) -> BTreeMap<String, String> {
         let _ = process;
         BTreeMap::new()
@@ -164,28 +167,30 @@ pub trait System: Sized + Send + Sync + 'static {
         &[]
     }
 
-    /// Whether somebody leads, once the faults are over; by default whether a node stands as the primary, where stands say who does.
+    /// Whether somebody leads, once the faults are over; by default whether a node stands as the primary, where stands
+    /// say who does.
     fn is_led(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
         let stands = survivors.up().filter_map(|(_, process)| self.stand(process));
         let mut leads = stands.filter_map(|stand| stand.is_primary).peekable();
         leads.peek().is_none() || leads.any(|leads| leads)
     }
 
-    /// What keeps the nodes that are left from being in order, once the faults are over; by default nothing: that clients are served is
-    /// all that is asked.
+    /// What keeps the nodes that are left from being in order, once the faults are over; by default nothing: that
+    /// clients are served is all that is asked.
     fn obstacle(&self, survivors: &Survivors<'_, Self::Process>) -> Option<Obstacle> {
         let _ = survivors;
         None
     }
 
-    /// How far a node has got: as long as this grows somewhere, a cluster is on its way to recovery. By default only what clients are
-    /// served counts.
+    /// How far a node has got: as long as this grows somewhere, a cluster is on its way to recovery. By default only
+    /// what clients are served counts.
     fn advance(&self, process: &Self::Process) -> Advance {
         let _ = process;
         Advance::default()
     }
 
-    /// How long those that are furthest behind need to catch up when the faults end, beyond what a scenario allows for recovery.
+    /// How long those that are furthest behind need to catch up when the faults end, beyond what a scenario allows for
+    /// recovery.
     fn catch_up(&self, survivors: &Survivors<'_, Self::Process>, cluster: &Cluster<'_>) -> Duration {
         let _ = (survivors, cluster);
         Duration::ZERO
@@ -197,8 +202,9 @@ pub trait System: Sized + Send + Sync + 'static {
         None
     }
 
-    /// Whether the others can go on without these nodes, for ever; by default whether they are most of the nodes. `asked`: every set of
-    /// members that an operator has asked for, and `scripted`: the operators' orders at given times.
+    /// Whether the others can go on without these nodes, for ever; by default whether they are most of the nodes.
+    /// `asked`: every set of members that an operator has asked for, and `scripted`: the operators' orders at given
+    /// times.
     fn can_do_without(
         &self,
         lost: &BTreeSet<NodeId>,
@@ -212,7 +218,8 @@ pub trait System: Sized + Send + Sync + 'static {
 
 /// The cluster that a run is about to boot.
 ///
-/// The values of settings are those of the node that boots, where one does: some may have them [apart](crate::scenario::Apart).
+/// The values of settings are those of the node that boots, where one does: some may have them
+/// [apart](crate::scenario::Apart).
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster<'a> {
     /// The scenario.
@@ -344,7 +351,8 @@ pub struct Answer {
     pub sequence: u64,
     /// What it says.
     pub reply: Reply,
-    /// Where in an order of all operations that the system knows the answer stands, by which the checker can look for an order.
+    /// Where in an order of all operations that the system knows the answer stands, by which the checker can look for
+    /// an order.
     pub applied: Option<u64>,
 }
 
@@ -381,9 +389,9 @@ pub trait Tell {
     /// When it breaks a property.
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Self::Stop>;
 
-    /// An operation of a client, by its session and number, took effect at this place in an order of all operations that the system knows: in
-    /// this slot of a log, say. The checker tries that order first, and decides with it what would take too long to search for. Only the
-    /// first place that is told of an operation counts.
+    /// An operation of a client, by its session and number, took effect at this place in an order of all operations
+    /// that the system knows: in this slot of a log, say. The checker tries that order first, and decides with it what
+    /// would take too long to search for. Only the first place that is told of an operation counts.
     fn took_effect(&mut self, operation: (u32, u64), place: u64) {
         let _ = (operation, place);
     }

@@ -1,7 +1,7 @@
 //! Properties of a system's own: whatever must hold of its nodes at every event.
 //!
-//! A [`Property`] looks at the nodes after each event, and remembers what it has seen. One that is broken ends the run with a safety
-//! violation under the property's name. A run has instances of its own, each made by [`OwnProperty`].
+//! A [`Property`] looks at the nodes after each event, and remembers what it has seen. One that is broken ends the run
+//! with a safety violation under the property's name. A run has instances of its own, each made by [`OwnProperty`].
 
 use super::{Cluster, Nodes};
 use simulator::{NodeId, Process, Step, Time};

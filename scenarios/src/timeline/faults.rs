@@ -14,7 +14,8 @@ pub struct Band {
     pub label: String,
     /// The event that began it.
     pub row: Row,
-    /// The event that ended it; `None` for one that lasts to the end of the trace. A fault of a moment ends with its own event.
+    /// The event that ended it; `None` for one that lasts to the end of the trace. A fault of a moment ends with its
+    /// own event.
     pub end: Option<Row>,
     /// True time in nanoseconds.
     pub from: u64,

@@ -1,8 +1,8 @@
 //! A trace read as what a person looks at: lanes, messages, states of nodes, faults that last, operations of clients.
 //!
-//! Owns the order of events, who is who, and the way from an event to its cause; the files beside it own one sort of span each.
-//! The page and the exports are made from this and never from the raw lines, so that they tell the same story. Nothing in a
-//! trace is trusted: numbers may be absurd, causes may be missing, texts may be anything.
+//! Owns the order of events, who is who, and the way from an event to its cause; the files beside it own one sort of
+//! span each. The page and the exports are made from this and never from the raw lines, so that they tell the same
+//! story. Nothing in a trace is trusted: numbers may be absurd, causes may be missing, texts may be anything.
 
 pub mod faults;
 pub mod operations;
@@ -142,8 +142,8 @@ impl<'a> Timeline<'a> {
         self.events.iter().rev().find_map(|event| Violated::read(event))
     }
 
-    /// The last thing that happened in the event that was judged, and found to violate a property: what a node was after it is what
-    /// it was judged by. Where that event is not in the trace, the last one that is before it.
+    /// The last thing that happened in the event that was judged, and found to violate a property: what a node was
+    /// after it is what it was judged by. Where that event is not in the trace, the last one that is before it.
     pub fn failing(&self) -> Option<Row> {
         let violated = self.violated()?;
         let judged = self.events.iter().rposition(|event| event.seq <= violated.event)?;

@@ -1,8 +1,8 @@
 //! What clients asked and were told, and where each operation took effect.
 //!
-//! Pairs invocations with returns, and marks them as the run judged them: the trace tells for which order, or which operation has no
-//! place. Nothing is judged here, so that this says of every model what the run said. The history of a trace is the history of the
-//! run: same operations, same order.
+//! Pairs invocations with returns, and marks them as the run judged them: the trace tells for which order, or which
+//! operation has no place. Nothing is judged here, so that this says of every model what the run said. The history of a
+//! trace is the history of the run: same operations, same order.
 
 use super::{Row, Timeline};
 use checker::history::{History, Op, Output, Value as Text};

@@ -1,8 +1,9 @@
-//! What each node was at each moment: what it stands as, role, term, vote, configuration, commit and applied index, and the terms of its
-//! log; and which of these a trace tells at all ([`Tells`]).
+//! What each node was at each moment: what it stands as, role, term, vote, configuration, commit and applied index, and
+//! the terms of its log; and which of these a trace tells at all ([`Tells`]).
 //!
-//! One pass over the events, one event at a time: [`Node::take`] knows what a node was from what it told and from what was done to it,
-//! and from nothing else. What a node did not tell is not known, and no arrival of a message is taken for its acceptance.
+//! One pass over the events, one event at a time: [`Node::take`] knows what a node was from what it told and from what
+//! was done to it, and from nothing else. What a node did not tell is not known, and no arrival of a message is taken
+//! for its acceptance.
 
 use super::{Row, Timeline};
 use serde::Serialize;

@@ -1,8 +1,8 @@
 //! The events as columns of small numbers, which compress well and which a browser reads fast.
 //!
-//! Lanes, kinds and types are numbers in tables; times and numbers are differences to the line above; a cause is so many lines
-//! up. What else an event says is its JSON as text, read only when somebody looks; what arrives says what was sent, so it says
-//! nothing.
+//! Lanes, kinds and types are numbers in tables; times and numbers are differences to the line above; a cause is so
+//! many lines up. What else an event says is its JSON as text, read only when somebody looks; what arrives says what
+//! was sent, so it says nothing.
 
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{self, Operations, Outcome, Part};
@@ -285,8 +285,8 @@ fn packed(life: &NodeLife, rows: &Rows) -> Value {
     })
 }
 
-/// The logs of a node as `[row, n, spans]`: the first `n` spans of the log before, then these. Most changes touch the last one only, and a
-/// log of many terms would else be written out at each.
+/// The logs of a node as `[row, n, spans]`: the first `n` spans of the log before, then these. Most changes touch the
+/// last one only, and a log of many terms would else be written out at each.
 fn changes(logs: &BTreeMap<usize, &LogHeld>) -> Vec<Value> {
     let mut before = Vec::new();
     let change = |(row, log): (&usize, &&LogHeld)| {
@@ -310,7 +310,8 @@ fn seen<'l, T>(noted: &'l [(Row, T)], rows: &Rows) -> BTreeMap<usize, &'l T> {
     shown.map(|(row, noted)| (rows.at(*row), noted)).collect()
 }
 
-/// The terms of a log as `[term, last index]`, from entry 1 on: 0 for those that are given up, of whose terms nothing is known.
+/// The terms of a log as `[term, last index]`, from entry 1 on: 0 for those that are given up, of whose terms nothing
+/// is known.
 fn spans(log: &LogHeld) -> Vec<(u64, u64)> {
     let LogMark { index, term } = log.start;
     let unknown = (index > 1).then(|| (0, index - 1));

@@ -1,7 +1,7 @@
 //! Two traces on one page: the lanes of one above those of the other, on one axis of time, from where they part on.
 //!
-//! Owns how two sets of contents become one. The second trace's lanes and texts have a prime, its events the side 1; where both
-//! have the same event they run beside each other, and the page opens at the first that differs.
+//! Owns how two sets of contents become one. The second trace's lanes and texts have a prime, its events the side 1;
+//! where both have the same event they run beside each other, and the page opens at the first that differs.
 
 use super::columns::{Contents, Rows, shortened};
 use serde_json::{Value, json};

@@ -1,7 +1,9 @@
-//! What a page leaves out when it would be too large: what is far from the failure, and last of all what changed a node.
+//! What a page leaves out when it would be too large: what is far from the failure, and last of all what changed a
+//! node.
 //!
-//! Kept in any case, as long as it fits: what changed stands, roles and votes, faults, operations of clients, and the events that led to
-//! the one that the page opens at. Of the rest a stretch that ends with the run's failure, as long as fits.
+//! Kept in any case, as long as it fits: what changed stands, roles and votes, faults, operations of clients, and the
+//! events that led to the one that the page opens at. Of the rest a stretch that ends with the run's failure, as long
+//! as fits.
 
 use super::columns::Contents;
 use crate::timeline::Row;

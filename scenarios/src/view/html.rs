@@ -1,4 +1,5 @@
-//! The text of the page: a head with its policy, a summary for those without scripts, the data, our style and our scripts.
+//! The text of the page: a head with its policy, a summary for those without scripts, the data, our style and our
+//! scripts.
 
 use super::columns::{Contents, shortened};
 use crate::explain::{self, Question, Sentence};

@@ -1,11 +1,12 @@
 //! The page: one HTML file that shows a trace, with nothing to fetch and nothing to install.
 //!
-//! Owns the way from a [`Timeline`] to the text of the file: `columns` packs the events, `cut` decides what is left out when it
-//! would be too large, `html` puts the parts together. What the page does with them is in `page/`, plain JavaScript.
+//! Owns the way from a [`Timeline`] to the text of the file: `columns` packs the events, `cut` decides what is left out
+//! when it would be too large, `html` puts the parts together. What the page does with them is in `page/`, plain
+//! JavaScript.
 //!
-//! A trace may come from anywhere, so its texts are never markup: they travel as compressed JSON in base64, the few that
-//! stand in the page itself are escaped, the scripts only ever make text nodes of them, and the page's own policy allows no
-//! script but ours, by its hash.
+//! A trace may come from anywhere, so its texts are never markup: they travel as compressed JSON in base64, the few
+//! that stand in the page itself are escaped, the scripts only ever make text nodes of them, and the page's own policy
+//! allows no script but ours, by its hash.
 
 mod columns;
 mod compare;

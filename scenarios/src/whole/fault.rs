@@ -1,7 +1,7 @@
 //! Faults of the tool's own output: lets the n-th call to the system fail, so that a test can go through all of them.
 //!
-//! Nothing is injected unless [`inject`] was called, once for the process: the binary does so for a hidden option that only builds
-//! with planted bugs have.
+//! Nothing is injected unless [`inject`] was called, once for the process: the binary does so for a hidden option that
+//! only builds with planted bugs have.
 
 use std::fmt;
 use std::io;

@@ -1,9 +1,9 @@
 //! A client of the service: it does what its [`Script`] says, and remembers what it was told.
 //!
 //! One operation is under way at a time. It is tried at one node after another, always under the same number of the
-//! client's session, until an answer comes or its time is up; then its outcome is *unknown* for ever, and the client goes
-//! on under a new name, as Jepsen's processes do. No refusal proves that nothing will happen: a copy of the request may
-//! still be on its way.
+//! client's session, until an answer comes or its time is up; then its outcome is *unknown* for ever, and the client
+//! goes on under a new name, as Jepsen's processes do. No refusal proves that nothing will happen: a copy of the
+//! request may still be on its way.
 //!
 //! When the faults are over, each client *serves*: it uses its share of the objects, without giving up.
 
@@ -310,8 +310,8 @@ impl Client {
         assert!(has, "a system has every operation of the workloads that it serves");
         let mut patience = self.work.attempt;
         if self.to_serve.is_some() {
-            // An operation that has come around in vain may only take longer than one attempt, with others before it in the log:
-            // then asking again would add to what it waits for.
+            // An operation that has come around in vain may only take longer than one attempt, with others before it in
+            // the log: then asking again would add to what it waits for.
             let more = current.in_vain.saturating_sub(ctx.nodes().len() as u32).min(20);
             let longer = Duration(patience.0.saturating_mul(1 << more));
             patience = longer.min(self.work.attempt_max).max(patience);
@@ -362,8 +362,8 @@ impl Client {
         self.pause(ctx);
     }
 
-    /// Nobody has answered what is to be served and may not be asked for twice: its outcome is unknown, and another one like it takes
-    /// its place.
+    /// Nobody has answered what is to be served and may not be asked for twice: its outcome is unknown, and another one
+    /// like it takes its place.
     fn ask_anew<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());
         if let Some(left) = &mut self.to_serve {

@@ -14,7 +14,8 @@ use checker::models::{
 };
 use checker::properties::Observation;
 
-/// Where in the log each command took effect, as the nodes tell: at the same index on all of them, or it shows elsewhere.
+/// Where in the log each command took effect, as the nodes tell: at the same index on all of them, or it shows
+/// elsewhere.
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
     /// By session and sequence number; 0 for a command that has not taken effect.
@@ -61,7 +62,8 @@ impl Effects {
 pub struct Seen {
     /// What clients saw.
     pub history: History,
-    /// Commands by the index at which they took effect, and queries after the last command in the state that answered them.
+    /// Commands by the index at which they took effect, and queries after the last command in the state that answered
+    /// them.
     pub order: Vec<OperationId>,
     /// For each operation of the history, the numbers of the events of its call and of its return.
     pub events: Vec<(u64, Option<u64>)>,

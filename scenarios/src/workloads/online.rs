@@ -1,9 +1,9 @@
 //! What clients are told, judged while the run goes on, so that it stops at the first answer that nothing explains.
 //!
-//! The nodes tell at which index each command took effect; as long as that order explains every answer, nothing else need be
-//! asked, and an operation costs a step or two. Once it does not, the run asks the whole check. If that finds another order, the
-//! rest is followed without the log's, as long as that takes few configurations. What is left open is decided at the end of the run,
-//! as ever.
+//! The nodes tell at which index each command took effect; as long as that order explains every answer, nothing else
+//! need be asked, and an operation costs a step or two. Once it does not, the run asks the whole check. If that finds
+//! another order, the rest is followed without the log's, as long as that takes few configurations. What is left open
+//! is decided at the end of the run, as ever.
 
 use super::client::{Client as Recorder, Recorded};
 use super::history::{Asked, bank, is_query, output, owned_value};

@@ -1,6 +1,6 @@
-//! An operator: gives orders to the cluster while clients work, until the faults end. Members are changed, leadership is
-//! handed over, elections are called at bad moments. An order that is refused or gets no answer is dropped; the next one
-//! comes in its time.
+//! An operator: gives orders to the cluster while clients work, until the faults end. Members are changed, leadership
+//! is handed over, elections are called at bad moments. An order that is refused or gets no answer is dropped; the next
+//! one comes in its time.
 
 use super::Line;
 use super::client::json;

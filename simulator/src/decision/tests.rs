@@ -103,7 +103,8 @@ fn what_is_not_given_is_neutral_and_what_is_out_of_bounds_is_brought_within() {
 #[test]
 fn a_draw_that_is_new_in_the_code_shifts_no_decision_that_was_made_before() {
     let taped = |chance: &Chance| Stream::new(1, "test", 0).taped(chance, Topic::Process, NodeId(1).into());
-    // On each of three occasions two decisions; a new draw comes under a topic of its own, or at the end of whatever is being decided.
+    // On each of three occasions two decisions; a new draw comes under a topic of its own, or at the end of whatever is
+    // being decided.
     let run = |stream: &mut Stream, new: &mut dyn FnMut(&mut Stream) -> u64| {
         let mut drawn = Vec::new();
         let mut unrelated = Vec::new();

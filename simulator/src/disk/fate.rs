@@ -23,7 +23,8 @@ impl Fate {
         }
     }
 
-    /// Of a write of `len` bytes. One that would keep all of them or none, because another write was meant, is torn no more.
+    /// Of a write of `len` bytes. One that would keep all of them or none, because another write was meant, is torn no
+    /// more.
     fn numbered(number: u64, len: u64) -> Self {
         match number {
             0 => Self::Kept,

@@ -34,8 +34,8 @@ pub enum DiskFault {
     Rot,
     /// A settled sector cannot be read any more until it is written again. Breaks what a sync promises.
     Unreadable,
-    /// The next write that becomes durable lands on settled bytes elsewhere, and its place keeps what it held. Breaks what a
-    /// sync promises.
+    /// The next write that becomes durable lands on settled bytes elsewhere, and its place keeps what it held. Breaks
+    /// what a sync promises.
     Misdirect,
 }
 

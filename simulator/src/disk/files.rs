@@ -1,10 +1,12 @@
 //! The files of one node beside its main one, and their names.
 //!
-//! Owns which name stands for which file, and what becomes of changed names at a crash. Each file is a [`Disk`] of its own: its writes,
-//! syncs and decay are those of the main file, and no order holds between two files but that of their syncs.
+//! Owns which name stands for which file, and what becomes of changed names at a crash. Each file is a [`Disk`] of its
+//! own: its writes, syncs and decay are those of the main file, and no order holds between two files but that of their
+//! syncs.
 //!
-//! Names are changed at once for the process, and volatile until a sync of any file that was called later has completed, as in a file
-//! system with a journal: a crash keeps the first so many of the changes that are volatile, and undoes the rest.
+//! Names are changed at once for the process, and volatile until a sync of any file that was called later has
+//! completed, as in a file system with a journal: a crash keeps the first so many of the changes that are volatile, and
+//! undoes the rest.
 
 use super::{Disk, DiskConfig, Troubles};
 use crate::decision::Topic;
@@ -100,7 +102,8 @@ impl Files {
         })
     }
 
-    /// Gives a file another name, in the place of whatever had it; takes its name away if there is none. False if there is no such file.
+    /// Gives a file another name, in the place of whatever had it; takes its name away if there is none. False if there
+    /// is no such file.
     pub fn rename(&mut self, from: FileId, to: Option<FileId>, seq: u64) -> bool {
         let Some(inode) = self.names.remove(&from) else {
             return false;
@@ -132,7 +135,8 @@ impl Files {
         }
     }
 
-    /// Cuts the power: decides which changes of names are kept. Gives how many are not, and how many of those had been promised.
+    /// Cuts the power: decides which changes of names are kept. Gives how many are not, and how many of those had been
+    /// promised.
     pub fn decide_names(&mut self, config: &DiskConfig, stream: &mut Stream) -> (u64, u64) {
         stream.topic(Topic::Rename);
         let mut kept = 0;

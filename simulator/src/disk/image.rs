@@ -1,7 +1,7 @@
 //! What is durable on a disk: sparse pages that clones share until one of them writes.
 //!
-//! Owns the bytes and how a process reads them when it boots. A page that nobody wrote takes no memory, so an idle node costs
-//! the pages of its file and nothing for the size that its disk could have.
+//! Owns the bytes and how a process reads them when it boots. A page that nobody wrote takes no memory, so an idle node
+//! costs the pages of its file and nothing for the size that its disk could have.
 
 use super::SECTOR_BYTES;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,8 +61,8 @@ impl Pages {
         }
     }
 
-    /// Gives up what lies before `end`, or before the end of the file if that comes first. Whole pages of it take no memory any
-    /// more; all of it reads as zero.
+    /// Gives up what lies before `end`, or before the end of the file if that comes first. Whole pages of it take no
+    /// memory any more; all of it reads as zero.
     pub fn discard(&mut self, end: u64) {
         let end = end.min(self.len);
         if end <= self.start {
@@ -143,8 +143,8 @@ impl<'a> DiskImage<'a> {
         Self::starting_at(0, bytes)
     }
 
-    /// An image of which all before `start` was given up (see [`Context::discard`](crate::Context::discard)), and which holds
-    /// these bytes from there on.
+    /// An image of which all before `start` was given up (see [`Context::discard`](crate::Context::discard)), and which
+    /// holds these bytes from there on.
     ///
     /// # Panics
     ///
@@ -186,8 +186,8 @@ impl<'a> DiskImage<'a> {
         self.len() == 0
     }
 
-    /// The bytes from `offset` on, at most `len` of them; fewer, or none, at the end of the image. What was given up is zero
-    /// here, and so is what cannot be read, which [`unreadable`](Self::unreadable) names.
+    /// The bytes from `offset` on, at most `len` of them; fewer, or none, at the end of the image. What was given up is
+    /// zero here, and so is what cannot be read, which [`unreadable`](Self::unreadable) names.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let start = offset.min(self.len());
         let end = start.saturating_add(len as u64).min(self.len());

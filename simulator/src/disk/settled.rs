@@ -1,8 +1,8 @@
-//! Which bytes of a disk have settled: durable for a while, and followed by something durable that was written when the process
-//! knew of it. Only these decay.
+//! Which bytes of a disk have settled: durable for a while, and followed by something durable that was written when the
+//! process knew of it. Only these decay.
 //!
-//! A process can tell what decayed from what a crash tore only if something intact says that the place was once durable.
-//! So the last thing that it wrote never decays, nor what it was told of too recently.
+//! A process can tell what decayed from what a crash tore only if something intact says that the place was once
+//! durable. So the last thing that it wrote never decays, nor what it was told of too recently.
 
 use crate::time::{Duration, Time};
 use std::collections::VecDeque;

@@ -1,6 +1,8 @@
-//! Crashes at a disk operation. An armed crash counts a node's writes, discards, and the starts and completions of its syncs, and fires at one of them.
+//! Crashes at a disk operation. An armed crash counts a node's writes, discards, and the starts and completions of its
+//! syncs, and fires at one of them.
 //!
-//! A process always handles an event to its end, so a crash that fires voids the remaining effects of that event. The world then kills the process before anything else happens.
+//! A process always handles an event to its end, so a crash that fires voids the remaining effects of that event. The
+//! world then kills the process before anything else happens.
 
 use super::Kernel;
 use crate::exposure::FaultClass;

@@ -153,7 +153,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.schedule(self.now, exit);
     }
 
-    /// Completes the oldest sync under way of a file, fails it, or lets it lie; nothing to tell if the power fails at that.
+    /// Completes the oldest sync under way of a file, fails it, or lets it lie; nothing to tell if the power fails at
+    /// that.
     pub fn end_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {
         let crash = if self.armed_crashes > 0 {
             self.count_operation(node)

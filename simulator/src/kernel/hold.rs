@@ -1,8 +1,8 @@
 //! Messages that are held at the end of their links until something is released: clogged links, and chosen messages.
 //!
-//! Owns who is held by what, in which order they go on, and their count. What is released comes to the end of its link again,
-//! so cuts and other holds apply to it. Where a crowd of holds follow one another on a link, what waits there stays until the
-//! last of the crowd is gone, so that the work for a message does not grow with their number.
+//! Owns who is held by what, in which order they go on, and their count. What is released comes to the end of its link
+//! again, so cuts and other holds apply to it. Where a crowd of holds follow one another on a link, what waits there
+//! stays until the last of the crowd is gone, so that the work for a message does not grow with their number.
 
 use super::Kernel;
 use crate::event::{Event, Transit};
@@ -15,8 +15,8 @@ use crate::step::Halt;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// From so many other holds of a link on, a hold that ends leaves what it has to the next one, instead of letting each message
-/// come up and be held again.
+/// From so many other holds of a link on, a hold that ends leaves what it has to the next one, instead of letting each
+/// message come up and be held again.
 const CROWD: usize = 16;
 
 /// Held messages of one link, each with its place in the order in which all held messages came.
@@ -188,7 +188,8 @@ impl<M: Payload, Q: Payload, R: Payload> Hold<M, Q, R> {
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
-    /// From now on holds messages of the links from each of `from` to each of `to`. A hold of the same name is released first.
+    /// From now on holds messages of the links from each of `from` to each of `to`. A hold of the same name is released
+    /// first.
     pub fn hold(&mut self, id: CutId, from: &[Endpoint], to: &[Endpoint], one_way: bool, chosen: &Held) {
         self.release(id);
         let links = self.network.links_between(from, to, one_way);
@@ -200,8 +201,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.holds.places.contains_key(&id)
     }
 
-    /// Ends a hold: what it holds comes to the end of its links now, in order or the other way round, unless another hold
-    /// clogs its link.
+    /// Ends a hold: what it holds comes to the end of its links now, in order or the other way round, unless another
+    /// hold clogs its link.
     pub fn release(&mut self, id: CutId) {
         for transit in self.holds.end(id) {
             self.schedule(self.now, Event::Arrival(transit));

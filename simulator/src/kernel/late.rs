@@ -51,15 +51,16 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.schedule(late, Event::Late { link, number });
     }
 
-    /// Impairs the links from each of the first to each of the second, and back unless one way is meant. What has this name already is
-    /// ended first.
+    /// Impairs the links from each of the first to each of the second, and back unless one way is meant. What has this
+    /// name already is ended first.
     pub fn impair(&mut self, id: CutId, (from, to, one_way): (&[Endpoint], &[Endpoint], bool), by: Impairment) {
         self.restore(Some(id));
         let links = self.network.links_between(from, to, one_way);
         self.network.impair(id, &links, by);
     }
 
-    /// Ends an impairment, or all of them. What is late on links that are sound again arrives as on any other link, in order.
+    /// Ends an impairment, or all of them. What is late on links that are sound again arrives as on any other link, in
+    /// order.
     pub fn restore(&mut self, id: Option<CutId>) {
         for link in self.network.restore(id) {
             let numbers = (link, 0)..=(link, u64::MAX);

@@ -1,7 +1,7 @@
 //! What the network remembers: a sample of old messages that may be delivered again, much later and across elections.
 //!
-//! The sample is bounded; each new message takes the place of a random old one in one case of eight, so that some are recent
-//! and some are from long ago. Draws from the stream `replay`, and only while the network remembers.
+//! The sample is bounded; each new message takes the place of a random old one in one case of eight, so that some are
+//! recent and some are from long ago. Draws from the stream `replay`, and only while the network remembers.
 
 use super::Kernel;
 use crate::decision::Topic;

@@ -1,8 +1,8 @@
-//! The streams that a world draws from: the one list of them, from which each gets its key, its decisions are collected, and another
-//! seed is given to all.
+//! The streams that a world draws from: the one list of them, from which each gets its key, its decisions are
+//! collected, and another seed is given to all.
 //!
-//! A stream that is not in [`StreamName`] cannot be made here, and the match in [`Kernel::stream`] says where each one is kept; so
-//! none can be forgotten where all are meant.
+//! A stream that is not in [`StreamName`] cannot be made here, and the match in [`Kernel::stream`] says where each one
+//! is kept; so none can be forgotten where all are meant.
 
 use super::Kernel;
 use crate::decision::{Chance, Topic, Whom};

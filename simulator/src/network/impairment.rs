@@ -1,8 +1,8 @@
 //! Links that are worse than usual for a while: they lose messages, add to their latency, and carry less.
 //!
-//! Owns which links are impaired by what, and what that does to each message. All of it draws from the stream `impaired-links`,
-//! and only on links that are impaired. A message that is late is kept by `kernel`, so that it comes as on any other link once its
-//! link is sound again: nothing of an impairment outlasts it.
+//! Owns which links are impaired by what, and what that does to each message. All of it draws from the stream
+//! `impaired-links`, and only on links that are impaired. A message that is late is kept by `kernel`, so that it comes
+//! as on any other link once its link is sound again: nothing of an impairment outlasts it.
 
 use super::CutId;
 use crate::decision::{Topic, Whom};
@@ -22,8 +22,8 @@ pub struct Impairment {
     pub loss: Ratio,
     /// What is added to the latency of each message.
     pub latency: Latency,
-    /// Bytes per second that each direction of a link carries; 0 for no bound. Messages wait for their turn in a queue as long as that
-    /// of [`LinkConfig`](super::LinkConfig); one that finds it full is dropped, except on a connection.
+    /// Bytes per second that each direction of a link carries; 0 for no bound. Messages wait for their turn in a queue
+    /// as long as that of [`LinkConfig`](super::LinkConfig); one that finds it full is dropped, except on a connection.
     pub bandwidth: u64,
 }
 
@@ -114,8 +114,8 @@ impl Impairments {
         std::mem::take(&mut self.links).into_keys().collect()
     }
 
-    /// What becomes of a message that is sent along a link; nothing where the link is sound. Whatever impairs it is noted in `effective`
-    /// if it did something.
+    /// What becomes of a message that is sent along a link; nothing where the link is sound. Whatever impairs it is
+    /// noted in `effective` if it did something.
     pub fn pass(
         &mut self,
         link: u32,
@@ -162,8 +162,8 @@ impl Impairments {
         Some(Passage::Late(late))
     }
 
-    /// When a message arrives on an impaired link that would arrive at `arrival` if it were `late` by nothing. One that keeps its place
-    /// comes after all that were sent before it.
+    /// When a message arrives on an impaired link that would arrive at `arrival` if it were `late` by nothing. One that
+    /// keeps its place comes after all that were sent before it.
     pub fn arrival(&mut self, link: u32, arrival: Time, late: Duration, keeps_its_place: bool) -> Time {
         let arrival = arrival + late;
         match self.links.get_mut(&link) {

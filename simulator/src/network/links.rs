@@ -1,8 +1,8 @@
-//! What makes links unlike each other and unreliable in their capacity: the shape of their latency, slow links, rare huge
-//! delays, bandwidth with a bounded queue, damaged frames.
+//! What makes links unlike each other and unreliable in their capacity: the shape of their latency, slow links, rare
+//! huge delays, bandwidth with a bounded queue, damaged frames.
 //!
-//! All of it draws from the stream `links`, and only while it is on. What a message's fate is otherwise is in the parent; a
-//! link's character is drawn once, when the first of these settings comes on.
+//! All of it draws from the stream `links`, and only while it is on. What a message's fate is otherwise is in the
+//! parent; a link's character is drawn once, when the first of these settings comes on.
 
 use crate::decision::{Topic, Whom};
 use crate::exposure::{Exposure, FaultClass};
@@ -20,7 +20,8 @@ pub enum Shape {
     /// Every latency between the bounds is as likely.
     #[default]
     Uniform,
-    /// Most are near the minimum, some anywhere up to the maximum: the distance from the minimum is uniform over octaves.
+    /// Most are near the minimum, some anywhere up to the maximum: the distance from the minimum is uniform over
+    /// octaves.
     LongTailed,
     /// Seven of eight are within the lowest eighth between the bounds, the rest within the highest.
     Bimodal,
@@ -28,7 +29,8 @@ pub enum Shape {
     Mixed,
 }
 
-/// Settings by which links differ from plain ones. The default is a plain link: uniform latency, no bound on what it carries.
+/// Settings by which links differ from plain ones. The default is a plain link: uniform latency, no bound on what it
+/// carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LinkConfig {
@@ -44,7 +46,8 @@ pub struct LinkConfig {
     pub huge_max: Duration,
     /// Bytes per second that a link carries; 0 for no bound.
     pub bandwidth: u64,
-    /// How many messages wait for their turn on a link at most, where there is a bandwidth; what is too much is dropped.
+    /// How many messages wait for their turn on a link at most, where there is a bandwidth; what is too much is
+    /// dropped.
     pub queue_messages: u32,
     /// How many bytes wait for their turn on a link at most.
     pub queue_bytes: u64,
@@ -161,7 +164,8 @@ impl Links {
         self.stream.about(Topic::Link, Whom::Link(from, to));
     }
 
-    /// Sends message number `order`, of so many bytes, along a link; `usual` is the latency that a plain link would have.
+    /// Sends message number `order`, of so many bytes, along a link; `usual` is the latency that a plain link would
+    /// have.
     pub fn pass(
         &mut self,
         index: usize,
@@ -203,8 +207,8 @@ impl Links {
         Passage::Passes { delay, behind, damaged }
     }
 
-    /// How long a message waits and takes to get onto its link; `None` when it is dropped instead. When the queue is full,
-    /// either the new message is dropped or the youngest that waits, whose turn the new one takes.
+    /// How long a message waits and takes to get onto its link; `None` when it is dropped instead. When the queue is
+    /// full, either the new message is dropped or the youngest that waits, whose turn the new one takes.
     fn take_turn(
         &mut self,
         index: usize,
@@ -258,7 +262,8 @@ impl Links {
     }
 }
 
-/// A latency of this shape between the bounds, and whether it is a far one. It is one decision; undecided, it is the shortest.
+/// A latency of this shape between the bounds, and whether it is a far one. It is one decision; undecided, it is the
+/// shortest.
 fn draw_shaped(shape: Shape, latency: &Latency, stream: &mut Stream) -> (Duration, bool) {
     let mut is_far = false;
     let delay = stream.decide(latency.min.0, |stream| {

@@ -1,15 +1,16 @@
 //! The vocabulary of a trace: the events that mean something to the tools, as types.
 //!
-//! Owns their kinds, their fields with units and meaning, how they are written ([`Meaning::fields`]) and how they are read back
-//! ([`Meaning::read`]). A system and a harness tell these and nothing of their own in their place; whatever reads a trace knows what a
-//! node held from these alone, event by event, and reconstructs nothing. Events of the world itself (sends, arrivals, faults, disks)
-//! are in the table of [`crate::trace`].
+//! Owns their kinds, their fields with units and meaning, how they are written ([`Meaning::fields`]) and how they are
+//! read back ([`Meaning::read`]). A system and a harness tell these and nothing of their own in their place; whatever
+//! reads a trace knows what a node held from these alone, event by event, and reconstructs nothing. Events of the world
+//! itself (sends, arrivals, faults, disks) are in the table of [`crate::trace`].
 //!
-//! Every event of a node stands behind all that the node told before it, so a reader that takes the events one by one knows at any
-//! of them what the node was when the event under way was over: the state after the last event that was told before the next step.
+//! Every event of a node stands behind all that the node told before it, so a reader that takes the events one by one
+//! knows at any of them what the node was when the event under way was over: the state after the last event that was
+//! told before the next step.
 //!
-//! Log indices count from 1; 0 stands for the place before the first entry. Terms count from 0. Times are nanoseconds. Nodes and
-//! clients go by their numbers.
+//! Log indices count from 1; 0 stands for the place before the first entry. Terms count from 0. Times are nanoseconds.
+//! Nodes and clients go by their numbers.
 
 use super::TraceEvent;
 pub use super::form::Field;
@@ -171,7 +172,8 @@ vocabulary! {
         pub primary: bool,
     }
 
-    /// A node gives its vote, or forgets the one that it gave in its term. In a term that it enters it has none until then.
+    /// A node gives its vote, or forgets the one that it gave in its term. In a term that it enters it has none until
+    /// then.
     Vote = "vote" {
         /// The term.
         pub term: u64,
@@ -327,8 +329,9 @@ vocabulary! {
         pub operations: u64,
         /// How many objects they were on.
         pub objects: u64,
-        /// For each object an order in which its operations can have taken effect, by the numbers of the events of their calls: of all
-        /// that must have, or, where there is no such order, of those up to the one that cannot be placed.
+        /// For each object an order in which its operations can have taken effect, by the numbers of the events of
+        /// their calls: of all that must have, or, where there is no such order, of those up to the one that cannot be
+        /// placed.
         pub orders: Vec<Vec<u64>>,
         /// The operation that cannot be placed.
         pub stuck: Option<u64>,

@@ -1,8 +1,8 @@
 //! What an event says beside its own keys.
 //!
-//! An event that was read keeps its line, which is a tenth of what a tree of its values takes; the tree is made when somebody asks for
-//! it. A trace of a hundred thousand events is held so in the memory of its text, and whoever looks at a field of each of them
-//! asks for the field ([`Fields::text`], [`Fields::number`]), which makes no tree.
+//! An event that was read keeps its line, which is a tenth of what a tree of its values takes; the tree is made when
+//! somebody asks for it. A trace of a hundred thousand events is held so in the memory of its text, and whoever looks
+//! at a field of each of them asks for the field ([`Fields::text`], [`Fields::number`]), which makes no tree.
 
 use super::{RESERVED, scan};
 use serde::de::DeserializeOwned;
@@ -102,7 +102,8 @@ impl Fields {
     }
 }
 
-/// The fields in a line. A line that looks like an event may still hold what no tree can: numbers without end, a million brackets.
+/// The fields in a line. A line that looks like an event may still hold what no tree can: numbers without end, a
+/// million brackets.
 fn parsed(line: &str) -> Map<String, Value> {
     match serde_json::from_str::<Map<String, Value>>(line) {
         Ok(mut fields) => {

@@ -1,4 +1,5 @@
-//! What values of the vocabulary look like in JSON, as JSON Schemas: said of each type once, beside nothing but the type.
+//! What values of the vocabulary look like in JSON, as JSON Schemas: said of each type once, beside nothing but the
+//! type.
 
 use super::events::{HistoryVerdict, LogHeld, LogMark, Part};
 use serde::Serialize;

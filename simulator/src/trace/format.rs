@@ -1,7 +1,7 @@
 //! A trace as a file: JSON Lines, a header first, a footer last, one event on each line between.
 //!
-//! Owns the header, the footer, and reading a whole file back with errors that say where and what to do. A file of another
-//! version of the schema is refused by name, before anything else in it is looked at.
+//! Owns the header, the footer, and reading a whole file back with errors that say where and what to do. A file of
+//! another version of the schema is refused by name, before anything else in it is looked at.
 
 use super::{Outline, TraceEvent};
 use crate::random::RNG;
@@ -13,8 +13,8 @@ use std::io::{self, BufRead, Read, Write};
 /// The schema that this version reads and writes.
 pub const SCHEMA: &str = "squall-trace/2";
 
-/// The longest line that a reader takes, in bytes. A longer one is not written: of its message only the beginnings of long texts and
-/// lists are.
+/// The longest line that a reader takes, in bytes. A longer one is not written: of its message only the beginnings of
+/// long texts and lists are.
 pub const LINE_LIMIT: usize = 16 << 20;
 
 /// The first line: what was run.
@@ -94,7 +94,8 @@ impl TraceFooter {
         }
     }
 
-    /// Whether it only stands for the one that is missing ([`Reader::however_cut`]): verdict and digest are not known then.
+    /// Whether it only stands for the one that is missing ([`Reader::however_cut`]): verdict and digest are not known
+    /// then.
     pub fn is_missing(&self) -> bool {
         self.verdict == CUT_SHORT && self.digest.is_empty()
     }
@@ -279,15 +280,16 @@ impl<R: BufRead> Reader<R> {
         })
     }
 
-    /// Has a trace that was cut short, by a kill or a full disk, end with its last whole event, and not with an error; its footer is then
-    /// [missing](TraceFooter::is_missing). What is damaged before its end is refused as ever.
+    /// Has a trace that was cut short, by a kill or a full disk, end with its last whole event, and not with an error;
+    /// its footer is then [missing](TraceFooter::is_missing). What is damaged before its end is refused as ever.
     pub fn however_cut(mut self) -> Self {
         self.is_lenient = true;
         self
     }
 
-    /// Has [`Reader::next_event`] abbreviate long messages: of long texts and of long lists of numbers in them the beginnings are kept,
-    /// and how much more there was. So a trace is held in a memory that goes by the number of its events.
+    /// Has [`Reader::next_event`] abbreviate long messages: of long texts and of long lists of numbers in them the
+    /// beginnings are kept, and how much more there was. So a trace is held in a memory that goes by the number of its
+    /// events.
     pub fn abbreviating(mut self) -> Self {
         self.abbreviates = true;
         self
@@ -367,7 +369,8 @@ impl<R: BufRead> Reader<R> {
         Ok(())
     }
 
-    /// Reads on to the next line that is no footer, and gives its number; at the end holds the footer against what was read.
+    /// Reads on to the next line that is no footer, and gives its number; at the end holds the footer against what was
+    /// read.
     fn advance(&mut self) -> Result<Option<u64>, TraceError> {
         loop {
             if self.footer.as_ref().is_some_and(TraceFooter::is_missing) {

@@ -1,8 +1,9 @@
 //! An event as its line of JSON, written straight from what it tells.
 //!
-//! Owns the serialiser: compact JSON whose objects have their names in order, as a [`serde_json::Value`] would write them, but
-//! without the tree in between, which for a message with a snapshot in it takes fifty times the text. Numbers and texts are
-//! written by `serde_json`. What cannot be written stands as `{"unserialisable": why}` in its place and stops nothing.
+//! Owns the serialiser: compact JSON whose objects have their names in order, as a [`serde_json::Value`] would write
+//! them, but without the tree in between, which for a message with a snapshot in it takes fifty times the text. Numbers
+//! and texts are written by `serde_json`. What cannot be written stands as `{"unserialisable": why}` in its place and
+//! stops nothing.
 
 use super::format::LINE_LIMIT;
 use super::{RESERVED, scan};
@@ -73,7 +74,8 @@ impl LineWriter {
         std::str::from_utf8(&self.out).expect("JSON is text")
     }
 
-    /// No reader takes a line beyond [`LINE_LIMIT`]; of a message that makes one, the beginnings of its texts and lists are written.
+    /// No reader takes a line beyond [`LINE_LIMIT`]; of a message that makes one, the beginnings of its texts and lists
+    /// are written.
     #[cold]
     fn abbreviate(&mut self) {
         let line = std::str::from_utf8(&self.out).expect("JSON is text");

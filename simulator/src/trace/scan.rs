@@ -1,6 +1,7 @@
 //! Looks into the text of JSON that is known to be JSON, without making anything of it.
 //!
-//! Owns finding one field of an object, and abbreviating a line. Where a text turns out not to be what it was taken for, it says so.
+//! Owns finding one field of an object, and abbreviating a line. Where a text turns out not to be what it was taken
+//! for, it says so.
 
 /// Longest text in a message that an abbreviated line has whole, in bytes.
 const TEXT_MAX: usize = 256;
@@ -116,8 +117,8 @@ fn value_end(bytes: &[u8], at: usize) -> At {
     }
 }
 
-/// The line of an event with its `message` abbreviated: of long texts and of long lists of numbers or texts in it the beginnings, and
-/// how much more there was. Everything else is as it was.
+/// The line of an event with its `message` abbreviated: of long texts and of long lists of numbers or texts in it the
+/// beginnings, and how much more there was. Everything else is as it was.
 pub(super) fn abbreviated(line: &str) -> Result<String, Unclear> {
     let mut out = String::from("{");
     let mut is_clear = Ok(());

@@ -249,8 +249,8 @@ impl Is {
     }
 }
 
-/// The JSON Schema of each line of a trace: a header first, a footer last, one event on each line between. Kinds that it does not name
-/// are a system's own, and mean nothing to the tools.
+/// The JSON Schema of each line of a trace: a header first, a footer last, one event on each line between. Kinds that
+/// it does not name are a system's own, and mean nothing to the tools.
 pub fn json_schema() -> Value {
     let world = WORLD.iter().flat_map(|sort| {
         let fields = sort

@@ -37,11 +37,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         step
     }
 
-    /// Ends all faults: cuts are mended; what was held is delivered; links are plain and sound; loss, duplication, reordering, long tails
-    /// and failures end, in the network and on the disks;
-    /// paused nodes go on; clocks go, and stop drifting (what they are off by stays); work takes no time; planned faults, and those
-    /// that wait for a disk operation, are dropped. Crashed nodes restart at this same instant: each as an event of its own, so that
-    /// each makes a step. Those whose disks were taken away for ever stay down, and settings stay those of the latest version.
+    /// Ends all faults: cuts are mended; what was held is delivered; links are plain and sound; loss, duplication,
+    /// reordering, long tails and failures end, in the network and on the disks; paused nodes go on; clocks go, and
+    /// stop drifting (what they are off by stays); work takes no time; planned faults, and those that wait for a disk
+    /// operation, are dropped. Crashed nodes restart at this same instant: each as an event of its own, so that each
+    /// makes a step. Those whose disks were taken away for ever stay down, and settings stay those of the latest
+    /// version.
     pub fn heal(&mut self) {
         self.apply(FaultAction::Heal);
     }

@@ -6,8 +6,8 @@ use crate::process::Process;
 use crate::random::Stream;
 
 impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
-    /// A clone of this world, whose processes are copied by `copy`; `None` if it copies one of them to nothing. For processes that
-    /// cannot be cloned, or some of which cannot.
+    /// A clone of this world, whose processes are copied by `copy`; `None` if it copies one of them to nothing. For
+    /// processes that cannot be cloned, or some of which cannot.
     pub fn copied(&self, copy: &dyn Fn(&P) -> Option<P>) -> Option<Self> {
         let host = |host: &Host<P>| {
             Some(Host {
@@ -30,8 +30,8 @@ impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// From here on chance is that of another seed: in the network, at the disks, for processes and for clients. What has
-    /// happened stays, and so do the plan of faults and all that is on its way.
+    /// From here on chance is that of another seed: in the network, at the disks, for processes and for clients. What
+    /// has happened stays, and so do the plan of faults and all that is on its way.
     ///
     /// With a clone of a world at some moment, this gives as many futures of that moment as there are seeds.
     pub fn reseed(&mut self, seed: u64) {

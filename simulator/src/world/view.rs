@@ -59,8 +59,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.queue.len()
     }
 
-    /// The kinds of the messages between nodes that are on their way, one for each message, in no order that means anything.
-    /// What is held, or waits at a paused node, is left out.
+    /// The kinds of the messages between nodes that are on their way, one for each message, in no order that means
+    /// anything. What is held, or waits at a paused node, is left out.
     pub fn kinds_under_way(&self) -> impl Iterator<Item = &'static str> {
         let arrivals = self.kernel.queue.iter().filter_map(|event| match event {
             Event::Arrival(transit) => Some(transit),
@@ -222,14 +222,14 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.trace.left_out
     }
 
-    /// Adds an event of the harness to the trace and gives its number. `fields` is called only when a trace is recorded. Like
-    /// a process, call this whether or not a trace is recorded: event numbers count the calls.
+    /// Adds an event of the harness to the trace and gives its number. `fields` is called only when a trace is
+    /// recorded. Like a process, call this whether or not a trace is recorded: event numbers count the calls.
     pub fn note<F: Serialize>(&mut self, at: Option<Endpoint>, kind: &'static str, fields: impl FnOnce() -> F) -> u64 {
         self.kernel.note(at, kind, fields)
     }
 
-    /// Adds an event of the [vocabulary](crate::trace::events) to the trace, as the doing of the event of number `cause`; on the terms
-    /// of [`World::note`].
+    /// Adds an event of the [vocabulary](crate::trace::events) to the trace, as the doing of the event of number
+    /// `cause`; on the terms of [`World::note`].
     pub fn tell<M: Meaning>(&mut self, at: Option<Endpoint>, cause: Option<u64>, event: impl FnOnce() -> M) -> u64 {
         self.kernel.note_caused(at, M::KIND, cause, event)
     }

@@ -1,8 +1,8 @@
 //! `mutants`: automatic mutants of the core and of what the service keeps, judged by the harness.
 //!
-//! Unlike the planted bugs, nobody chose them. They are compiled into one binary, each behind a switch, so that thousands need one build.
-//! Each is tried by sweeps of all scenarios; what survives shows a property that nobody asks for, a limit that no scenario
-//! reaches, or code that nobody needs.
+//! Unlike the planted bugs, nobody chose them. They are compiled into one binary, each behind a switch, so that
+//! thousands need one build. Each is tried by sweeps of all scenarios; what survives shows a property that nobody asks
+//! for, a limit that no scenario reaches, or code that nobody needs.
 
 mod edits;
 mod places;

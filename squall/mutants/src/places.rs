@@ -1,7 +1,8 @@
 //! Where a source file can be mutated, and to what.
 //!
-//! The operators are those of cargo-mutants (comparisons, connectives, arithmetic, negations, bodies of functions, arms and guards of
-//! `match`), and one more: a statement that is left out. Nothing is chosen: whatever the compiler accepts is a mutant.
+//! The operators are those of cargo-mutants (comparisons, connectives, arithmetic, negations, bodies of functions, arms
+//! and guards of `match`), and one more: a statement that is left out. Nothing is chosen: whatever the compiler accepts
+//! is a mutant.
 
 use std::ops::Range;
 

@@ -23,8 +23,8 @@ const MUTATED: [&str; 7] = [
     "systems/raft-kv/src/store.rs",
     "systems/raft-kv/src/backlog.rs",
 ];
-/// Of those, what is not: the planted bugs, what only shows, serialises or tells whether two cores are the same, and the check of settings,
-/// of which no run has a wrong one.
+/// Of those, what is not: the planted bugs, what only shows, serialises or tells whether two cores are the same, and
+/// the check of settings, of which no run has a wrong one.
 const LEFT_OUT: [&str; 6] = ["bugs.rs", "bytes.rs", "config.rs", "same.rs", "status.rs", "lib.rs"];
 /// Names of folders that are not copied.
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];

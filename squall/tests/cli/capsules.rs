@@ -1,4 +1,5 @@
-//! Capsules from outside: replayed as expected and otherwise, kept in a folder, told to continuous integration, written as other files.
+//! Capsules from outside: replayed as expected and otherwise, kept in a folder, told to continuous integration, written
+//! as other files.
 
 use super::{Called, folder, squall};
 use quick_junit::{Report, TestCaseStatus};

@@ -1,4 +1,5 @@
-//! The drills that take minutes, with counts: `make drills`. What is cheap of them is in `kept`, `isolate` and `faults`.
+//! The drills that take minutes, with counts: `make drills`. What is cheap of them is in `kept`, `isolate` and
+//! `faults`.
 
 use super::kept::{found_in, killed_and_resumed, report, shell, signals};
 use super::{command, folder, squall};

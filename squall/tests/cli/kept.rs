@@ -37,7 +37,8 @@ pub fn shell(script: &str, args: &[&str]) -> Called {
     shell.output().expect("there is a bash").into()
 }
 
-/// The signals that end a command, with its exit codes. One that this process ignores, as under `nohup`, its children ignore too.
+/// The signals that end a command, with its exit codes. One that this process ignores, as under `nohup`, its children
+/// ignore too.
 pub fn signals() -> Vec<(&'static str, i32)> {
     const HUP: u64 = 1;
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -267,7 +268,8 @@ pub fn found_in(told: &str) -> Vec<String> {
         .collect()
 }
 
-/// Begins a sweep, kills it after each of these times and takes it up again, until it ends by itself; what was told on the way.
+/// Begins a sweep, kills it after each of these times and takes it up again, until it ends by itself; what was told on
+/// the way.
 pub fn killed_and_resumed(out: &Path, swept: &[&str], after_ms: &[u64]) -> String {
     let folder = out.to_str().unwrap();
     let mut told = String::new();

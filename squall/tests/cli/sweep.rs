@@ -265,8 +265,8 @@ fn an_interruption_keeps_what_was_found() {
     assert_eq!(kept, json);
 }
 
-/// Nothing in these faults is amiss when the file is read: in the first moments nobody leads, snapshots are taken long after the end, and
-/// an operator who never hands the leadership over sends no such message.
+/// Nothing in these faults is amiss when the file is read: in the first moments nobody leads, snapshots are taken long
+/// after the end, and an operator who never hands the leadership over sends no such message.
 const DEAD: &str = "\
 schema = \"squall-scenario/1\"
 name = \"dead\"
@@ -339,7 +339,8 @@ fn a_class_that_never_strikes_is_noticed_by_the_sweep_itself() {
     );
 }
 
-/// A planted bug that fails in the second phase, after a run that is longer than what a story and a page are made of unasked.
+/// A planted bug that fails in the second phase, after a run that is longer than what a story and a page are made of
+/// unasked.
 #[cfg(feature = "bugs")]
 const LONG: [&str; 10] = [
     "sweep",

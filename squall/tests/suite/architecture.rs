@@ -1,5 +1,5 @@
-//! The direction of the dependencies: four pillars that know nothing of each other, an engine on two of them that knows no system, and
-//! systems that do not know each other.
+//! The direction of the dependencies: four pillars that know nothing of each other, an engine on two of them that knows
+//! no system, and systems that do not know each other.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -183,4 +183,31 @@ fn the_modules_of_the_engine_go_in_no_circle() {
     }
     // What is left is in circles, or uses what is.
     assert_eq!(graph.keys().collect::<Vec<_>>(), Vec::<&String>::new());
+}
+
+/// A stable `rustfmt` leaves comments alone. Rows of tables and lines of examples cannot be wrapped, and are exempt.
+#[test]
+fn comments_keep_within_the_width_of_the_code() {
+    const WIDTH: usize = 120;
+    let mut paths = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..")];
+    let mut wide = Vec::new();
+    while let Some(path) = paths.pop() {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if path.is_dir() && name != "target" && !name.starts_with('.') && !path.join("CACHEDIR.TAG").exists() {
+            paths.extend(std::fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if name.ends_with(".rs") {
+            let mut is_example = false;
+            for (number, line) in (1..).zip(std::fs::read_to_string(&path).unwrap().lines()) {
+                let Some(comment) = line.trim_start().strip_prefix("//") else {
+                    continue;
+                };
+                let text = comment.trim_start_matches(['/', '!', ' ']);
+                is_example ^= text.starts_with("```");
+                if line.chars().count() > WIDTH && !is_example && !text.starts_with('|') {
+                    wide.push(format!("{}:{number}", path.display()));
+                }
+            }
+        }
+    }
+    assert!(wide.is_empty(), "wrap these comments at {WIDTH} columns: {wide:#?}");
 }

@@ -1,5 +1,5 @@
-//! Disks that fail, decay and lie: a service that is written for them keeps its promises, and the same faults break one that
-//! trusts too much. So each fault is real, and the silence of the scenarios about them means something.
+//! Disks that fail, decay and lie: a service that is written for them keeps its promises, and the same faults break one
+//! that trusts too much. So each fault is real, and the silence of the scenarios about them means something.
 
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
@@ -40,8 +40,8 @@ fn a_full_disk_costs_service_and_no_promise() {
     assert!(count(&runs, FaultClass::DiskFull) > 0);
 }
 
-/// Snapshots come one after the other, so a file is soon stale for the most part; and now and then there is no space for the
-/// record that is to stand for it, or for the one that vouches for that.
+/// Snapshots come one after the other, so a file is soon stale for the most part; and now and then there is no space
+/// for the record that is to stand for it, or for the one that vouches for that.
 #[test]
 fn the_file_of_a_service_that_takes_snapshots_stays_small() {
     let settings = [

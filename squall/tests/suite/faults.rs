@@ -1,4 +1,5 @@
-//! The table of faults says what there is, each class is shown by a test that exists, and no class can fall silent unnoticed.
+//! The table of faults says what there is, each class is shown by a test that exists, and no class can fall silent
+//! unnoticed.
 
 use raft_kv::{builtin, find};
 use simulator::FaultClass;

@@ -1,5 +1,5 @@
-//! Lease reads are as safe as the declared bound on clock drift is true: beyond it, the checkers find a stale read, which
-//! shows that the silence within it means something.
+//! Lease reads are as safe as the declared bound on clock drift is true: beyond it, the checkers find a stale read,
+//! which shows that the silence within it means something.
 
 use squall::run::{RunOptions, run};
 use squall::scenario;

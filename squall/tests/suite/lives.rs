@@ -1,5 +1,5 @@
-//! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each happens to the service
-//! when it is on and not when it is off, and costs no promise.
+//! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each happens
+//! to the service when it is on and not when it is off, and costs no promise.
 
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};

@@ -1,5 +1,5 @@
-//! What the scenarios, the service and the rules of this repository promise, tested in one program: each one more would be linked anew
-//! with all that it tests.
+//! What the scenarios, the service and the rules of this repository promise, tested in one program: each one more would
+//! be linked anew with all that it tests.
 
 mod architecture;
 mod catalogue;

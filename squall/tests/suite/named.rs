@@ -1,5 +1,5 @@
-//! What a scenario names: nodes that are cut apart, orders at given times, situations that must not be reached, and lists in place
-//! of single values.
+//! What a scenario names: nodes that are cut apart, orders at given times, situations that must not be reached, and
+//! lists in place of single values.
 
 use raft_kv::find;
 use simulator::FaultClass;

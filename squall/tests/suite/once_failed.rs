@@ -1,8 +1,9 @@
-//! Runs that failed once through a fault of ours, each with what it was: in the core, in the simulator, in the service, in the
-//! glue or in a checker. Where the fault has a test of its own, that one is named; here the whole run has to pass.
+//! Runs that failed once through a fault of ours, each with what it was: in the core, in the simulator, in the service,
+//! in the glue or in a checker. Where the fault has a test of its own, that one is named; here the whole run has to
+//! pass.
 //!
-//! A seed keeps its meaning only as long as nothing draws differently. What a run shows is then no more than another run does,
-//! and its line may go.
+//! A seed keeps its meaning only as long as nothing draws differently. What a run shows is then no more than another
+//! run does, and its line may go.
 
 use squall::run::{RunOptions, run};
 use squall::scenario;

@@ -1,4 +1,5 @@
-//! Faults that wait for a situation strike when it is reached, as often as they may, and are in the trace like planned ones.
+//! Faults that wait for a situation strike when it is reached, as often as they may, and are in the trace like planned
+//! ones.
 
 use raft_kv::find;
 use simulator::{FaultAction, FaultClass};

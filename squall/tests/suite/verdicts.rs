@@ -1,5 +1,6 @@
-//! What a harness must not say: that a healthy cluster does not recover, that a fault which never struck was survived, that the
-//! code under test panicked when the harness did. Small inputs that once made it say so; some more lie beside the workspace.
+//! What a harness must not say: that a healthy cluster does not recover, that a fault which never struck was survived,
+//! that the code under test panicked when the harness did. Small inputs that once made it say so; some more lie beside
+//! the workspace.
 
 use raft_kv::find;
 use squall::expectation::coverage;

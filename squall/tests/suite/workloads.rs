@@ -1,5 +1,5 @@
-//! Every workload runs on the replicated state machine, and what its clients see is judged by the specification of its model:
-//! a correct service passes, and a broken one is found by what the clients saw alone.
+//! Every workload runs on the replicated state machine, and what its clients see is judged by the specification of its
+//! model: a correct service passes, and a broken one is found by what the clients saw alone.
 
 #[cfg(feature = "bugs")]
 use checker::history::History;
@@ -103,8 +103,8 @@ fn a_run_stops_at_the_first_answer_that_nothing_explains_and_not_before() {
     }
 }
 
-/// Each model with a planted bug that its clients notice: reads that are not of the present, commands that take effect twice or
-/// that were never committed.
+/// Each model with a planted bug that its clients notice: reads that are not of the present, commands that take effect
+/// twice or that were never committed.
 #[cfg(feature = "bugs")]
 const NOTICED: [(Model, &str); 12] = [
     (Model::Kv, "L2"),

@@ -83,7 +83,8 @@ pub struct Look {
     pub seq: u64,
     pub until: u64,
     pub time: u64,
-    /// The node of the step, and what it was; `None` where nothing of what is compared has changed since it was looked at last.
+    /// The node of the step, and what it was; `None` where nothing of what is compared has changed since it was looked
+    /// at last.
     pub node: Option<(usize, Option<Held>)>,
     /// Whether the power was cut in the middle of it: what the process did then has not happened.
     pub crashed: bool,
@@ -139,7 +140,8 @@ pub fn looked_at(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug
                 .rev()
                 .find(|look| look.node.as_ref().map(|node| node.0) == node.as_ref().map(|node| node.0))
         {
-            // What is cut off in the middle has not been done; only a crash at the disk comes at the very time of a step.
+            // What is cut off in the middle has not been done; only a crash at the disk comes at the very time of a
+            // step.
             before.crashed |= before.time == step.time.0;
         }
         let is_fault = !matches!(

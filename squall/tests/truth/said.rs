@@ -296,7 +296,8 @@ impl Told<'_> {
         let mut wrong = Vec::new();
         for (node, (said, held)) in told.nodes.iter().zip(&held).enumerate() {
             let Some(held) = held else { continue };
-            // Who was paused goes on when all faults end, and that is no step of its own; each step and the faults tell of pauses.
+            // Who was paused goes on when all faults end, and that is no step of its own; each step and the faults tell
+            // of pauses.
             let said = Said {
                 paused: held.paused,
                 ..Said::of(said)

@@ -1,4 +1,5 @@
-//! Without the planted bugs a run is the run that it is with them: the first seed of every built-in scenario, against the kept list.
+//! Without the planted bugs a run is the run that it is with them: the first seed of every built-in scenario, against
+//! the kept list.
 
 use squall::run::{RunOptions, run};
 use squall::scenario::parse;

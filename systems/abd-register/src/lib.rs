@@ -1,6 +1,6 @@
-//! The smallest system under test: a replicated register, and what it takes to bring one. `protocol.rs` is somebody's code, a process of the simulator that
-//! knows nothing of scenarios, faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has what is its own
-//! (a setting, a situation, a property), and `mutants.rs` the names of what can be left out.
+//! The smallest system under test: a replicated register. `protocol.rs` is a process of the simulator that knows
+//! nothing of scenarios, faults, clients or checks, and this file is all that Squall needs to know of it. `words.rs`
+//! names its setting, situation and property, and `mutants.rs` its planted bugs.
 //!
 //! ```text
 //! cargo run -p abd-register -- sweep crashes --seeds 0..100 --bug older-overwrites

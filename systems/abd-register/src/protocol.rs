@@ -1,9 +1,10 @@
-//! Registers that are replicated without a leader: the algorithm of Attiya, Bar-Noy and Dolev ("Sharing Memory Robustly in
-//! Message-Passing Systems", 1995) for many writers.
+//! Registers that are replicated without a leader: the algorithm of Attiya, Bar-Noy and Dolev ("Sharing Memory Robustly
+//! in Message-Passing Systems", 1995) for many writers.
 //!
-//! Whichever node a client asks carries its operation out in two rounds. In the first it asks all replicas for what they have, and waits
-//! for a majority; in the second it lets a majority keep what is the newest: the newest that it has heard of for a read, and something
-//! newer still for a write. Two majorities have a replica in common, so no later operation misses what an earlier one has left.
+//! Whichever node a client asks carries its operation out in two rounds. In the first it asks all replicas for what
+//! they have, and waits for a majority; in the second it lets a majority keep what is the newest: the newest that it
+//! has heard of for a read, and something newer still for a write. Two majorities have a replica in common, so no later
+//! operation misses what an earlier one has left.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};

@@ -1,5 +1,5 @@
-//! What is told of a system that is no replicated log, by the program that it makes: no role, no term and no log where there are none, the
-//! system's own words where it has some, and the program's own name.
+//! What is told of a system that is no replicated log, by the program that it makes: no role, no term and no log where
+//! there are none, the system's own words where it has some, and the program's own name.
 
 use abd_register::AbdRegister;
 use abd_register::protocol::{Replica, ReplicaConfig, Request, Response};

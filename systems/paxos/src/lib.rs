@@ -1,6 +1,6 @@
-//! Multi-decree Paxos as a system under test. `protocol.rs` is the algorithm, a process of the simulator that knows nothing of scenarios,
-//! faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has what is its own (situations, a property), and
-//! `mutants.rs` what can be left out of it.
+//! Multi-decree Paxos as a system under test. `protocol.rs` is the algorithm, a process of the simulator that knows
+//! nothing of scenarios, faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has
+//! what is its own (situations, a property), and `mutants.rs` what can be left out of it.
 //!
 //! ```text
 //! cargo run -p paxos -- sweep --seeds 0..100

@@ -1,9 +1,10 @@
 //! Multi-decree Paxos: Leslie Lamport, "Paxos Made Simple" (2001). Every node is a proposer, an acceptor and a learner.
 //!
-//! The state machine carries out what is chosen in slot 1, then what is chosen in slot 2, and so on. A proposer that hears of no other
-//! prepares a ballot for all slots from its first unknown one on (phase 1, section 2.2), takes over what the acceptors of a majority have
-//! accepted there, fills the gaps with no-ops (section 3), and is the distinguished proposer until somebody prepares a higher ballot. A value
-//! is chosen when a majority has accepted it in one ballot. Safety needs no clock: time only says when to try.
+//! The state machine carries out what is chosen in slot 1, then what is chosen in slot 2, and so on. A proposer that
+//! hears of no other prepares a ballot for all slots from its first unknown one on (phase 1, section 2.2), takes over
+//! what the acceptors of a majority have accepted there, fills the gaps with no-ops (section 3), and is the
+//! distinguished proposer until somebody prepares a higher ballot. A value is chosen when a majority has accepted it in
+//! one ballot. Safety needs no clock: time only says when to try.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};

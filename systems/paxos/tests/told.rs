@@ -1,4 +1,5 @@
-//! What the program says of Paxos: in Paxos' words, and in none of those by which a replicated log with elected leaders is told.
+//! What the program says of Paxos: in Paxos' words, and in none of those by which a replicated log with elected leaders
+//! is told.
 
 use std::process::Command;
 

@@ -1,6 +1,6 @@
-//! Primary and backups as a system under test. `protocol.rs` is the protocol, a process of the simulator that knows nothing of scenarios,
-//! faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has what is its own (a setting, situations, a
-//! property), and `mutants.rs` what can be left out of it.
+//! Primary and backups as a system under test. `protocol.rs` is the protocol, a process of the simulator that knows
+//! nothing of scenarios, faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has
+//! what is its own (a setting, situations, a property), and `mutants.rs` what can be left out of it.
 //!
 //! ```text
 //! cargo run -p primary-backup -- sweep --seeds 0..100

@@ -1,13 +1,15 @@
-//! Primary and backups: "Vertical Paxos and Primary-Backup Replication" (Lamport, Malkhi and Zhou, 2009), in its second form.
+//! Primary and backups: "Vertical Paxos and Primary-Backup Replication" (Lamport, Malkhi and Zhou, 2009), in its second
+//! form.
 //!
-//! A few nodes hold the data: the members of a *view*, the first of whom is its primary. The primary carries operations out in an order of its
-//! own, and answers when every member's disk has them; so one member that is left has all that was ever answered. What the view is, a
-//! majority of all nodes agrees on as *witnesses*. A view service on one node would be lost with that node, and one that goes by time-outs
-//! alone would let two primaries serve at once.
+//! A few nodes hold the data: the members of a *view*, the first of whom is its primary. The primary carries operations
+//! out in an order of its own, and answers when every member's disk has them; so one member that is left has all that
+//! was ever answered. What the view is, a majority of all nodes agrees on as *witnesses*. A view service on one node
+//! would be lost with that node, and one that goes by time-outs alone would let two primaries serve at once.
 //!
-//! A node that hears of no primary begins a view of its own. A majority joins it: whoever joins takes part in no earlier view any more. One of
-//! them must be a member of the latest view that they know of, and its state goes to the members of the new one. When they all have it and
-//! a majority has agreed to the view, the new primary serves. Safety needs no clock: time only says when to try.
+//! A node that hears of no primary begins a view of its own. A majority joins it: whoever joins takes part in no
+//! earlier view any more. One of them must be a member of the latest view that they know of, and its state goes to the
+//! members of the new one. When they all have it and a majority has agreed to the view, the new primary serves. Safety
+//! needs no clock: time only says when to try.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};
@@ -40,7 +42,8 @@ pub struct State {
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// Take part in no view before this one any more. Which is the latest that you have agreed to, and what do you hold?
+    /// Take part in no view before this one any more. Which is the latest that you have agreed to, and what do you
+    /// hold?
     Join {
         view: ViewNumber,
     },
@@ -123,8 +126,8 @@ enum Timer {
 const AGAIN: Duration = Duration::from_millis(60);
 /// Shortest and longest time without a word of a primary before a node begins a view.
 const SILENCE_MS: (u64, u64) = (250, 500);
-/// So many times something is said to a member that does not answer before there is a view without it; and so many times all nodes are asked
-/// to join before a majority is enough.
+/// So many times something is said to a member that does not answer before there is a view without it; and so many
+/// times all nodes are asked to join before a majority is enough.
 const PATIENCE: u32 = 6;
 const GATHER: u32 = 2;
 

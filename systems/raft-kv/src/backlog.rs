@@ -1,7 +1,7 @@
 //! A state machine that is slow: what it has been given and has not done yet, with the answers that wait for it.
 //!
-//! The core gives out each committed entry with the answer to its proposal; both wait here, in order, as long as a piece of work
-//! takes in this world. Where work takes no time nothing comes here.
+//! The core gives out each committed entry with the answer to its proposal; both wait here, in order, as long as a
+//! piece of work takes in this world. Where work takes no time nothing comes here.
 
 use super::node::{Ctx, KvNode};
 use raft_core::{Answer, Index, Outcome, Output};
@@ -53,7 +53,8 @@ impl KvNode {
         }
     }
 
-    /// The state machine has done everything up to this piece of work. Gives the last index that it has applied with it.
+    /// The state machine has done everything up to this piece of work. Gives the last index that it has applied with
+    /// it.
     pub(super) fn catch_up(&mut self, done: u64, ctx: &mut Ctx<'_>) -> Option<Index> {
         let mut applied = None;
         while let Some(output) = self.backlog.pop(done) {

@@ -1,5 +1,5 @@
-//! What the core's features are for, counted when it comes about. A feature that has quietly died breaks no property: nothing is wrong, and
-//! nothing is gained. So scenarios that switch one on name here what it must bring.
+//! What the core's features are for, counted when it comes about. A feature that has quietly died breaks no property:
+//! nothing is wrong, and nothing is gained. So scenarios that switch one on name here what it must bring.
 
 use raft_core::{Body, Message, Outcome, Output, Progress, Raft, RequestId, Role, Term};
 use squall::situations::Sometimes;

@@ -1,6 +1,7 @@
 //! A message as the frame that it would be on a real wire: its size, and what is left of it when the frame is damaged.
 //!
-//! Frames are made only when one is damaged, or when a node's settings name a codec; otherwise messages travel as they are.
+//! Frames are made only when one is damaged, or when a node's settings name a codec; otherwise messages travel as they
+//! are.
 
 use super::config::Codec;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
@@ -52,8 +53,8 @@ fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
     frame
 }
 
-/// What a receiver reads from a frame of this message, compressed or not, of which 1 to 32 bits were flipped or the end is
-/// missing; `None` if it notices.
+/// What a receiver reads from a frame of this message, compressed or not, of which 1 to 32 bits were flipped or the end
+/// is missing; `None` if it notices.
 pub fn damaged(message: &Message, stream: &mut Stream) -> Option<Message> {
     let compression = if stream.below(2) == 0 {
         Compression::None

@@ -1,5 +1,5 @@
-//! What a message that reaches a node tells it of leaders and candidates. Owns which messages those are; what the node may make
-//! of them is left to the checkers.
+//! What a message that reaches a node tells it of leaders and candidates. Owns which messages those are; what the node
+//! may make of them is left to the checkers.
 
 use super::members::node_index;
 use checker::properties::Observation;

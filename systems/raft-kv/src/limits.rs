@@ -1,5 +1,5 @@
-//! The limits of the core that keep a leader, its followers and its state machine from drowning each other, as settings of `[system]`; and what
-//! tells that they were reached. A limit that no run reaches is one that nobody has tested.
+//! The limits of the core that keep a leader, its followers and its state machine from drowning each other, as settings
+//! of `[system]`; and what tells that they were reached. A limit that no run reaches is one that nobody has tested.
 
 use squall::scenario::{Setting, SettingValue, log};
 use squall::situations::Sometimes;

@@ -109,8 +109,8 @@ fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<Named> {
         })
 }
 
-/// Whether a member has a request for which it neither has an answer nor gives it up. Who is no member any more may never learn what
-/// became of it.
+/// Whether a member has a request for which it neither has an answer nor gives it up. Who is no member any more may
+/// never learn what became of it.
 fn silent(node: NodeId, process: &KvNode) -> Option<Named> {
     let waits = process.longest_wait();
     let is_long = waits > ANSWERED_WITHIN * process.raft().config().election_timeout_max;

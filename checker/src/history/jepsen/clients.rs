@@ -14,7 +14,8 @@ pub(super) enum Process<'f> {
     Unnamed,
 }
 
-/// The clients of a file. A number is that client's number; a name gets the number that it ends in, or the next that is free.
+/// The clients of a file. A number is that client's number; a name gets the number that it ends in, or the next that is
+/// free.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     named: HashMap<String, u32, FxBuildHasher>,

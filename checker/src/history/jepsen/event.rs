@@ -15,7 +15,8 @@ pub(super) struct Event<'f> {
     /// Its number, and its time in nanoseconds, where the file has them.
     pub(super) index: Option<i64>,
     pub(super) time: Option<i64>,
-    /// Whether a failed compare-and-set has found another value, and a read of `nil` none, as in old logs; elsewhere both say nothing.
+    /// Whether a failed compare-and-set has found another value, and a read of `nil` none, as in old logs; elsewhere
+    /// both say nothing.
     pub(super) is_exact: bool,
 }
 

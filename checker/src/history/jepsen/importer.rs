@@ -41,7 +41,8 @@ struct Drain {
     call: u64,
     /// When it, or the last dequeue of its own, was under way last.
     since: u64,
-    /// Whether each element that it takes is a dequeue with events of its own, as in Jepsen's tests of RabbitMQ and Disque.
+    /// Whether each element that it takes is a dequeue with events of its own, as in Jepsen's tests of RabbitMQ and
+    /// Disque.
     has_dequeues: bool,
 }
 
@@ -89,7 +90,8 @@ impl Importer {
         }
     }
 
-    /// Takes the event of a line of a log: process, type, function and value. What is none is passed over. `is_exact`: see [`Event`].
+    /// Takes the event of a line of a log: process, type, function and value. What is none is passed over. `is_exact`:
+    /// see [`Event`].
     pub(super) fn log_fields(&mut self, fields: &[Form<'_>; 4], is_exact: bool) -> Result<(), Problem> {
         let [process, kind, function, value] = fields;
         self.time += 1;
@@ -137,7 +139,8 @@ impl Importer {
         Ok(())
     }
 
-    /// Whether the event is one of a client: keywords also name what disturbs them, which invokes none of their operations.
+    /// Whether the event is one of a client: keywords also name what disturbs them, which invokes none of their
+    /// operations.
     fn is_of_client(&self, event: &Event<'_>) -> bool {
         let Process::Keyword(keyword) = event.process else {
             return true;
@@ -216,7 +219,8 @@ impl Importer {
         Ok(())
     }
 
-    /// The client of an event that names none: one that has nothing in flight, or the last that asked for what is completed.
+    /// The client of an event that names none: one that has nothing in flight, or the last that asked for what is
+    /// completed.
     fn unnamed(&self, event: &Event<'_>) -> u32 {
         if event.kind == "invoke" {
             let is_free = |client: &u32| !self.pending.contains_key(client) && !self.drains.contains_key(client);

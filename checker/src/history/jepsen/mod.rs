@@ -5,17 +5,19 @@
 //!  {:process 0, :type :ok, :f :cas, :value [1 2]}]
 //! ```
 //!
-//! A vector, a list, or one map after another; an event may also be a vector, `[0 :invoke :read nil]`. Without `:process` a completion belongs to
-//! the latest invocation in flight that asked for the same. A process is a number or a name; the nemesis is no client, nor is a keyword that invokes
-//! none of the operations: what they did is kept as
-//! [disturbances](History::disturbances), `:start…` until `:stop…`. `:fail` means that the operation did not happen: it is dropped, a failed
-//! `:cas` included. `:info` is an unknown outcome, as is an invocation that
-//! the file never completes. A completed read of `nil` says nothing and is dropped; within a transaction it has found what was there at the
-//! start, as in Elle. What is dropped is counted in [`History::import`]. There is one key, null, unless the values are `[key value]`
-//! ([`Keys`]), and the times are the positions of the events. Other fields (`:time`, `:index`, `:error`) are not looked at.
+//! A vector, a list, or one map after another; an event may also be a vector, `[0 :invoke :read nil]`. Without
+//! `:process` a completion belongs to the latest invocation in flight that asked for the same. A process is a number or
+//! a name; the nemesis is no client, nor is a keyword that invokes none of the operations: what they did is kept as
+//! [disturbances](History::disturbances), `:start…` until `:stop…`. `:fail` means that the operation did not happen: it
+//! is dropped, a failed `:cas` included. `:info` is an unknown outcome, as is an invocation that the file never
+//! completes. A completed read of `nil` says nothing and is dropped; within a transaction it has found what was there
+//! at the start, as in Elle. What is dropped is counted in [`History::import`]. There is one key, null, unless the
+//! values are `[key value]` ([`Keys`]), and the times are the positions of the events. Other fields (`:time`, `:index`,
+//! `:error`) are not looked at.
 //!
-//! Owns how events stand in a file: `event` has what one of them says, `importer` pairs them up, `values` has what their values mean, and
-//! `clients` who is a client. The syntax is in [`edn`](super::edn); events written as JSON come through [`jsonl`].
+//! Owns how events stand in a file: `event` has what one of them says, `importer` pairs them up, `values` has what
+//! their values mean, and `clients` who is a client. The syntax is in [`edn`](super::edn); events written as JSON come
+//! through [`jsonl`].
 
 mod clients;
 mod event;
@@ -129,7 +131,8 @@ pub(super) fn is_event(line: &str) -> bool {
     words.next().is_some() && matches!(words.next(), Some(":invoke" | ":ok" | ":fail" | ":info"))
 }
 
-/// What the map `text`, as Jepsen's `results.edn` and `test.edn` hold one, has under the keyword `name`; a map in it is a list of pairs.
+/// What the map `text`, as Jepsen's `results.edn` and `test.edn` hold one, has under the keyword `name`; a map in it is
+/// a list of pairs.
 pub fn field(text: &str, name: &str) -> Option<OwnedValue> {
     let mut reader = Reader::of(text, Place::START).ok()?;
     let Form::Map(entries) = reader.read().ok()? else {
@@ -139,8 +142,9 @@ pub fn field(text: &str, name: &str) -> Option<OwnedValue> {
     values::value_of(value).ok()
 }
 
-/// Where the event of a line begins, and whether the line is of an old log, `INFO  jepsen.util - 0 :ok …`. Today's have `jepsen.util: 0 :ok …`, or
-/// `- jepsen.util 0 :ok …` where it went to a terminal. What else stands in a log is no event, whatever it looks like.
+/// Where the event of a line begins, and whether the line is of an old log, `INFO  jepsen.util - 0 :ok …`. Today's have
+/// `jepsen.util: 0 :ok …`, or `- jepsen.util 0 :ok …` where it went to a terminal. What else stands in a log is no
+/// event, whatever it looks like.
 fn logged(line: &Reader<'_>) -> Option<(usize, bool)> {
     // Behind a byte order mark.
     let text = &line.text()[line.offset()..];
@@ -275,9 +279,10 @@ impl Frame {
     }
 }
 
-/// Reads a history from a log, one line in memory at a time: lines that end in process, type, function and value, apart by tabs or
-/// spaces. Lines without such an event behind the name of who wrote it are skipped. In old logs (`INFO  jepsen.util - 0 :ok …`) a failed
-/// compare-and-set without an error has found another value, and a read of `nil` none.
+/// Reads a history from a log, one line in memory at a time: lines that end in process, type, function and value, apart
+/// by tabs or spaces. Lines without such an event behind the name of who wrote it are skipped. In old logs
+/// (`INFO  jepsen.util - 0 :ok …`) a failed compare-and-set without an error has found another value, and a read of
+/// `nil` none.
 ///
 /// # Errors
 ///

@@ -72,7 +72,8 @@ pub(super) fn accesses(value: &Form<'_>) -> Result<(OwnedValue, Vec<OwnedValue>)
     Ok((OwnedValue::List(asked), read))
 }
 
-/// The accesses of an invocation with the hints of its completion, since only that can know them; `None` if neither has any.
+/// The accesses of an invocation with the hints of its completion, since only that can know them; `None` if neither has
+/// any.
 pub(super) fn with_hints(asked: Value<'_>, completed: Value<'_>) -> Option<OwnedValue> {
     const HINTS: usize = 3;
     let (Value::List(asked), Value::List(completed)) = (asked, completed) else {
@@ -94,7 +95,8 @@ pub(super) fn with_hints(asked: Value<'_>, completed: Value<'_>) -> Option<Owned
     Some(OwnedValue::List(asked.iter().enumerate().map(hinted).collect()))
 }
 
-/// The accesses and the answers of a read or write of several registers at once, as a map {register value}; `None`: it is none.
+/// The accesses and the answers of a read or write of several registers at once, as a map {register value}; `None`: it
+/// is none.
 pub(super) fn registers(
     function: Option<&str>,
     value: &Form<'_>,
@@ -166,8 +168,8 @@ pub(super) fn filled_in(asked: OwnedValue, told: OwnedValue) -> OwnedValue {
     }
 }
 
-/// The value that `form` is. Of what has no type here (a float, a boolean, a character) two are the same where they are written the same. The
-/// items of sets and the entries of maps are in one order, whatever that of the file is.
+/// The value that `form` is. Of what has no type here (a float, a boolean, a character) two are the same where they are
+/// written the same. The items of sets and the entries of maps are in one order, whatever that of the file is.
 pub(super) fn value_of(form: &Form<'_>) -> Result<OwnedValue, Problem> {
     nested_value_of(form, 0)
 }

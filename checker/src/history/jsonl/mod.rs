@@ -8,16 +8,17 @@
 //! {"client":0,"op":"append","key":"0","value":"x","call":2,"return":3}
 //! ```
 //!
-//! [`OPERATIONS`](super::OPERATIONS) has the names of all operations, the arguments of each (`value`, or `from` and `to`) and how
-//! it may be answered: with a value (`output`), with yes or no (`ok`), or with neither.
+//! [`OPERATIONS`](super::OPERATIONS) has the names of all operations, the arguments of each (`value`, or `from` and
+//! `to`) and how it may be answered: with a value (`output`), with yes or no (`ok`), or with neither.
 //!
-//! `return: null` is an unknown outcome; `output` and `ok` are then left out. Keys and values are any JSON; an object is a list of pairs in the
-//! order of their names, and a number is the same however it is written. A client may go on after an unknown outcome, but has one operation
-//! in flight at a time: an overlap is an error, because it nearly always means that a recorder mixed up two sessions, and then no verdict is worth anything. Fields that say nothing of
-//! an operation are passed over, and counted in [`History::import`].
+//! `return: null` is an unknown outcome; `output` and `ok` are then left out. Keys and values are any JSON; an object
+//! is a list of pairs in the order of their names, and a number is the same however it is written. A client may go on
+//! after an unknown outcome, but has one operation in flight at a time: an overlap is an error, because it nearly
+//! always means that a recorder mixed up two sessions, and then no verdict is worth anything. Fields that say nothing
+//! of an operation are passed over, and counted in [`History::import`].
 //!
-//! The same objects may stand in an array, or over several lines each. Objects with `type` and `process` are events as Jepsen records
-//! them, `{"type":"invoke","process":"c1","f":"read","value":null}`, and read as such.
+//! The same objects may stand in an array, or over several lines each. Objects with `type` and `process` are events as
+//! Jepsen records them, `{"type":"invoke","process":"c1","f":"read","value":null}`, and read as such.
 
 mod line;
 mod quick;
@@ -141,8 +142,8 @@ pub(super) fn read_events(source: &mut impl BufRead, shape: Shape) -> Result<His
     importer.finish()
 }
 
-/// Looks at the events that `head` begins with, to tell how their values are put together. What is wrong with them is said when they
-/// are read.
+/// Looks at the events that `head` begins with, to tell how their values are put together. What is wrong with them is
+/// said when they are read.
 pub(super) fn look(mut head: &[u8], evidence: &mut Evidence) {
     let mut objects = Objects::new(&mut head);
     while let Ok(Some((place, object))) = objects.next() {

@@ -1,7 +1,8 @@
 //! The usual line, read without ceremony: fields in any order, integers, texts without escapes, lists of these.
 //!
-//! Owns no error: whatever is unusual or wrong is `None`, and the line is read again by the parser of all JSON, which has the
-//! words for it. So the two must never disagree on a line that this one takes (the tests hold one against the other).
+//! Owns no error: whatever is unusual or wrong is `None`, and the line is read again by the parser of all JSON, which
+//! has the words for it. So the two must never disagree on a line that this one takes (the tests hold one against the
+//! other).
 
 use std::borrow::Cow;
 

@@ -4,7 +4,8 @@ use super::Case;
 use crate::history::{Atom, Op, Operation, OperationId, Output};
 
 impl Case<'_> {
-    /// An element was taken from a queue, stack or priority queue that was not there, or there was one and none was found.
+    /// An element was taken from a queue, stack or priority queue that was not there, or there was one and none was
+    /// found.
     pub(super) fn wrong_take(&self) -> Option<String> {
         let operation = self.operation(self.stuck);
         let taken = taken(&operation)?;

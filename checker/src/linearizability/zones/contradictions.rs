@@ -70,8 +70,8 @@ impl Zones<'_> {
         contradiction
     }
 
-    /// Each of the two blocks must precede the other: in each, of the operations called after the other's first return, the one that
-    /// returned first shows it.
+    /// Each of the two blocks must precede the other: in each, of the operations called after the other's first return,
+    /// the one that returned first shows it.
     pub(super) fn entangled(&self, one: u32, other: u32) -> Contradiction {
         let mut contradiction = Contradiction::default();
         for (block, other) in [(one, other), (other, one)] {

@@ -1,9 +1,9 @@
 //! A small correct Raft that tells the properties what it does.
 //!
-//! Written for schedules, not for speed: an election, a message or a sync is one step that the test picks. Messages stay
-//! in a bag for ever, so they arrive late, twice, out of order, and in other terms than they left in. A disk keeps its
-//! writes in order, and a crash keeps any prefix of those that were not yet synced.
-//! `Flaw` takes one guard out, so that the properties can be seen to notice.
+//! Written for schedules, not for speed: an election, a message or a sync is one step that the test picks. Messages
+//! stay in a bag for ever, so they arrive late, twice, out of order, and in other terms than they left in. A disk keeps
+//! its writes in order, and a crash keeps any prefix of those that were not yet synced. `Flaw` takes one guard out, so
+//! that the properties can be seen to notice.
 
 use super::{At, EntryMark, Observation, Properties, Role, Verdict};
 

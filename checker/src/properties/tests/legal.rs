@@ -51,8 +51,8 @@ fn a_crash_may_keep_more_than_was_synced() {
     feed.properties.at_rest(Default::default()).unwrap();
 }
 
-/// Node 4 holds an entry of term 1 that a leader of term 3 commits elsewhere, and hears only then from the leader of term
-/// 2, which lacks it.
+/// Node 4 holds an entry of term 1 that a leader of term 3 commits elsewhere, and hears only then from the leader of
+/// term 2, which lacks it.
 #[test]
 fn a_node_that_lags_may_remove_an_entry_that_others_committed() {
     let mut feed = Feed::new(5);

@@ -15,7 +15,8 @@ use std::fmt::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The scenario over which strategies are compared: one in which each seed is different, so that none has more to choose from.
+/// The scenario over which strategies are compared: one in which each seed is different, so that none has more to
+/// choose from.
 const COMMON: &str = "gusts";
 
 /// Arguments of `squall bugs compare`.

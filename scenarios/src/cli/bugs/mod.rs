@@ -1,7 +1,7 @@
 //! `squall bugs`: the planted bugs, and how long it takes to find each.
 //!
-//! Owns the arguments that the measurements share, and the list. `run` measures each bug, `compare` whole measurements with each
-//! other: strategies, and the harness without one of its parts.
+//! Owns the arguments that the measurements share, and the list. `run` measures each bug, `compare` whole measurements
+//! with each other: strategies, and the harness without one of its parts.
 
 mod chart;
 mod compare;

@@ -20,7 +20,8 @@ use std::time::Duration;
 pub struct RunArgs {
     #[command(flatten)]
     effort: Effort,
-    /// Processor time of one trial, of which each bug has two for each range: with all properties, and with what clients see
+    /// Processor time of one trial, of which each bug has two for each range: with all properties, and with what
+    /// clients see
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = seed::parse_time)]
     budget: Duration,
     /// Processor time of one trial with what clients see alone; as the others, if not given

@@ -1,7 +1,7 @@
 //! The trials of a measurement as a file: each is a line as soon as it has ended, and `--resume` goes on after them.
 //!
-//! The first line says what is measured. A file of another measurement, or of another build, is refused: its times would be put beside
-//! those of other runs. The last line may be torn, by a kill or a full disk, and is dropped.
+//! The first line says what is measured. A file of another measurement, or of another build, is refused: its times
+//! would be put beside those of other runs. The last line may be torn, by a kill or a full disk, and is dropped.
 
 use super::super::error::CliError;
 use super::super::{journal, output};

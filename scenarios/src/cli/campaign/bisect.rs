@@ -1,5 +1,5 @@
-//! `squall campaign bisect`: which commit brought a failure. Git chooses the commits; each is built in a folder of its own, and runs the
-//! failure's capsule, which needs no seed that means the same on all of them.
+//! `squall campaign bisect`: which commit brought a failure. Git chooses the commits; each is built in a folder of its
+//! own, and runs the failure's capsule, which needs no seed that means the same on all of them.
 
 use super::book::Book;
 use crate::campaign::{Bisected, Entry, Known, Ledger};

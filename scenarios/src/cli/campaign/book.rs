@@ -40,7 +40,8 @@ pub struct Pen {
 }
 
 impl Pen {
-    /// Writes an entry down, which is on the disk when this returns. If that cannot be done it is said once, and the night goes on.
+    /// Writes an entry down, which is on the disk when this returns. If that cannot be done it is said once, and the
+    /// night goes on.
     pub fn write(&mut self, entry: &Entry) {
         let Some(file) = &mut self.file else { return };
         let added = output::spared(|| {
@@ -56,10 +57,12 @@ impl Pen {
 }
 
 impl Book {
-    /// Opens the ledger in a folder, and makes both if they are not there. Nobody else can write to it until this is dropped.
+    /// Opens the ledger in a folder, and makes both if they are not there. Nobody else can write to it until this is
+    /// dropped.
     ///
     /// # Errors
-    /// When it cannot be read or written, is none, or another night is under way: what would come of a night would be lost.
+    /// When it cannot be read or written, is none, or another night is under way: what would come of a night would be
+    /// lost.
     pub fn open(folder: &Path) -> Result<Self, CliError> {
         let path = folder.join(NAME);
         let unwritable = |error| CliError::NotCreatable {

@@ -21,7 +21,8 @@ use std::time::Duration;
 
 /// One seed in so many is run twice.
 const VERIFY_EVERY: u64 = 20;
-/// Events of a scenario's first runs in a night. The next get twice as many, and so on: in the end most of a night is in long stretches.
+/// Events of a scenario's first runs in a night. The next get twice as many, and so on: in the end most of a night is
+/// in long stretches.
 const EVENTS_FIRST: u64 = 250_000;
 /// The most events in one stretch.
 const EVENTS_MAX: u64 = 1 << 28;
@@ -129,7 +130,8 @@ impl<'a> Dark<'a> {
         shown.finish();
     }
 
-    /// Runs the next seeds of a scenario, writes down what came of them, and keeps what is new. `None` if they cannot be run.
+    /// Runs the next seeds of a scenario, writes down what came of them, and keeps what is new. `None` if they cannot
+    /// be run.
     fn stretch(&mut self, place: usize, count: u64, shown: &mut Shown) -> Option<SweepReport> {
         let subject = &self.subjects[place];
         let first = self

@@ -1,5 +1,6 @@
-//! `squall campaign`: sweeps that go on night after night. `night` is the command that runs one, `dark` the night while it goes on, `again` what failed before, `shown` and `told` say what of it, `book` is the ledger's file, `page` shows all nights, and
-//! `bisect` finds the commit that brought a failure.
+//! `squall campaign`: sweeps that go on night after night. `night` is the command that runs one, `dark` the night while
+//! it goes on, `again` what failed before, `shown` and `told` say what of it, `book` is the ledger's file, `page` shows
+//! all nights, and `bisect` finds the commit that brought a failure.
 
 mod again;
 mod bisect;

@@ -37,7 +37,8 @@ pub struct NightArgs {
     /// Built-in scenarios or paths to .toml files; all built-in ones if none are named
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of them
+    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of
+    /// them
     #[arg(long, value_name = "TAG")]
     pub tag: Vec<String>,
     #[command(flatten)]
@@ -45,7 +46,8 @@ pub struct NightArgs {
     /// Give a scenario so many times its part of the night, as in storm=5, or none with 0; may be repeated
     #[arg(long, value_name = "SCENARIO=N", value_parser = parse_weight)]
     pub weight: Vec<(String, u64)>,
-    /// Begin with this seed where a scenario is new to the campaign: several campaigns side by side need not run the same
+    /// Begin with this seed where a scenario is new to the campaign: several campaigns side by side need not run the
+    /// same
     #[arg(long, value_name = "SEED", value_parser = seed::parse, default_value = "0")]
     pub first_seed: u64,
     /// The commit of the code under test; what Git says of this folder if not given

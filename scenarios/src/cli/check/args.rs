@@ -38,8 +38,8 @@ pub(super) const AUTO: &str = "auto";
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct CheckArgs {
-    /// The history, or the folder of a test (Jepsen's `store/…`, etcd's robustness tests); `-` for standard input, and a name that ends in
-    /// .zst is compressed
+    /// The history, or the folder of a test (Jepsen's `store/…`, etcd's robustness tests); `-` for standard input, and
+    /// a name that ends in .zst is compressed
     pub(super) history: String,
     /// What the system was meant to be (`squall list models`), or `auto`: the first that all operations fit
     #[arg(long, default_value = AUTO)]
@@ -53,16 +53,19 @@ pub struct CheckArgs {
     /// Take a read of nil in a Jepsen file for a key that is absent. Without this it matches any value, as in Knossos
     #[arg(long)]
     pub(super) keep_nil_reads: bool,
-    /// What the times of the history count; `auto`: nanoseconds where the last of them is a millisecond at least. Only how they are shown
+    /// What the times of the history count; `auto`: nanoseconds where the last of them is a millisecond at least. Only
+    /// how they are shown
     #[arg(long, value_enum, value_name = "UNIT", default_value_t = Unit::Auto)]
     pub(super) unit: Unit,
-    /// How consistent it must be: `linearizable`, `sequential` (each client's own order, no real time), or `stale:BOUND`: reads may
-    /// be answered as up to so much earlier, in the unit of the history. Transactions may be asked for `read-committed`, `read-atomic`,
-    /// `causal`, `snapshot-isolation`, `serializable` or `strict-serializable`, and, with the order of each client, for
-    /// `strong-session-snapshot-isolation`, `strong-session-serializable`
+    /// How consistent it must be: `linearizable`, `sequential` (each client's own order, no real time), or
+    /// `stale:BOUND`: reads may be answered as up to so much earlier, in the unit of the history. Transactions may be
+    /// asked for `read-committed`, `read-atomic`, `causal`, `snapshot-isolation`, `serializable` or
+    /// `strict-serializable`, and, with the order of each client, for `strong-session-snapshot-isolation`,
+    /// `strong-session-serializable`
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", value_parser = consistency)]
     pub(super) consistency: Consistency,
-    /// Most steps of the search; then the verdict is unknown. If not given, 10000000 or 50 for each operation, whichever is more
+    /// Most steps of the search; then the verdict is unknown. If not given, 10000000 or 50 for each operation,
+    /// whichever is more
     #[arg(long, value_name = "STEPS")]
     budget: Option<u64>,
     /// Give up after so many seconds; then the verdict is unknown

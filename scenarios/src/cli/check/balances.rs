@@ -1,4 +1,5 @@
-//! What the accounts of a bank held at the start, where nobody says: as the first read shows it, less the transfers that it may have seen.
+//! What the accounts of a bank held at the start, where nobody says: as the first read shows it, less the transfers
+//! that it may have seen.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +13,8 @@ const WAYS_MAX: usize = 1_000;
 /// Operations by which one way is told from another.
 const TOLD_BY: usize = 200;
 
-/// The first read and the balances that it shows. Money neither comes nor goes, so a read that shows another sum than most of the first ones
-/// do is itself wrong, and passed over.
+/// The first read and the balances that it shows. Money neither comes nor goes, so a read that shows another sum than
+/// most of the first ones do is itself wrong, and passed over.
 fn first_read(history: &History) -> Option<(Operation, BTreeMap<OwnedValue, i64>)> {
     let is_read = |operation: &Operation| {
         matches!(
@@ -87,7 +88,8 @@ pub(super) fn at_start(history: &History, model: &str) -> Option<OwnedValue> {
     otherwise.filter(|_| is_every_way)
 }
 
-/// Takes a transfer back; `None` where it knows an account that nobody has read, or an account would have held too much.
+/// Takes a transfer back; `None` where it knows an account that nobody has read, or an account would have held too
+/// much.
 fn undo(balances: &mut BTreeMap<OwnedValue, i64>, (from, to, amount): &(OwnedValue, OwnedValue, i64)) -> Option<()> {
     let from = balance(balances, from)?;
     *from = from.checked_add(*amount)?;

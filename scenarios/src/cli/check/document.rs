@@ -119,7 +119,8 @@ pub(super) struct CheckResult {
     pub(super) store: Option<Store>,
     /// What was asked for: `linearizable` or `stale:BOUND`.
     pub(super) consistency: String,
-    /// `linearizable`, `not-linearizable` or `unknown`; where reads may be stale, `bounded-staleness` or `not-bounded-staleness`.
+    /// `linearizable`, `not-linearizable` or `unknown`; where reads may be stale, `bounded-staleness` or
+    /// `not-bounded-staleness`.
     pub(super) verdict: &'static str,
     /// The exit code.
     pub(super) exit_code: u8,
@@ -159,7 +160,8 @@ pub(super) struct RefusalPart {
     pub(super) sentence: String,
     /// The operations that are impossible together.
     pub(super) core: Vec<OperationPart>,
-    /// The method whose proof the verdict rests on, where no core could be shown within the budget: then `core` is empty. Else null.
+    /// The method whose proof the verdict rests on, where no core could be shown within the budget: then `core` is
+    /// empty. Else null.
     said_by: Option<&'static str>,
     /// Whether it was shown that none of them can be left out.
     core_is_minimal: bool,

@@ -106,8 +106,8 @@ impl AnomalyPart {
     }
 }
 
-/// What the literature calls it where transactions are not linearizable: for whole transactions that is strict serializability. Nothing where
-/// that is not found within the budget.
+/// What the literature calls it where transactions are not linearizable: for whole transactions that is strict
+/// serializability. Nothing where that is not found within the budget.
 pub(super) fn named(
     args: &CheckArgs,
     history: &History,

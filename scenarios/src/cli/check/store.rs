@@ -1,7 +1,8 @@
-//! The folder in which a recorder keeps a test: where the history is in it, what the test was called, and what the recorder's own checkers said.
+//! The folder in which a recorder keeps a test: where the history is in it, what the test was called, and what the
+//! recorder's own checkers said.
 //!
-//! Jepsen (and Maelstrom, which is one of its tests) keeps `store/NAME/TIME/` with `history.edn`, `history.txt` and `jepsen.log`, and links to the
-//! latest test; the robustness tests of etcd keep `client-N/operations.json`.
+//! Jepsen (and Maelstrom, which is one of its tests) keeps `store/NAME/TIME/` with `history.edn`, `history.txt` and
+//! `jepsen.log`, and links to the latest test; the robustness tests of etcd keep `client-N/operations.json`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};

@@ -101,7 +101,8 @@ pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
 impl KubernetesArgs {
     fn manifest(&self, what: &str, shards: u64, folder: &str) -> Value {
         let program = quoted(self.program.as_deref().unwrap_or(program::name()));
-        // What a sweep says of the code is a result, and so the pod has done its work; a merge with a part missing has not.
+        // What a sweep says of the code is a result, and so the pod has done its work; a merge with a part missing has
+        // not.
         let done = |kinds: &[FailureKind]| {
             let codes = kinds.iter().map(|kind| format!("|{}", kind.exit_code()));
             format!("case $? in 0{}) exit 0;; *) exit 1;; esac", codes.collect::<String>())

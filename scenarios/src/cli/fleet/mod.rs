@@ -1,5 +1,5 @@
-//! `squall fleet`: a sweep on many machines. Owns what is swept and the size of the shards. Running, waiting and starting
-//! again belong to Slurm, Kubernetes or the job queue.
+//! `squall fleet`: a sweep on many machines. Owns what is swept and the size of the shards. Running, waiting and
+//! starting again belong to Slurm, Kubernetes or the job queue.
 
 mod kubernetes;
 #[cfg(feature = "queue")]

@@ -57,7 +57,8 @@ pub struct SweepResult {
     /// Of a night of a campaign, what earlier nights have found and still fails.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) known: Vec<FailureGroup>,
-    /// What was found beyond the run at which `--max-fail` ended the sweep, and told before that was known: it depends on the machine.
+    /// What was found beyond the run at which `--max-fail` ended the sweep, and told before that was known: it depends
+    /// on the machine.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) beyond: Vec<Beyond>,
     /// What has not come about, in too few runs for that to be a failure.
@@ -93,7 +94,8 @@ pub(super) struct Row {
     pub(super) unknown_outcomes: u64,
     /// Log entries committed.
     pub(super) committed: u64,
-    /// The digests of all runs, each hashed with its seed, added up: equal for equal builds, whatever the number of threads.
+    /// The digests of all runs, each hashed with its seed, added up: equal for equal builds, whatever the number of
+    /// threads.
     pub(super) digests: String,
     /// How many election timeouts after the faults the slowest run reached each milestone of `[recovery]`.
     pub(super) slowest_recovery: Recovered,
@@ -161,7 +163,8 @@ pub(super) struct Cost {
     pub(super) cpu_ms: u64,
     /// Whether the processor time was measured.
     pub(super) cpu_measured: bool,
-    /// Whether these are the times of all runs; otherwise those before the sweep was taken up again, or of a part that did not end, are missing.
+    /// Whether these are the times of all runs; otherwise those before the sweep was taken up again, or of a part that
+    /// did not end, are missing.
     pub(super) is_whole: bool,
     /// Runs (second ones to verify determinism included) per 1,000 seconds of processor time.
     pub(super) runs_per_1000_cpu_seconds: u64,

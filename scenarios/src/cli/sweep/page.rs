@@ -1,4 +1,5 @@
-//! `report.html`: a sweep to be looked at, on a screen, a telephone or on paper. One file without scripts, which asks for nothing.
+//! `report.html`: a sweep to be looked at, on a screen, a telephone or on paper. One file without scripts, which asks
+//! for nothing.
 
 use super::document::{FailureGroup, Row, SweepResult};
 use crate::cli::artefacts;

@@ -156,8 +156,9 @@ impl SweepResult {
         text + &self.risk().map_or_else(String::new, |risk| format!("{risk}\n\n"))
     }
 
-    /// What runs without a failure say of others: with a share p of failing seeds, N runs all pass with a chance of (1 - p)^N, which is below
-    /// 5 % from p = 3/N on (the rule of three). Seeds on which the code has been mended say nothing of others, so that is a condition.
+    /// What runs without a failure say of others: with a share p of failing seeds, N runs all pass with a chance of
+    /// (1 - p)^N, which is below 5 % from p = 3/N on (the rule of three). Seeds on which the code has been mended say
+    /// nothing of others, so that is a condition.
     pub(super) fn risk(&self) -> Option<String> {
         let one_in = self.total.runs.saturating_mul(1_000) / 2_996;
         (self.verdict == "pass" && one_in > 1).then(|| {

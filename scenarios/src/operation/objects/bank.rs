@@ -1,9 +1,9 @@
 //! A bank: accounts, transfers, and sagas.
 //!
-//! A saga is a transfer in two steps, for when the two accounts are not in one hand: `reserve` takes the money, `confirm`
-//! delivers it, and `cancel` compensates and gives it back. Each step is an entry of the log. A saga that its client has
-//! left lying is cancelled by whoever finds it, through the log as well, and never by a node's own timer: a timer strikes
-//! at different places of the log on different nodes.
+//! A saga is a transfer in two steps, for when the two accounts are not in one hand: `reserve` takes the money,
+//! `confirm` delivers it, and `cancel` compensates and gives it back. Each step is an entry of the log. A saga that its
+//! client has left lying is cancelled by whoever finds it, through the log as well, and never by a node's own timer: a
+//! timer strikes at different places of the log on different nodes.
 
 use super::{Answer, Datum, State};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! A lock with fencing tokens, and the resource that it protects.
 //!
-//! Whoever holds the lock may be cut off or asleep while somebody else takes it over; so each acquisition gets a greater
-//! token, and the resource refuses whoever comes with a lesser one than it has seen.
+//! Whoever holds the lock may be cut off or asleep while somebody else takes it over; so each acquisition gets a
+//! greater token, and the resource refuses whoever comes with a lesser one than it has seen.
 
 use super::{Answer, State};
 use serde::{Deserialize, Serialize};

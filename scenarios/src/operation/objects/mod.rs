@@ -1,9 +1,9 @@
-//! Replicated objects beside the map of texts: counters, sets, lists, queues, a bank with sagas, locks, orders, logs and
-//! registers under transactions.
+//! Replicated objects beside the map of texts: counters, sets, lists, queues, a bank with sagas, locks, orders, logs
+//! and registers under transactions.
 //!
 //! Each file holds one type: its calls, its state, and what a call does to it. They are the *system under test*; the
-//! specifications that judge them are in `checker::models`, and share no code with these. Everything is a function of the
-//! log: no object reads a clock or draws a number, so every replica gets the same state (thesis, section 6.3).
+//! specifications that judge them are in `checker::models`, and share no code with these. Everything is a function of
+//! the log: no object reads a clock or draws a number, so every replica gets the same state (thesis, section 6.3).
 
 mod bank;
 mod collections;

@@ -1,5 +1,5 @@
-//! Faults of links, the kinds that keep messages waiting, and those in the life of a process: read with their settings, bounded,
-//! written back.
+//! Faults of links, the kinds that keep messages waiting, and those in the life of a process: read with their settings,
+//! bounded, written back.
 
 use super::super::{
     DurationRange, FaultKind, Flip, Identity, Impaired, Impairment, SettingValue, Shape, Side, Target, Thaw, log,

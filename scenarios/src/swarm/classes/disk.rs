@@ -1,4 +1,5 @@
-//! The classes of a swarm that make disks fail, stand still, lie and decay. Those that destroy data stay within the budget.
+//! The classes of a swarm that make disks fail, stand still, lie and decay. Those that destroy data stay within the
+//! budget.
 
 use super::{Class, MILLISECOND, again, crash, when};
 use crate::scenario::{DiskKind, FaultKind, RotForm, Target};

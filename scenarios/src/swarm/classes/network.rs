@@ -1,4 +1,5 @@
-//! The classes of a swarm that make links unlike each other, narrow, and full of messages that come when nobody expects them.
+//! The classes of a swarm that make links unlike each other, narrow, and full of messages that come when nobody expects
+//! them.
 
 use super::{Class, MILLISECOND, again, cut, when};
 use crate::scenario::{FaultKind, Impaired, Impairment, Shape, Side, Target};

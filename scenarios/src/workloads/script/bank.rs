@@ -1,8 +1,8 @@
 //! Transfers and sagas.
 //!
-//! A saga is reserved, then confirmed or cancelled by its client as soon as it has the answer. If the answer never comes, the
-//! client leaves the saga lying, and another one that comes across its number cancels it: compensation travels through the
-//! log like everything else, and never hangs on anybody's timer.
+//! A saga is reserved, then confirmed or cancelled by its client as soon as it has the answer. If the answer never
+//! comes, the client leaves the saga lying, and another one that comes across its number cancels it: compensation
+//! travels through the log like everything else, and never hangs on anybody's timer.
 
 use super::{Ctx, Unique, call, key};
 use crate::operation::objects::{ACCOUNTS, Answer, BankCall, Call, OPENING_BALANCE};

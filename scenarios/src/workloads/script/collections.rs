@@ -1,4 +1,5 @@
-//! Counters, sets, queues, stacks and priority queues. Elements are distinct, which is what the checker's fast methods want.
+//! Counters, sets, queues, stacks and priority queues. Elements are distinct, which is what the checker's fast methods
+//! want.
 
 use super::{Ctx, Unique, call, key};
 use crate::operation::objects::{Answer, Call, CounterCall, Datum, PriorityQueueCall, QueueCall, SetCall, StackCall};

@@ -1,8 +1,8 @@
 //! Locks with fencing tokens.
 //!
 //! A client takes the lock, uses what it protects, and gives it back. One whose answer got lost holds the lock without
-//! knowing it; whoever waits too long takes that for death and gives the lock back for him: the next token after all that
-//! he has seen is the one to try. Now and then a client comes with a token that it has long given back.
+//! knowing it; whoever waits too long takes that for death and gives the lock back for him: the next token after all
+//! that he has seen is the one to try. Now and then a client comes with a token that it has long given back.
 
 use super::{Ctx, call, key};
 use crate::operation::objects::{Answer, Call, Datum, LockCall};

@@ -1,8 +1,8 @@
 //! What clients ask for: one script for each model, drawn over a few contended objects.
 //!
-//! A script draws operations, looks at the answers, and may want something done because of one: a saga that was reserved is
-//! confirmed or cancelled. It does not know about nodes, attempts and timeouts, which are in [`super::client`], nor about
-//! right and wrong, which is for the checker.
+//! A script draws operations, looks at the answers, and may want something done because of one: a saga that was
+//! reserved is confirmed or cancelled. It does not know about nodes, attempts and timeouts, which are in
+//! [`super::client`], nor about right and wrong, which is for the checker.
 
 mod bank;
 mod collections;
@@ -120,7 +120,8 @@ impl Script {
         }
     }
 
-    /// How many keys a script of this model may ask for, where the scenario has `keys`: of orders, so many are open at a time.
+    /// How many keys a script of this model may ask for, where the scenario has `keys`: of orders, so many are open at
+    /// a time.
     pub fn keys_max(model: Model, keys: u16) -> u16 {
         match model {
             Model::Orders => keys.max(orders::ORDERS_MAX as u16),

@@ -1,5 +1,5 @@
-//! Faults in the life of a process beyond a single crash: at a disk operation, again and again, with its disk taken away, into
-//! another version.
+//! Faults in the life of a process beyond a single crash: at a disk operation, again and again, with its disk taken
+//! away, into another version.
 
 use super::describe;
 use crate::client::ClientOf;

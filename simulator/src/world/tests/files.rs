@@ -1,4 +1,5 @@
-//! Several files on a disk: each is synced by itself, no order holds between them, and a name is changed whole or not at all.
+//! Several files on a disk: each is synced by itself, no order holds between them, and a name is changed whole or not
+//! at all.
 
 use super::*;
 use crate::latency::Latency;

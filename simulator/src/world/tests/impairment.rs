@@ -8,7 +8,8 @@ const N1: Endpoint = Endpoint::Node(NodeId(1));
 const C0: Endpoint = Endpoint::Client(ClientId(0));
 const ID: CutId = CutId(1);
 
-/// Node 0 says a word to node 1 each millisecond for a second, and so does node 1 to node 0; from 200 ms to 600 ms links are impaired.
+/// Node 0 says a word to node 1 each millisecond for a second, and so does node 1 to node 0; from 200 ms to 600 ms
+/// links are impaired.
 fn dialogue(
     mut config: WorldConfig,
     from: Endpoint,

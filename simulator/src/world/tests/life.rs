@@ -1,5 +1,5 @@
-//! Crashes at disk operations, crash loops, disks taken away, upgrades, clocks that stand still, slow work: each happens when it is
-//! on, and nothing of it when it is off.
+//! Crashes at disk operations, crash loops, disks taken away, upgrades, clocks that stand still, slow work: each
+//! happens when it is on, and nothing of it when it is off.
 
 use super::*;
 use crate::latency::Latency;
@@ -12,7 +12,8 @@ fn write(offset: u64, bytes: &[u8]) -> Op {
     Op::Write(offset, bytes.to_vec())
 }
 
-/// A node that at 5 ms writes `abcd`, writes `efgh`, syncs, says a word and answers, with its power cut at one of these operations.
+/// A node that at 5 ms writes `abcd`, writes `efgh`, syncs, says a word and answers, with its power cut at one of these
+/// operations.
 fn cut_at(skip: u32, part: u32) -> World<Probe, Teller> {
     let mut config = config(3);
     config.disk.sync = Latency::fixed(ms(2));

@@ -1,5 +1,5 @@
-//! Links that are unlike each other, crowded, clogged, forgetful of time, or that damage what they carry: each does what it
-//! says when it is on. That they do nothing when off is `without_faults_nothing_is_exposed`.
+//! Links that are unlike each other, crowded, clogged, forgetful of time, or that damage what they carry: each does
+//! what it says when it is on. That they do nothing when off is `without_faults_nothing_is_exposed`.
 
 use super::*;
 use crate::latency::Latency;

@@ -1,8 +1,8 @@
 //! The library's storage: a log in memory, and each operation on it in a journal that the server writes to its disk.
 //!
-//! The library takes what a call of [`Storage`] has returned for durable. Here it is durable a little later, and until then nothing that the
-//! library has said leaves the server: see `node`. What one input has changed is one record, so all of it is kept or nothing, as
-//! [`Storage::write_atomically`] asks.
+//! The library takes what a call of [`Storage`] has returned for durable. Here it is durable a little later, and until
+//! then nothing that the library has said leaves the server: see `node`. What one input has changed is one record, so
+//! all of it is kept or nothing, as [`Storage::write_atomically`] asks.
 
 use super::node::Entry;
 use omnipaxos::ballot_leader_election::Ballot;
@@ -31,8 +31,8 @@ impl storage::Snapshot<Entry> for Snapshot {
 }
 
 thread_local! {
-    /// The library asks a function without arguments whether followers that are behind get snapshots. A run stays on one thread, and each of
-    /// its nodes sets this, to the same, when it boots.
+    /// The library asks a function without arguments whether followers that are behind get snapshots. A run stays on
+    /// one thread, and each of its nodes sets this, to the same, when it boots.
     pub(crate) static SENDS_SNAPSHOTS: Cell<bool> = const { Cell::new(false) };
 }
 

@@ -1,5 +1,5 @@
-//! omnipaxos 0.2 under Squall: a key-value service with sessions on somebody else's replicated log, which is no Raft. `node` drives the library,
-//! `disk` is its storage, and this file is what Squall has to be told.
+//! omnipaxos 0.2 under Squall: a key-value service with sessions on somebody else's replicated log, which is no Raft.
+//! `node` drives the library, `disk` is its storage, and this file is what Squall has to be told.
 
 mod disk;
 mod info;

@@ -1,10 +1,11 @@
 //! One server: the library, its disk, and connections to the others.
 //!
-//! The library expects what its storage has written to be durable. So whatever it says after it has changed something waits until a sync has
-//! covered the change; what it has counted of itself by then, nobody else knows of.
+//! The library expects what its storage has written to be durable. So whatever it says after it has changed something
+//! waits until a sync has covered the change; what it has counted of itself by then, nobody else knows of.
 //!
-//! It expects links on which messages keep their order, as on a connection: here a message that was overtaken is dropped, and one behind a
-//! gap comes with [`OmniPaxos::reconnected`], as over a connection that was broken and made anew.
+//! It expects links on which messages keep their order, as on a connection: here a message that was overtaken is
+//! dropped, and one behind a gap comes with [`OmniPaxos::reconnected`], as over a connection that was broken and made
+//! anew.
 
 use super::disk::{Change, Journal, Log, SENDS_SNAPSHOTS, Snapshot};
 use super::mutants::Mutant;

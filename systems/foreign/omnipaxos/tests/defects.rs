@@ -1,5 +1,5 @@
-//! What sweeps have found in the library itself, each shown by the library alone with its own storage: no simulator, no driver. They are described
-//! in `docs/foreign`. When one of these fails, the library has mended it.
+//! What sweeps have found in the library itself, each shown by the library alone with its own storage: no simulator, no
+//! driver. They are described in `docs/foreign`. When one of these fails, the library has mended it.
 
 use omnipaxos::messages::Message;
 use omnipaxos::storage::{Entry, Snapshot};

@@ -1,5 +1,6 @@
-//! tikv's raft-rs 0.7 under Squall: a key-value service with sessions whose servers agree by somebody else's Raft. `node` drives the library as
-//! its documentation says, `log` is its storage, and this file is what Squall has to be told.
+//! tikv's raft-rs 0.7 under Squall: a key-value service with sessions whose servers agree by somebody else's Raft.
+//! `node` drives the library as its documentation says, `log` is its storage, and this file is what Squall has to be
+//! told.
 //!
 //! ```text
 //! cd systems/foreign
@@ -32,13 +33,14 @@ pub struct RaftRs;
 /// Ticks of one heartbeat interval.
 const TICKS: u64 = 5;
 
-/// "We use a non-zero index to force new followers catch up logs by snapshot first" (the library's example `five_mem_node`).
+/// "We use a non-zero index to force new followers catch up logs by snapshot first" (the library's example
+/// `five_mem_node`).
 const FOUNDED_AT: (u64, u64) = (1, 1);
 
-/// What the observations can break. Left out: `configuration-of-log` and `one-change-at-a-time`, as this library acts under a configuration when it
-/// is applied and not when it is appended (`eraftpb.proto`, `ConfChangeV2`); `elected-by-quorum`, as a server that votes
-/// alone leads before its vote is durable; `exactly-once` and what asks about leases and about a leader's
-/// dealings with its members, of which nothing is told.
+/// What the observations can break. Left out: `configuration-of-log` and `one-change-at-a-time`, as this library acts
+/// under a configuration when it is applied and not when it is appended (`eraftpb.proto`, `ConfChangeV2`);
+/// `elected-by-quorum`, as a server that votes alone leads before its vote is durable; `exactly-once` and what asks
+/// about leases and about a leader's dealings with its members, of which nothing is told.
 const PROPERTIES: [&str; 18] = [
     "election-safety",
     "leader-append-only",

@@ -174,7 +174,8 @@ impl Storage for Log {
         Ok(self.last())
     }
 
-    /// "Returns the most recent snapshot", which will not do: one that does not name its receiver is ignored there, and sent again for ever.
+    /// "Returns the most recent snapshot", which will not do: one that does not name its receiver is ignored there, and
+    /// sent again for ever.
     fn snapshot(&self, wanted: u64, to: u64) -> raft::Result<Snapshot> {
         let meta = self.snapshot.get_metadata();
         let members = meta.get_conf_state();

@@ -1,7 +1,8 @@
-//! Configurations: how an order becomes the library's [`ConfChangeV2`], and what a log that holds such changes comes to.
+//! Configurations: how an order becomes the library's [`ConfChangeV2`], and what a log that holds such changes comes
+//! to.
 //!
-//! The library acts under a configuration when it has applied it, and computes it then. Whoever looks at logs wants to know it as soon as
-//! it is appended, so it is computed here, too.
+//! The library acts under a configuration when it has applied it, and computes it then. Whoever looks at logs wants to
+//! know it as soon as it is appended, so it is computed here, too.
 
 use super::log::{decoded, node_of};
 use raft::prelude::*;

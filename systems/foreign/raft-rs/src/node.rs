@@ -1,5 +1,5 @@
-//! One server: what it holds, and what it gives to the library's [`RawNode`]: ticks, messages, syncs, and what clients ask. What the library says
-//! to that is carried out in `ready`.
+//! One server: what it holds, and what it gives to the library's [`RawNode`]: ticks, messages, syncs, and what clients
+//! ask. What the library says to that is carried out in `ready`.
 
 use super::log::{Log, Saved, mark_of, node_of};
 use super::members;
@@ -287,8 +287,9 @@ impl Server {
         !self.config.waits_for_snapshot || log.applied + 1 >= log.first_index()
     }
 
-    /// Draws how long this server waits for a leader, whenever it begins to wait anew. The library draws that from the thread's generator,
-    /// which the machine has seeded: what it drew is never looked at, as this comes before each tick.
+    /// Draws how long this server waits for a leader, whenever it begins to wait anew. The library draws that from the
+    /// thread's generator, which the machine has seeded: what it drew is never looked at, as this comes before each
+    /// tick.
     fn draw_patience(&mut self, ctx: &mut Ctx<'_>) {
         if self.raft.raft.election_elapsed == 0 {
             let (min, max) = (

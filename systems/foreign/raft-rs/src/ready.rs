@@ -1,6 +1,7 @@
-//! What the library says, carried out step by step: "Processing the `Ready` State" in <https://docs.rs/raft/0.7.0/raft/>, by the numbers of the steps
-//! there, in the asynchronous form that it describes behind them. What is written counts once a sync has covered it, and what must not leave
-//! before that waits until then.
+//! What the library says, carried out step by step: "Processing the `Ready` State" in
+//! <https://docs.rs/raft/0.7.0/raft/>, by the numbers of the steps there, in the asynchronous form that it describes
+//! behind them. What is written counts once a sync has covered it, and what must not leave before that waits until
+//! then.
 
 use super::log::{Saved, decoded, encoded, mark, mark_of, node_of};
 use super::members::{self, told};
@@ -56,7 +57,8 @@ impl Server {
         self.take_snapshot(ctx);
     }
 
-    /// A leader that has applied its own removal goes on leading, and panics at the next entry that it commits; so it is made to stop.
+    /// A leader that has applied its own removal goes on leading, and panics at the next entry that it commits; so it
+    /// is made to stop.
     pub(super) fn quit_if_removed(&mut self) {
         let raft = &mut self.raft.raft;
         if self.config.removed_leader_quits && raft.state == StateRole::Leader && raft.prs().get(raft.id).is_none() {
@@ -102,7 +104,8 @@ impl Server {
     pub(super) fn send(&mut self, messages: Vec<Message>, ctx: &mut Ctx<'_>) {
         for message in messages {
             match message.get_msg_type() {
-                // "If it contains a MsgSnap message, the application MUST report back": see `on_message` and `give_up_snapshots`.
+                // "If it contains a MsgSnap message, the application MUST report back": see `on_message` and
+                // `give_up_snapshots`.
                 MessageType::MsgSnapshot => {
                     self.snapshots.insert(message.to, 0);
                 }
@@ -133,7 +136,8 @@ impl Server {
         self.begin(ctx);
     }
 
-    /// Step 3, except that an entry without data is looked at, too: the library leaves a joint configuration by such a one.
+    /// Step 3, except that an entry without data is looked at, too: the library leaves a joint configuration by such a
+    /// one.
     pub(super) fn apply(&mut self, entries: Vec<Entry>, ctx: &mut Ctx<'_>) {
         for entry in entries {
             let mut answer = None;
@@ -198,8 +202,9 @@ impl Server {
         self.raft.mut_store().compact(snapshot, tail);
     }
 
-    /// A server that votes alone leads before its vote is durable, and the messages of its entries have left by then. After a crash it would win
-    /// that term again, with others: so it begins in the next, and stands for none before that is durable.
+    /// A server that votes alone leads before its vote is durable, and the messages of its entries have left by then.
+    /// After a crash it would win that term again, with others: so it begins in the next, and stands for none before
+    /// that is durable.
     pub(super) fn begin_anew(&mut self, hard: &HardState, ctx: &mut Ctx<'_>) {
         let saved = Saved {
             hard: Some((hard.term, hard.vote, hard.commit)),

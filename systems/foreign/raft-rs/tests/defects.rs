@@ -1,5 +1,5 @@
-//! What sweeps have found in the library itself, each shown by the library alone: no simulator, no driver, its own storage. They are described in
-//! `docs/foreign`. When one of these fails, the library has mended it.
+//! What sweeps have found in the library itself, each shown by the library alone: no simulator, no driver, its own
+//! storage. They are described in `docs/foreign`. When one of these fails, the library has mended it.
 
 use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, EntryType, Message, MessageType, Snapshot};
 use raft::storage::MemStorage;
@@ -37,7 +37,8 @@ struct Handled {
     applied: Vec<Entry>,
 }
 
-/// Handles all that a node has to say without waiting for its disk: `advance_append_async`. What must wait is not sent, and nothing is durable yet.
+/// Handles all that a node has to say without waiting for its disk: `advance_append_async`. What must wait is not sent,
+/// and nothing is durable yet.
 fn handle_early(node: &mut RawNode<MemStorage>) -> Vec<Message> {
     let mut messages = Vec::new();
     while node.has_ready() {
@@ -91,7 +92,8 @@ fn data(entries: &[Entry]) -> Vec<&[u8]> {
         .collect()
 }
 
-/// Delivers messages until there are none, and gives what each node has applied. Nodes are called by their place, from 1 on.
+/// Delivers messages until there are none, and gives what each node has applied. Nodes are called by their place, from
+/// 1 on.
 fn deliver(
     nodes: &mut [RawNode<MemStorage>],
     mut messages: Vec<Message>,
@@ -119,7 +121,8 @@ fn an_only_voter_wins_a_term_twice_and_a_learner_applies_what_was_never_committe
     let voter = || storage(&[1], &[2]);
     let mut learner = node(&config(2), storage(&[1], &[2]));
 
-    // The voter leads term 2 and proposes A, the learner hears of both, and the voter's disk of neither. Then it crashes.
+    // The voter leads term 2 and proposes A, the learner hears of both, and the voter's disk of neither. Then it
+    // crashes.
     let mut first = node(&config(1), voter());
     first.campaign().unwrap();
     first.propose(Vec::new(), b"A".to_vec()).unwrap();
@@ -190,7 +193,8 @@ fn a_leader_that_was_replaced_serves_reads_on_its_lease_by_equal_clocks() {
     let mut nodes = three(leased);
     let patience = nodes[0].raft.election_timeout();
     let mut is_cut = false;
-    // All nodes tick together; soon after the leader has checked its quorum, and heard its followers once more, it is cut off.
+    // All nodes tick together; soon after the leader has checked its quorum, and heard its followers once more, it is
+    // cut off.
     for tick in 1..=3 * patience {
         let mut messages = Vec::new();
         for node in &mut nodes {
@@ -238,7 +242,8 @@ fn a_new_leader_speaks_before_it_has_written() {
     );
 }
 
-/// A follower that has put a leader's snapshot into its storage, which is not durable yet; and the number of that `Ready`.
+/// A follower that has put a leader's snapshot into its storage, which is not durable yet; and the number of that
+/// `Ready`.
 fn with_a_snapshot_in_flight() -> (RawNode<MemStorage>, u64) {
     let mut follower = node(&config(2), storage(&[1, 2, 3], &[]));
     let mut message = Message::default();

@@ -48,8 +48,8 @@ fn every_mistake_of_the_driver_is_found() {
     }
 }
 
-/// What a logbook tells the trace is what it tells the checkers: by its events alone no log ends before what is committed of it, and the last commit
-/// index is the one that the properties know.
+/// What a logbook tells the trace is what it tells the checkers: by its events alone no log ends before what is
+/// committed of it, and the last commit index is the one that the properties know.
 #[test]
 fn what_the_trace_tells_of_logs_agrees_with_what_was_checked() {
     let options = RunOptions {
@@ -85,7 +85,11 @@ fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
     let failed = |waits: &str| {
         let set = [("system.waits_for_snapshot".to_owned(), waits.to_owned())];
         let scenario = parse("slow-snapshot", include_str!("slow-snapshot.toml"), &set, &info().known).unwrap();
-        (0..30).any(|seed| squall::sweep::attempt(&scenario, seed, RunOptions::default()).failure.is_some())
+        (0..30).any(|seed| {
+            squall::sweep::attempt(&scenario, seed, RunOptions::default())
+                .failure
+                .is_some()
+        })
     };
     assert_eq!((failed("false"), failed("true")), (true, false));
 }

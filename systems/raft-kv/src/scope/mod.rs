@@ -1,8 +1,9 @@
-//! The core alone, with all that may happen to it: what `exhaust` searches. Owns what the bounds are and who judges; a node is in `node`,
-//! and what happened to it in `words`.
+//! The core alone, with all that may happen to it: what `exhaust` searches. Owns what the bounds are and who judges; a
+//! node is in `node`, and what happened to it in `words`.
 //!
-//! Nothing is modelled here. The nodes run `raft-core`, what they let be seen is told by the observer of the service, and the properties
-//! are those of every run. Time is only who may act next: the clock of a node stands still until its timer ends.
+//! Nothing is modelled here. The nodes run `raft-core`, what they let be seen is told by the observer of the service,
+//! and the properties are those of every run. Time is only who may act next: the clock of a node stands still until its
+//! timer ends.
 
 mod node;
 mod words;
@@ -74,7 +75,8 @@ const TRANSFERS: Quota = 4;
 /// What counts against each of the quotas of [`Scope::quotas`].
 pub const QUOTA_NAMES: [&str; 5] = ["entries", "heartbeats", "crashes", "reads", "transfers"];
 
-/// These ask how long something took, and here nothing takes any time. The last one counts refusals, and would make three states of each.
+/// These ask how long something took, and here nothing takes any time. The last one counts refusals, and would make
+/// three states of each.
 const NOT_HELD: [&str; 5] = [
     "no-disruption",
     "heartbeat-pause",

@@ -1,4 +1,5 @@
-//! One node: the core with a disk whose writes take a while, and a state machine that remembers what it was given, in order.
+//! One node: the core with a disk whose writes take a while, and a state machine that remembers what it was given, in
+//! order.
 
 use super::super::observe::Observer;
 use super::{CRASHES, ENTRIES, HEARTBEATS, READS, Scope, TRANSFERS};

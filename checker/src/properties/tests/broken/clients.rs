@@ -3,7 +3,8 @@
 use super::super::{Feed, Observation, Role, applied, entry, role};
 use super::{committed, led};
 
-/// Node 0 held a lease of term 1 until `until` when node 1 was elected for term 2 by 1 and 2, and stored an entry there.
+/// Node 0 held a lease of term 1 until `until` when node 1 was elected for term 2 by 1 and 2, and stored an entry
+/// there.
 fn overtaken(until: u64) -> Feed {
     let mut feed = led();
     feed.ok(0, Observation::LeaseHeld { until });

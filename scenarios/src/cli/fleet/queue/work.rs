@@ -389,7 +389,8 @@ impl Observer for Recorder<'_> {
         if is_of_this_host(group) || !self.printed.insert((sweep.clone(), group.failure.signature.clone())) {
             return;
         }
-        // Printing comes first, since the database may be away. Then the end of the shard stores it, or its next worker.
+        // Printing comes first, since the database may be away. Then the end of the shard stores it, or its next
+        // worker.
         self.display.found(group);
         let result = ShardResult {
             shard: self.shard,
