@@ -218,6 +218,23 @@ fn what_is_stuck_is_in_the_core_wherever_the_search_ended() {
     }
 }
 
+/// A sweep lets operations of unknown outcome happen any number of times, so it can get stuck later than every order.
+#[test]
+fn the_first_impossible_return_may_lie_before_the_one_at_which_a_sweep_got_stuck() {
+    let mut seen = Seen::default();
+    for (model, seed) in [
+        ("bank", 4_294_979_605),
+        ("lock", 4_295_017_004),
+        ("queue", 4_295_003_801),
+        ("semaphore", 4_294_984_702),
+        ("stack", 4_295_039_604),
+    ] {
+        seen.add(&large_refusals(model, 1, seed, 2_000));
+    }
+    // For one of them the small budget ends before the first return is found, and the refusal says so.
+    assert_eq!((seen.refused, seen.first), (5, 4));
+}
+
 /// With hardly any budget nothing can be searched: whatever a fast method proves is refused all the same, and no core
 /// is named.
 #[test]

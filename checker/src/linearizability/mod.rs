@@ -427,10 +427,9 @@ impl<'a> Check<'a> {
                 let order = order.into_iter().map(|item| ids[items[item as usize].step as usize]);
                 self.explain(order.collect());
             }
-            Outcome::Impossible { due, .. } => {
-                let due = &items[due as usize];
-                let returned = due.returned.expect("an item that is due returns");
-                self.refuse(returned, Why::Searched(ids, ids[due.step as usize]));
+            Outcome::Impossible { due, earliest, .. } => {
+                let returned = items[earliest as usize].returned.expect("an item that is due returns");
+                self.refuse(returned, Why::Searched(ids, ids[items[due as usize].step as usize]));
             }
             Outcome::Exhausted { returns } => return Err(returns),
         }

@@ -334,8 +334,8 @@ struct Evidence {
 
 /// What a search says of `ids` as they were known at one return.
 enum Probe {
-    /// Orders that lead up to it.
-    Impossible(Vec<Vec<OperationId>>),
+    /// The operation whose return no order gets past, and orders that lead up to it.
+    Impossible(OperationId, Vec<Vec<OperationId>>),
     Possible(Vec<OperationId>),
     Exhausted,
 }
@@ -358,18 +358,17 @@ fn probe(
     let most = budget.steps;
     let outcome = compiled.search(&items, &mut budget, STATES_SHOWN_MAX);
     purse.pay(most - budget.steps);
-    let whole = |order: Vec<u32>| -> Vec<OperationId> {
-        let place = |item: u32| items[item as usize].step as usize;
-        order.into_iter().map(|item| excerpt.of[place(item)]).collect()
-    };
+    let id = |item: u32| excerpt.of[items[item as usize].step as usize];
+    let whole = |order: Vec<u32>| -> Vec<OperationId> { order.into_iter().map(id).collect() };
     Ok(match outcome {
         Outcome::Order(order) => Probe::Possible(whole(order)),
-        Outcome::Impossible { tails, .. } => Probe::Impossible(tails.into_iter().map(whole).collect()),
+        Outcome::Impossible { due, tails, .. } => Probe::Impossible(id(due), tails.into_iter().map(whole).collect()),
         Outcome::Exhausted { .. } => Probe::Exhausted,
     })
 }
 
-/// The first return at which `ids` are impossible when nothing is known of later answers; not before that of `due`.
+/// The first return at which `ids` are impossible when nothing is known of later answers. That of `due` is
+/// tried first.
 fn first_impossible(
     history: &History,
     model: &dyn AnyModel,
@@ -383,16 +382,22 @@ fn first_impossible(
         .filter_map(|&id| history.returned(id).map(|returned| (returned, id)))
         .collect();
     returns.sort_unstable();
-    let first = returns.partition_point(|&(returned, id)| (Some(returned), id) < (history.returned(due), due));
+    let place = |due| returns.partition_point(|&(returned, id)| (Some(returned), id) < (history.returned(due), due));
+    let first = place(due);
     // At the last return everything is known, and that is impossible. What had returned before the `possible`-th can be
-    // explained.
+    // explained, once the first probe has confirmed it.
     let (mut possible, mut impossible) = (first, returns.len() - 1);
     let (mut ahead, mut next) = (1, first);
     let (mut orders, mut before, mut is_first) = (None, None, true);
     loop {
         let cut = Cut::at(history, returns[next].1);
         match probe(history, model, ids, cut, options, purse)? {
-            Probe::Impossible(tails) => (impossible, orders) = (next, Some(tails)),
+            Probe::Impossible(reached, tails) => {
+                (impossible, orders) = (next, Some(tails));
+                if before.is_none() && place(reached) < possible {
+                    (possible, ahead) = (place(reached), 1);
+                }
+            }
             Probe::Possible(order) => (possible, before) = (next + 1, Some(order)),
             Probe::Exhausted => {
                 is_first = false;
@@ -413,6 +418,10 @@ fn first_impossible(
         (None, _) => Vec::new(),
     };
     let cut = Cut::at(history, stuck);
+    // A return is called the first only on orders that replay.
+    is_first &= orders
+        .iter()
+        .all(|order| explains_before(history, model, ids, order, cut));
     Ok((stuck, Evidence { cut, is_first, orders }))
 }
 

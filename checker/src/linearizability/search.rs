@@ -36,9 +36,12 @@ use crate::models::Specification;
 pub(super) enum Outcome {
     /// The items in an order that explains them all.
     Order(Vec<u32>),
-    /// No order explains the return of `due`, the `returns`-th in order; all returns before it can be explained.
+    /// No order explains the return of `due`, the `returns`-th in order. All returns before that of `earliest` can be
+    /// explained. The two are the same where there are `tails`; a sweep that writes down no order may get further than
+    /// any order does.
     Impossible {
         due: u32,
+        earliest: u32,
         returns: u32,
         tails: Vec<Vec<u32>>,
     },
@@ -148,6 +151,7 @@ pub(super) fn run<S: Specification, B: Bits>(
     }
     Outcome::Impossible {
         due: search.timeline.due(),
+        earliest: search.timeline.due(),
         returns: search.furthest,
         tails: tails.orders,
     }

@@ -368,6 +368,13 @@ impl<'a> Sweep<'a> {
             });
         }
         let (due, returns) = (self.timeline.due(), self.timeline.position());
+        let mut earliest = due;
+        if tails_max == 0 {
+            let cheapest = self.paths.of(configurations.first()?.path);
+            if self.order(&cheapest, returns).is_none() {
+                earliest = self.timeline.due();
+            }
+        }
         let (mut tails, mut states) = (Vec::new(), Vec::new());
         for configuration in configurations {
             if tails.len() < tails_max && !states.contains(&configuration.state) {
@@ -379,11 +386,17 @@ impl<'a> Sweep<'a> {
             }
         }
         let is_shown = tails_max == 0 || !tails.is_empty();
-        is_shown.then_some(Outcome::Impossible { due, returns, tails })
+        is_shown.then_some(Outcome::Impossible {
+            due,
+            earliest,
+            returns,
+            tails,
+        })
     }
 
     /// The order in which `placements` change the state until so many have returned; what took effect unseen gets its
-    /// place as soon as it fits. `None` where something never does, or more of a supply was taken than had been called.
+    /// place as soon as it fits. `None` where something never does, or more of a supply was taken than had been called;
+    /// the timeline then stands at the first return that the order does not explain.
     fn order(&mut self, placements: &[Placement], returns: u32) -> Option<Vec<u32>> {
         let mut is_placed = vec![false; self.items.len()];
         for placement in placements {

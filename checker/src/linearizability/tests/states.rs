@@ -120,7 +120,9 @@ fn hold(history: &History) -> Result<bool, TestCaseError> {
             prop_assert_eq!(witness.verify(history, &model), Ok(()));
         }
         (
-            Outcome::Impossible { due, returns, tails },
+            Outcome::Impossible {
+                due, returns, tails, ..
+            },
             Outcome::Impossible {
                 due: other,
                 returns: others,
