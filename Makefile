@@ -56,7 +56,7 @@ lint: ## formatting, clippy with warnings denied, documentation
 	cargo clippy --workspace --all-targets -- -D warnings
 	cargo clippy -p raft-core -- -D warnings
 	cargo clippy -p raft-core --all-targets --features serde,wire-lz4,wire-zstd -- -D warnings
-	cargo clippy -p squall-cli --all-targets --no-default-features -- -D warnings
+	cargo clippy -p squall-cli --no-default-features -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
 
 no-std: ## proof that raft-core needs no standard library

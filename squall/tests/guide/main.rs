@@ -220,6 +220,7 @@ pages! {
     your_own_system "docs/guide/your-own-system.md";
     somebody_elses_crate "docs/guide/somebody-elses-crate.md";
     histories "docs/guide/histories.md";
+    transactions "docs/guide/transactions.md";
     faults "docs/guide/faults.md";
     faults_network "docs/guide/faults-network.md";
     faults_processes "docs/guide/faults-processes.md";
@@ -229,6 +230,7 @@ pages! {
     stories "docs/guide/stories.md";
     capsules "docs/guide/capsules.md";
     long_sweeps "docs/guide/long-sweeps.md";
+    fleets "docs/guide/fleets.md";
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";
     commands "docs/guide/commands.md";
