@@ -21,7 +21,7 @@ outside: ## a crate that is no member of the workspace, as a stranger's would be
 foreign: ## consensus crates that others wrote, under Squall: their tests and a short sweep (needs protoc: Debian's protobuf-compiler)
 	@command -v protoc >/dev/null || { echo "no protoc: apt-get install protobuf-compiler"; exit 1; }
 	cargo test --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
-	cargo build --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
+	cargo build --all-targets --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
 	target/apart/debug/raft-rs sweep --seeds 0..1 --out target/apart/sweeps/raft-rs
 	target/apart/debug/omnipaxos-kv sweep --seeds 0..1 --out target/apart/sweeps/omnipaxos
 	target/apart/debug/noraft-kv sweep --seeds 0..1 --out target/apart/sweeps/noraft
