@@ -4,7 +4,7 @@ use super::outlook::Outlook;
 use super::told::said;
 use crate::campaign::{Known, Ledger, Now, Past};
 use crate::cli::commit;
-use crate::cli::output::{BAD, GOOD, Table, grouped, labelled, span};
+use crate::cli::output::{BAD, GOOD, Table, counted, grouped, labelled, span};
 use crate::cli::sweep::{STYLE, pair_map};
 use crate::cli::{artefacts, seed};
 use crate::pairs::Pairs;
@@ -200,9 +200,9 @@ pub fn page(ledger: &Ledger, folder: &Path) -> Page {
     );
     let _ = writeln!(
         html,
-        "<p class=\"soft\">{} runs in {} nights</p>",
-        grouped(runs),
-        standing.nights.len()
+        "<p class=\"soft\">{} in {}</p>",
+        counted(runs, "run"),
+        counted(standing.nights.len() as u64, "night")
     );
     for words in standing.outlook.sentences() {
         let mut letters = words.chars();

@@ -9,7 +9,7 @@ mod slurm;
 use super::error::CliError;
 use super::isolate::{self, IsolateArgs};
 use super::journal::{Header, line_of};
-use super::output::grouped;
+use super::output::counted;
 use super::subject::{Changes, Subject, quoted};
 use super::sweep::VERIFY_DEFAULT;
 use super::{Done, Global, seed};
@@ -180,11 +180,6 @@ impl Parting {
 /// Twelve hexadecimal digits that stand for a text.
 fn short_hash(text: &str) -> String {
     format!("{:012x}", xxh3_64(text.as_bytes()) >> 16)
-}
-
-/// A number with its noun.
-fn counted(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(count), if count == 1 { "" } else { "s" })
 }
 
 /// So many jobs take the time that is wanted, by how long the first seeds take here.

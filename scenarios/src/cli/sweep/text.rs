@@ -3,7 +3,7 @@
 use super::document::{FailureGroup, Row, SweepResult};
 use super::thin;
 use crate::cli::artefacts;
-use crate::cli::output::{BAD, DIM, GOOD, Table, compact, grouped, indented, labelled, span};
+use crate::cli::output::{BAD, DIM, GOOD, Table, compact, counted, grouped, indented, labelled, span};
 use crate::cli::results::{Counts, failed};
 use std::fmt::Write;
 
@@ -269,11 +269,6 @@ fn came_about(runs: &Counts, of: &str) -> Vec<String> {
         words.push(format!("rarest: {name}, in {}", counted(*runs, "run")));
     }
     words
-}
-
-/// A number with its noun.
-fn counted(count: u64, noun: &str) -> String {
-    counted_as(count, noun, &format!("{noun}s"))
 }
 
 fn counted_as(count: u64, one: &str, many: &str) -> String {
