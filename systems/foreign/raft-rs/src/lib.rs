@@ -203,7 +203,7 @@ impl System for RaftRs {
     }
 }
 
-const SETTINGS: [Setting; 8] = [
+const SETTINGS: [Setting; 9] = [
     Setting::word(
         "reads",
         &["index", "lease"],
