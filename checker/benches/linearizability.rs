@@ -1,16 +1,16 @@
-//! What a check costs on large histories: CPU time and peak memory of the check alone, the history in memory and
-//! parsing apart.
+//! Measures the CPU time and peak memory of checking large histories. The history is already in memory; parsing is
+//! measured separately.
 //!
-//! `make bench-checker` runs every row; `cargo bench -p checker --bench linearizability -- WORD…` those whose names
-//! contain one of the words, and `smoke` stands for those of at most 10,000 operations. Each row is a process of its
-//! own. A row that ends as *unknown* ran out of its default budget; its time is that of the whole budget. `--seeds N`
-//! makes each row N times, of N seeds, and gives the median and the worst time, and how many were unknown.
+//! `make bench-checker` runs every row. `cargo bench -p checker --bench linearizability -- WORD…` runs the rows whose
+//! names contain one of the words; `smoke` selects rows of at most 10,000 operations. Each row runs in its own process.
+//! A row that ends as *unknown* exhausted its default budget, so its time is the time to spend that budget. `--seeds N`
+//! runs each row with N seeds and reports the median time, the worst time and the number of unknown verdicts.
 //!
-//! The histories come from `tests/support/long.rs`, the same for everybody: clients take turns at random, and a broken
-//! one has a single stale answer. Names: `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`, and
-//! `isolation-LEVEL-TRANSACTIONS` for transactions over lists at a level of isolation, from `tests/support/appends.rs`.
+//! The histories come from the deterministic generator in `tests/support/long.rs`: clients take turns at random, and a
+//! broken history has a single stale response. Rows are named `model-kKEYS-VALUES-cCLIENTS-uUNKNOWN-OPERATIONS-ok|bad`,
+//! or `isolation-LEVEL-TRANSACTIONS` for list-append transactions from `tests/support/appends.rs`.
 
-// A benchmark is about the time that passes, and divides.
+// A benchmark measures elapsed time and computes rates.
 #![allow(clippy::float_arithmetic, missing_docs)]
 
 #[path = "../tests/support/mod.rs"]
@@ -20,19 +20,19 @@ use std::process::Command;
 
 use checker::history::{History, jsonl};
 use checker::linearizability::{Guide, Options, Verdict, check_history_guided};
-use checker::transactions::{self as isolation, Level};
+use checker::transactions::{self, IsolationVerdict, Level};
 use rustix::time::{ClockId, clock_gettime};
 use support::appends;
 use support::long::{self, Long, Shape};
 use support::oracle::{Values, initial};
 
-/// The argument with which the benchmark starts itself for one row.
+/// The flag with which the benchmark re-executes itself to run one row.
 const ROW: &str = "--row";
 
-/// What the rows of transactions over lists at a level of isolation begin with: `isolation-LEVEL-TRANSACTIONS`.
+/// The name prefix of the list-append rows: `isolation-LEVEL-TRANSACTIONS`.
 const ISOLATION: &str = "isolation-";
 
-/// How many seeds each row is made of.
+/// The flag that sets the number of seeds per row.
 const SEEDS: &str = "--seeds";
 
 /// How many transactions are checked at each level.
@@ -180,7 +180,7 @@ fn main() {
     }
 }
 
-/// The median and the worst of what [`measure`] says of several seeds.
+/// Returns the median and the worst result of [`measure`] over several seeds.
 fn summary(lines: &[String]) -> String {
     let first = |line: &String, place: usize| {
         let number = line
@@ -213,7 +213,7 @@ fn cpu() -> f64 {
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
-/// Peak memory of this process in MiB, where the system tells.
+/// Returns the peak memory of this process in MiB, if the OS reports it.
 fn peak() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find(|line| line.starts_with("VmHWM"))?;
@@ -223,8 +223,8 @@ fn peak() -> Option<u64> {
 
 fn measure(row: Row, seed: u64) -> String {
     let Long { history, order } = long::history(row.shape, seed);
-    // What the generator took is no part of the peak. Where that cannot be reset, the peak is too high and never too
-    // low.
+    // Exclude the generator's memory from the peak. If the reset fails, the peak is overestimated, never
+    // underestimated.
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let guide = Guide {
         order: row.is_guided.then_some(&order[..]),
@@ -258,7 +258,7 @@ fn measure(row: Row, seed: u64) -> String {
     )
 }
 
-/// Transactions over lists, of which each took effect at one moment: every level holds.
+/// Measures list-append transactions that each took effect atomically, so every isolation level holds.
 fn measure_isolation(name: &str, seed: u64) -> String {
     let (level, size) = name
         .strip_prefix(ISOLATION)
@@ -267,18 +267,18 @@ fn measure_isolation(name: &str, seed: u64) -> String {
     let history = appends::history(20, size.parse().expect("how many transactions"), seed);
     let _ = std::fs::write("/proc/self/clear_refs", "5");
     let before = cpu();
-    let report = isolation::check(&history, &[], level.parse().expect("a level"), 10_000_000).expect("transactions");
+    let report = transactions::check(&history, &[], level.parse().expect("a level"), 10_000_000).expect("transactions");
     let spent = (cpu() - before) * 1e3;
     let verdict = match report.verdict {
-        isolation::Verdict::Consistent => "consistent",
-        isolation::Verdict::Inconsistent(_) => "inconsistent  WRONG",
-        isolation::Verdict::Unknown(_) => "unknown",
+        IsolationVerdict::Consistent => "consistent",
+        IsolationVerdict::Inconsistent(_) => "inconsistent  WRONG",
+        IsolationVerdict::Unknown(_) => "unknown",
     };
     let peak = peak().map_or_else(|| "?".to_owned(), |mib| format!("{mib} MiB"));
     format!("{spent:>7.1} ms {peak:>9}  {verdict}")
 }
 
-/// How fast JSON Lines are read.
+/// Measures the throughput of the JSON Lines parser.
 fn parsing() -> String {
     let shape = Shape {
         model: "cas-register",

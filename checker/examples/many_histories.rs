@@ -1,8 +1,7 @@
-//! Checks many generated histories, for measuring from outside:
-//! `time many_histories [HISTORIES] [OPERATIONS] [REPEATS]`.
+//! Checks many generated histories, for external timing: `time many_histories [HISTORIES] [OPERATIONS] [REPEATS]`.
 //!
-//! Each history has five clients and five keys of a map of texts, one operation in fifty without an outcome. All are
-//! linearizable by construction; every second history writes new values only.
+//! Each history has five clients and five keys of a string map, and one operation in fifty has an unknown outcome. All
+//! histories are linearizable by construction; every other one writes only distinct values.
 
 #[path = "../tests/support/mod.rs"]
 mod support;

@@ -1,4 +1,4 @@
-//! Checks a history file against a model of one's own: `own_model HISTORY`.
+//! Checks a history file against a custom model: `own_model HISTORY`.
 //!
 //! The object is a rate limiter: `acquire` is granted (an integer) at most three times, then refused (null), until
 //! `write` refills it. Nothing but `checker` is needed.
@@ -25,7 +25,7 @@ impl Sequential for Limiter {
         self.permits
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, _: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, _: Option<Output<Atom>>) -> Option<&'static str> {
         (!matches!(op, Op::Acquire { .. } | Op::Write { .. }))
             .then_some("a limiter has acquire, and write to refill it")
     }

@@ -1,17 +1,16 @@
-//! Every order of a few operations, carried out on the plain specification: the judge of the judges.
+//! A brute-force reference checker: tries every order of a few operations against the sequential specification.
 //!
-//! Owns the definition of linearizability as one would write it on a blackboard, without a single short cut that would
-//! have to be argued for. It takes time that grows with the factorial of the operations: for tests, and for the few
-//! operations of a core.
+//! This is the textbook definition of linearizability, with no optimization that would need a proof. It takes factorial
+//! time, so it is only for tests and for the few operations of a core.
 
 use crate::history::{History, OperationId};
 use crate::models::Model;
 
-/// Most operations of one key that [`is_linearizable`] takes on.
+/// The maximum number of operations per key that [`is_linearizable`] accepts.
 pub const OPERATIONS_MAX: usize = 12;
 
-/// Whether some order of the operations of each key, all completed ones and any of the others, respects real time and
-/// is one that `model` can carry out.
+/// Returns whether, for each key, all completed operations and some subset of the others have an order that respects
+/// real time and that `model` accepts.
 ///
 /// # Panics
 ///
@@ -34,7 +33,7 @@ pub fn is_linearizable<M: Model>(history: &History, model: &M) -> bool {
     })
 }
 
-/// Whether the operations of `rest` have an order that begins in `state`.
+/// Returns whether the operations in `rest` can be linearized starting from `state`.
 fn has_order<M: Model>(history: &History, model: &M, rest: &[OperationId], state: &M::State) -> bool {
     let returned = |id: OperationId| history.operation(id).returned;
     if rest.iter().all(|&id| returned(id).is_none()) {

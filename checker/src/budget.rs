@@ -1,21 +1,21 @@
-//! What a check may spend: steps, configurations kept, and the caller's patience.
+//! Resource limits for a check: steps, stored configurations, and cancellation by the caller.
 //!
-//! Owns the counting. No wall clock: a caller who wants one passes a hook that reads it.
+//! This module never reads the wall clock. A caller that wants a timeout passes a hook that does.
 
 use std::cell::Cell;
 use std::fmt;
 
-/// Steps between two looks at the caller's hook.
+/// The number of steps between calls to the caller's hook.
 const STEPS_PER_LOOK: u64 = 1 << 12;
 
-/// What ran out.
+/// The limit that a check reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Spent {
     /// [`Options::steps_max`](crate::linearizability::Options::steps_max).
     Steps,
     /// [`Options::configurations_max`](crate::linearizability::Options::configurations_max).
     Configurations,
-    /// [`Guide::should_stop`](crate::linearizability::Guide::should_stop) said so.
+    /// [`Guide::should_stop`](crate::linearizability::Guide::should_stop) returned `true`.
     Stopped,
 }
 
@@ -29,7 +29,7 @@ impl fmt::Display for Spent {
     }
 }
 
-/// The rest of a budget.
+/// The resources that a check has left.
 pub(crate) struct Budget<'a> {
     pub(crate) steps: u64,
     pub(crate) configurations: u64,
@@ -49,12 +49,12 @@ impl<'a> Budget<'a> {
         }
     }
 
-    /// As many steps, nothing else bounded.
+    /// Creates a budget that limits only the number of steps.
     pub(crate) fn of_steps(steps: u64) -> Self {
         Budget::new(steps, u64::MAX, None)
     }
 
-    /// Asks `question` with at most `most` of the steps that are left; what it costs is taken from them.
+    /// Runs `question` with at most `most` of the remaining steps, and deducts the steps it uses.
     pub(crate) fn part<T>(&mut self, most: u64, question: impl FnOnce(&mut Budget<'a>) -> T) -> T {
         let most = most.min(self.steps);
         let mut part = Budget::new(most, self.configurations, self.should_stop);
@@ -66,7 +66,7 @@ impl<'a> Budget<'a> {
         answer
     }
 
-    /// Takes `count` steps. `None` when there are not as many, or the caller wants to stop.
+    /// Deducts `count` steps. Returns `None` if too few remain or the caller asks to stop.
     pub(crate) fn step(&mut self, count: u64) -> Option<()> {
         match self.steps.checked_sub(count) {
             Some(left) => self.steps = left,
@@ -84,7 +84,7 @@ impl<'a> Budget<'a> {
         Some(())
     }
 
-    /// Whether another configuration may be kept besides `kept` others.
+    /// Returns whether there is room for another configuration when `kept` are already stored.
     pub(crate) fn keeps(&mut self, kept: usize) -> bool {
         (kept as u64) < self.configurations || self.fail(Spent::Configurations).is_some()
     }
@@ -95,16 +95,16 @@ impl<'a> Budget<'a> {
     }
 }
 
-/// The steps that many questions have together.
-pub(crate) struct Purse<'a> {
+/// A step budget shared by many queries.
+pub(crate) struct SharedBudget<'a> {
     steps: Cell<u64>,
     should_stop: Option<&'a dyn Fn() -> bool>,
     until_look: Cell<u64>,
 }
 
-impl<'a> Purse<'a> {
+impl<'a> SharedBudget<'a> {
     pub(crate) fn new(steps: u64, should_stop: Option<&'a dyn Fn() -> bool>) -> Self {
-        Purse {
+        SharedBudget {
             steps: Cell::new(steps),
             should_stop,
             until_look: Cell::new(STEPS_PER_LOOK),
@@ -115,7 +115,7 @@ impl<'a> Purse<'a> {
         self.steps.get()
     }
 
-    /// The budget of one question, which may cost `most`. What it has cost is to be [paid](Self::pay).
+    /// Returns a budget of at most `most` steps for one query. The caller must [pay](Self::pay) for the steps it uses.
     pub(crate) fn budget(&self, most: u64, configurations: u64) -> Budget<'a> {
         Budget::new(most.min(self.left()), configurations, self.should_stop)
     }

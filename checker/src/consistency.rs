@@ -1,17 +1,15 @@
-//! Less than linearizability, on request: sequential consistency, and reads that may be stale within a bound.
+//! Optional guarantees that are weaker than linearizability: sequential consistency and bounded staleness.
 //!
-//! *Sequential consistency* (Lamport 1979) asks for one order of all operations that answers as the model does and
-//! keeps the order of each client's own operations; real time does not matter. Unlike linearizability it is not local:
-//! each key alone may be consistent and all together not, so the search runs over all keys at once. What is
-//! linearizable is sequentially consistent; only the rest is searched, in the worst case exponentially in the number of
+//! *Sequential consistency* (Lamport 1979) requires a single order of all operations that agrees with the model and
+//! preserves each client's program order; real time does not matter. Unlike linearizability it is not local: every key
+//! may be consistent while the whole history is not, so the search covers all keys at once. A linearizable history is
+//! sequentially consistent, so only other histories are searched. The worst case is exponential in the number of
 //! clients.
 //!
-//! *Bounded staleness* lets an operation that changes nothing be answered as it might have been up to a bound earlier
-//! than its call: what a follower may answer that lags at most so far. It is linearizability of the history with those
-//! calls moved.
+//! *Bounded staleness* lets a read-only operation observe a state from up to a given bound before its call, as a
+//! follower with bounded lag would. It is checked as linearizability of the history with those calls moved earlier.
 //!
-//! An operation of unknown outcome may take effect at any moment after those of its client that came before it, or
-//! never.
+//! An operation of unknown outcome may take effect at any time after its client's earlier operations, or never.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,15 +20,15 @@ use rustc_hash::FxBuildHasher;
 use crate::budget::Budget;
 use crate::history::{Atom, History, Op, OperationId};
 use crate::linearizability::{Guide, Options, Spent, Verdict, check_guided};
-use crate::models::{self, Compiled, Misfit, Model, ModelError, Specification, Visitor};
+use crate::models::{self, Compiled, Model, ModelError, ModelMismatch, Specification, Visitor};
 
-/// Whether an operation asks and changes nothing, whatever it is answered.
+/// Returns whether `op` is read-only regardless of its response.
 fn is_read(op: Op<Atom>) -> bool {
     matches!(op, Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. })
 }
 
-/// `history`, in which every read may have been answered up to `bound` before its call. Identifiers stay the same.
-/// Where the times of the history are the places of events that have times of their own, as in Jepsen's files, `bound`
+/// Returns a copy of `history` in which every read may take effect up to `bound` before its call. Operation IDs are
+/// unchanged. If the history's times are indices of events that carry their own timestamps, as in Jepsen files, `bound`
 /// is in nanoseconds.
 pub fn with_stale_reads(history: &History, bound: u64) -> History {
     let mut stale = history.clone();
@@ -44,50 +42,52 @@ pub fn with_stale_reads(history: &History, bound: u64) -> History {
     stale
 }
 
-/// What a check for sequential consistency found.
+/// The result of a sequential consistency check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Sequential {
-    /// This order explains everything.
+pub enum SequentialVerdict {
+    /// This order explains every response.
     Consistent(Vec<OperationId>),
-    /// There is none.
-    Inconsistent(Dead),
-    /// The budget was spent.
+    /// No valid order exists.
+    Inconsistent(DeadEnd),
+    /// The budget was exhausted.
     Unknown {
-        /// [`Options::steps_max`].
+        /// The step limit, from [`Options::steps_max`].
         steps_max: u64,
-        /// What ran out.
+        /// The resource that ran out.
         spent: Spent,
     },
 }
 
-/// Where every order ends.
+/// The furthest point that any order reaches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Dead {
-    /// The key that is inconsistent alone; `None`: it takes several.
+pub struct DeadEnd {
+    /// The key that is inconsistent on its own, or `None` if the inconsistency involves several keys.
     pub key: Option<String>,
-    /// Completed operations that the longest order has, and how many there are.
+    /// The number of completed operations in the longest order.
     pub explained: usize,
-    /// See `explained`.
+    /// The total number of completed operations.
     pub completed: usize,
-    /// The operation of each client that cannot come next there.
+    /// Each client's next operation, none of which can extend that order.
     pub next: Vec<OperationId>,
-    /// The same in words.
+    /// A description of each operation in `next`.
     pub described: Vec<String>,
 }
 
-impl fmt::Display for Dead {
+impl fmt::Display for DeadEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.key {
-            Some(key) if key != "null" => writeln!(f, "key {key} alone has no order that its clients can have seen;")?,
-            Some(_) => writeln!(f, "there is no order that all clients can have seen;")?,
+            Some(key) if key != "null" => {
+                writeln!(f, "key {key} alone has no order that its clients could have seen;")?
+            }
+            Some(_) => writeln!(f, "there is no order that all clients could have seen;")?,
             None => writeln!(
                 f,
-                "each key alone has an order, all together have none that all clients can have seen;"
+                "each key alone has an order, but together they have none that all clients could have seen;"
             )?,
         }
         writeln!(
             f,
-            "the longest explains {} of {} completed operations, and then none of these can come next:",
+            "the longest order explains {} of {} completed operations, and then none of these can come next:",
             self.explained, self.completed
         )?;
         for (place, line) in self.described.iter().enumerate() {
@@ -102,22 +102,26 @@ impl fmt::Display for Dead {
 ///
 /// # Errors
 ///
-/// When an operation does not fit the model.
-pub fn check_sequential<M: Model>(history: &History, model: &M, options: &Options) -> Result<Sequential, Misfit> {
+/// Fails if an operation does not fit the model.
+pub fn check_sequential<M: Model>(
+    history: &History,
+    model: &M,
+    options: &Options,
+) -> Result<SequentialVerdict, ModelMismatch> {
     check_sequential_until(history, model, options, None)
 }
 
-/// As [`check_sequential`], and `should_stop` is asked now and then; once it says yes, the verdict is unknown.
+/// Like [`check_sequential`], but polls `should_stop`. Once that returns `true`, the verdict is unknown.
 ///
 /// # Errors
 ///
-/// As [`check_sequential`].
+/// See [`check_sequential`].
 pub fn check_sequential_until<M: Model>(
     history: &History,
     model: &M,
     options: &Options,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Sequential, Misfit> {
+) -> Result<SequentialVerdict, ModelMismatch> {
     let guide = Guide {
         should_stop,
         ..Guide::default()
@@ -126,22 +130,32 @@ pub fn check_sequential_until<M: Model>(
     let compile = |ids: &[OperationId]| model.compile(history, ids, &|_| true);
     let mut budget = Budget::new(options.steps_max, options.configurations_max, should_stop);
     check_by(history, &linearizability, &mut |ids| {
-        search(Search::new(history, &compile, ids)?, history, &mut budget, options)
+        search(
+            InterleavingSearch::new(history, &compile, ids)?,
+            history,
+            &mut budget,
+            options,
+        )
     })
 }
 
 /// Compiles the operations of one key.
-type Compile<'a, S> = dyn Fn(&[OperationId]) -> Result<Compiled<S>, Misfit> + 'a;
+type Compile<'a, S> = dyn Fn(&[OperationId]) -> Result<Compiled<S>, ModelMismatch> + 'a;
 
-/// The verdict on some operations.
-type Judge<'a> = dyn FnMut(&[OperationId]) -> Result<Sequential, Misfit> + 'a;
+/// Checks a subset of the operations.
+type Judge<'a> = dyn FnMut(&[OperationId]) -> Result<SequentialVerdict, ModelMismatch> + 'a;
 
-fn check_by(history: &History, linearizability: &Verdict, search: &mut Judge<'_>) -> Result<Sequential, Misfit> {
+fn check_by(
+    history: &History,
+    linearizability: &Verdict,
+    search: &mut Judge<'_>,
+) -> Result<SequentialVerdict, ModelMismatch> {
     if let Verdict::Linearizable(witness) = linearizability {
         let order = by_time(history, witness.orders());
-        // What a client calls at the very time of its last answer is concurrent with that, in real time.
-        if keeps_clients(history, &order) {
-            return Ok(Sequential::Consistent(order));
+        // In real-time order, a call made at the same instant as the client's previous response is concurrent with that
+        // operation.
+        if preserves_program_order(history, &order) {
+            return Ok(SequentialVerdict::Consistent(order));
         }
     }
     let all: Vec<OperationId> = history.ids().collect();
@@ -155,15 +169,15 @@ fn check_by(history: &History, linearizability: &Verdict, search: &mut Judge<'_>
                 .copied()
                 .filter(|&id| history.operation(id).op.key() == key)
                 .collect();
-            if let Sequential::Inconsistent(dead) = search(&of_key)? {
+            if let SequentialVerdict::Inconsistent(dead) = search(&of_key)? {
                 let key = Some(history.value(key).to_string());
-                return Ok(Sequential::Inconsistent(Dead { key, ..dead }));
+                return Ok(SequentialVerdict::Inconsistent(DeadEnd { key, ..dead }));
             }
         }
     }
     let verdict = search(&all)?;
     Ok(match verdict {
-        Sequential::Inconsistent(dead) if keys.len() == 1 => Sequential::Inconsistent(Dead {
+        SequentialVerdict::Inconsistent(dead) if keys.len() == 1 => SequentialVerdict::Inconsistent(DeadEnd {
             key: Some(history.value(keys[0]).to_string()),
             ..dead
         }),
@@ -171,20 +185,20 @@ fn check_by(history: &History, linearizability: &Verdict, search: &mut Judge<'_>
     })
 }
 
-/// [`check_sequential_until`] against the model called `model`, which begins as `options` say.
+/// Runs [`check_sequential_until`] against the model named `model`, with the initial state from `options`.
 ///
 /// # Errors
 ///
-/// When there is no such model, it cannot begin so, or an operation does not fit it.
+/// Fails if the model does not exist, the initial state is invalid for it, or an operation does not fit it.
 pub fn check_sequential_history(
     history: &History,
     model: &str,
     options: &Options,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Result<Sequential, Misfit>, ModelError> {
+) -> Result<Result<SequentialVerdict, ModelMismatch>, ModelError> {
     struct Check<'a>(&'a History, &'a Options, Option<&'a dyn Fn() -> bool>);
     impl Visitor for Check<'_> {
-        type Output = Result<Sequential, Misfit>;
+        type Output = Result<SequentialVerdict, ModelMismatch>;
         fn visit<M: Model>(self, model: &M) -> Self::Output {
             check_sequential_until(self.0, model, self.1, self.2)
         }
@@ -192,7 +206,7 @@ pub fn check_sequential_history(
     models::visit(model, options.initial.as_ref(), Check(history, options, should_stop))
 }
 
-/// Orders of single keys as one: by the latest call so far in each.
+/// Merges per-key orders, sorting each operation by the latest call so far in its own order.
 fn by_time<'o>(history: &History, orders: impl Iterator<Item = &'o [OperationId]>) -> Vec<OperationId> {
     let mut merged: Vec<(u64, usize, usize, OperationId)> = Vec::new();
     for (key, order) in orders.enumerate() {
@@ -206,8 +220,8 @@ fn by_time<'o>(history: &History, orders: impl Iterator<Item = &'o [OperationId]
     merged.into_iter().map(|(.., id)| id).collect()
 }
 
-/// Whether no completed operation of a client comes after a later one of its own.
-fn keeps_clients(history: &History, order: &[OperationId]) -> bool {
+/// Returns whether `order` places no operation after a later completed operation of the same client.
+fn preserves_program_order(history: &History, order: &[OperationId]) -> bool {
     let mut first_behind: BTreeMap<u32, (u64, OperationId)> = BTreeMap::new();
     order.iter().rev().all(|&id| {
         let operation = history.operation(id);
@@ -222,15 +236,15 @@ fn keeps_clients(history: &History, order: &[OperationId]) -> bool {
 }
 
 /// One operation, ready to be searched.
-struct Step<T> {
+struct CompiledOp<T> {
     id: OperationId,
     object: usize,
     step: T,
 }
 
-/// How far an order has come.
+/// The state of the search after a prefix of an order.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Configuration<S> {
+struct Interleaving<S> {
     /// How many operations of each client are placed.
     placed: Vec<u32>,
     /// Operations of unknown outcome that took effect, ascending.
@@ -238,34 +252,35 @@ struct Configuration<S> {
     states: Vec<S>,
 }
 
-struct Search<S: Specification> {
+struct InterleavingSearch<S: Specification> {
     objects: Vec<S>,
     /// Each client's completed operations in order.
-    clients: Vec<Vec<Step<S::Step>>>,
-    /// Operations of unknown outcome, with the client and how many of its completed ones come before.
-    lost: Vec<(usize, u32, Step<S::Step>)>,
+    clients: Vec<Vec<CompiledOp<S::Step>>>,
+    /// Operations of unknown outcome, each with its client and the number of that client's earlier completed
+    /// operations.
+    lost: Vec<(usize, u32, CompiledOp<S::Step>)>,
 }
 
 fn search<S: Specification>(
-    mut search: Search<S>,
+    mut search: InterleavingSearch<S>,
     history: &History,
     budget: &mut Budget<'_>,
     options: &Options,
-) -> Result<Sequential, Misfit> {
+) -> Result<SequentialVerdict, ModelMismatch> {
     let completed: usize = search.clients.iter().map(Vec::len).sum();
-    let start = Configuration {
+    let start = Interleaving {
         placed: vec![0; search.clients.len()],
         used: Vec::new(),
         states: search.objects.iter().map(Specification::initial).collect(),
     };
-    let mut known: HashSet<Configuration<_>, FxBuildHasher> = HashSet::default();
+    let mut known: HashSet<Interleaving<_>, FxBuildHasher> = HashSet::default();
     let mut furthest = (0, start.placed.clone());
     let mut frames = vec![(start, Vec::new())];
     while let Some((mut configuration, mut order)) = frames.pop() {
         search.take_reads(&mut configuration, &mut order);
         let explained = configuration.placed.iter().map(|&placed| placed as usize).sum();
         if explained == completed {
-            return Ok(Sequential::Consistent(order));
+            return Ok(SequentialVerdict::Consistent(order));
         }
         if explained > furthest.0 {
             furthest = (explained, configuration.placed.clone());
@@ -277,7 +292,8 @@ fn search<S: Specification>(
             return Ok(unknown(budget, options));
         }
         known.insert(configuration.clone());
-        // The last one pushed is tried first: what returned goes before what may never have happened.
+        // The last frame pushed is tried first, so completed operations are tried before those that may never have
+        // happened.
         for next in search
             .lost_steps(&configuration)
             .chain(search.client_steps(&configuration))
@@ -298,7 +314,7 @@ fn search<S: Specification>(
         .filter_map(|(steps, placed)| steps.get(placed as usize).map(|step| step.id))
         .collect();
     let describe = |&id: &OperationId| format!("client {}  {}", history.operation(id).client, history.describe(id));
-    Ok(Sequential::Inconsistent(Dead {
+    Ok(SequentialVerdict::Inconsistent(DeadEnd {
         key: None,
         explained: furthest.0,
         completed,
@@ -307,25 +323,30 @@ fn search<S: Specification>(
     }))
 }
 
-fn unknown(budget: &Budget<'_>, options: &Options) -> Sequential {
-    Sequential::Unknown {
+fn unknown(budget: &Budget<'_>, options: &Options) -> SequentialVerdict {
+    SequentialVerdict::Unknown {
         steps_max: options.steps_max,
         spent: budget.spent.expect("a search gives up when something is spent"),
     }
 }
 
-impl<S: Specification> Search<S> {
-    fn new(history: &History, compile: &Compile<'_, S>, ids: &[OperationId]) -> Result<Self, Misfit> {
+impl<S: Specification> InterleavingSearch<S> {
+    fn new(history: &History, compile: &Compile<'_, S>, ids: &[OperationId]) -> Result<Self, ModelMismatch> {
         let operation = |id: OperationId| history.operation(id);
         let mut by_key: Vec<OperationId> = ids.to_vec();
         by_key.sort_by_key(|&id| operation(id).op.key());
         let mut objects = Vec::new();
-        let mut all: Vec<Step<S::Step>> = Vec::with_capacity(ids.len());
+        let mut all: Vec<CompiledOp<S::Step>> = Vec::with_capacity(ids.len());
         for of_key in by_key.chunk_by(|&one, &other| operation(one).op.key() == operation(other).op.key()) {
             let Compiled { specification, steps } = compile(of_key)?;
             let object = objects.len();
             objects.push(specification);
-            all.extend(of_key.iter().zip(steps).map(|(&id, step)| Step { id, object, step }));
+            all.extend(
+                of_key
+                    .iter()
+                    .zip(steps)
+                    .map(|(&id, step)| CompiledOp { id, object, step }),
+            );
         }
         all.sort_by_key(|step| (operation(step.id).client, operation(step.id).call, step.id));
         let (mut clients, mut lost) = (Vec::new(), Vec::new());
@@ -337,18 +358,18 @@ impl<S: Specification> Search<S> {
                 last = Some(client);
             }
             let place = clients.len() - 1;
-            let own: &mut Vec<Step<S::Step>> = &mut clients[place];
+            let own: &mut Vec<CompiledOp<S::Step>> = &mut clients[place];
             if operation(step.id).returned.is_some() {
                 own.push(step);
             } else if !objects[step.object].is_read_only(&step.step) {
                 lost.push((place, own.len() as u32, step));
             }
         }
-        Ok(Search { objects, clients, lost })
+        Ok(InterleavingSearch { objects, clients, lost })
     }
 
-    /// Places every read that can come next: it changes nothing, so it is in nobody's way.
-    fn take_reads(&self, configuration: &mut Configuration<S::State>, order: &mut Vec<OperationId>) {
+    /// Places every read that can come next. Reads change no state, so they cannot block another operation.
+    fn take_reads(&self, configuration: &mut Interleaving<S::State>, order: &mut Vec<OperationId>) {
         for (client, steps) in self.clients.iter().enumerate() {
             while let Some(step) = steps.get(configuration.placed[client] as usize)
                 && self.objects[step.object].is_read_only(&step.step)
@@ -360,14 +381,14 @@ impl<S: Specification> Search<S> {
         }
     }
 
-    fn after(&self, configuration: &Configuration<S::State>, step: &Step<S::Step>) -> Option<S::State> {
+    fn after(&self, configuration: &Interleaving<S::State>, step: &CompiledOp<S::Step>) -> Option<S::State> {
         self.objects[step.object].step(&configuration.states[step.object], &step.step)
     }
 
     fn client_steps<'s>(
         &'s self,
-        from: &'s Configuration<S::State>,
-    ) -> impl Iterator<Item = (OperationId, Configuration<S::State>)> + 's {
+        from: &'s Interleaving<S::State>,
+    ) -> impl Iterator<Item = (OperationId, Interleaving<S::State>)> + 's {
         self.clients.iter().enumerate().filter_map(move |(client, steps)| {
             let step = steps.get(from.placed[client] as usize)?;
             let state = self.after(from, step)?;
@@ -380,8 +401,8 @@ impl<S: Specification> Search<S> {
 
     fn lost_steps<'s>(
         &'s self,
-        from: &'s Configuration<S::State>,
-    ) -> impl Iterator<Item = (OperationId, Configuration<S::State>)> + 's {
+        from: &'s Interleaving<S::State>,
+    ) -> impl Iterator<Item = (OperationId, Interleaving<S::State>)> + 's {
         (0..).zip(&self.lost).filter_map(move |(index, (client, after, step))| {
             let place = from.used.binary_search(&index).err()?;
             if from.placed[*client] < *after {

@@ -1,17 +1,17 @@
-//! Holds recorded histories to sequential models, and replicated logs to their safety properties.
+//! Checks recorded histories against sequential models, and replicated logs against their safety properties.
 //!
-//! Two independent halves, neither of which knows the system that was observed or how it was run:
+//! The two halves are independent, and neither depends on the observed system or on how it was run:
 //!
-//! | module | is about |
+//! | module | contents |
 //! |---|---|
-//! | [`history`] | what clients asked, what they were told, and when; JSON Lines and Jepsen's EDN |
-//! | [`models`] | what one client alone would see: registers, maps, collections, banks, locks, logs |
+//! | [`history`] | client invocations and responses with their times; JSON Lines and Jepsen's EDN |
+//! | [`models`] | sequential specifications: registers, maps, collections, banks, locks, logs |
 //! | [`linearizability`] | whether a history is linearizable in a model, with a proof either way |
 //! | [`consistency`] | whether it is sequentially consistent, or would be linearizable if reads were stale within a bound |
-//! | [`brute`] | the same question for a few operations, answered by trying every order |
+//! | [`brute`] | linearizability of a few operations, decided by trying every order |
 //! | [`properties`] | safety properties of replicated logs, checked online over plain observations |
 //!
-//! # A history, checked
+//! # Checking a history
 //!
 //! ```
 //! use checker::history::{History, Op, Output};
@@ -33,33 +33,33 @@
 //! let refusal = report.refusal().expect("not linearizable");
 //! assert_eq!(refusal.stuck.id, stale);
 //! println!("{report}");
-//! # Ok::<(), checker::models::Misfit>(())
+//! # Ok::<(), checker::models::ModelMismatch>(())
 //! ```
 //!
 //! # The models
 //!
-//! | model | operations | at first | answers |
+//! | model | operations | initial state | responses |
 //! |---|---|---|---|
 //! | `register` | read, write | null, or the initial value | |
-//! | `cas-register` | and cas | the same | a refused cas: the value was not `from` |
-//! | `kv` | read, write, append, cas, delete | `""`; null means the same | values are texts |
-//! | `counter` | add, read | 0 | an add may tell the total |
-//! | `set` | add, remove, contains, read | empty | add and remove may tell whether they changed it |
+//! | `cas-register` | read, write, cas | as `register` | a refused cas: the value was not `from` |
+//! | `kv` | read, write, append, cas, delete | `""`; null means the same | values are strings |
+//! | `counter` | add, read | 0 | an add may return the total |
+//! | `set` | add, remove, contains, read | empty | add and remove may report whether they changed it |
 //! | `append-list` | append, read | empty | a read lists every item |
-//! | `event-log` | append, fetch, read | empty | an append tells the offset; a fetch lists all from one on |
-//! | `queue`, `stack`, `priority-queue` | enqueue, dequeue; push, pop; insert, pop-min | empty | null from an empty one |
-//! | `bank` | read, transfer, reserve, confirm, cancel | the initial balances | refused: money or saga is not there |
+//! | `event-log` | append, fetch, read | empty | append: the offset; fetch: all records from an offset |
+//! | `queue`, `stack`, `priority-queue` | enqueue, dequeue; push, pop; insert, pop-min | empty | null if empty |
+//! | `bank` | read, transfer, reserve, confirm, cancel | the initial balances | refused: no funds, or no such saga |
 //! | `bank-overdraft` | as `bank` | the initial balances | refused: there is no such account or saga |
 //! | `lock` | acquire, release, guard | free | a token 1, 2, 3, …, or null while it is held |
-//! | `mutex` | acquire, release | free | refused: it is held, or is not |
+//! | `mutex` | acquire, release | free | refused: already held, or not held |
 //! | `semaphore` | acquire, release | the initial permits | refused: none is free, or all are |
-//! | `orders` | transition, read | null, or the initial state | refused: another state, or not in the table |
+//! | `orders` | transition, read | null, or the initial state | refused: wrong state, or not in the table |
 //! | `transactions` | txn | all registers null, or as given | the values read, or refused: nothing happened |
-//! | `unique-ids` | generate | none is given out | the identifier |
+//! | `unique-ids` | generate | no identifiers issued | the identifier |
 //! | `versioned-register` | read, write, cas | version 0 of null | a read: the version and the value |
 //!
-//! A model of your own is a type with five short functions, [`models::Sequential`]; with a compact form, for speed, it
-//! is a [`models::Model`].
+//! To write your own model, implement the five short functions of [`models::Sequential`]. For speed, implement
+//! [`models::Model`] with a compact form.
 
 pub mod brute;
 mod budget;

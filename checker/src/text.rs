@@ -1,7 +1,6 @@
-//! Text for reports and drawings.
+//! Text helpers for reports and drawings.
 
-/// `text` in lines of at most `width` columns, as far as its words allow, each after `indent`; lines after the first a
-/// step further in when there is an indent.
+/// Wraps `text` at spaces to `width` columns. The first line starts with `indent`, and later lines with twice that.
 pub(crate) fn wrapped(text: &str, width: usize, indent: &str) -> String {
     let mut lines = String::from(indent);
     let mut column = indent.chars().count();
@@ -22,7 +21,7 @@ pub(crate) fn wrapped(text: &str, width: usize, indent: &str) -> String {
     lines
 }
 
-/// `text` with what XML gives a meaning to written as entities, and control characters, which it has not, as a mark.
+/// Escapes `text` for XML, replacing control characters with U+FFFD.
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {

@@ -1,16 +1,16 @@
-//! Anomalies that are planted in correct histories are found at the levels that forbid them, and at no other. Each has
-//! its name and its shortest cycle.
+//! Anomalies planted in correct histories are found at exactly the levels that forbid them, each with its name and
+//! shortest cycle.
 
 mod support;
 
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::transactions::{Anomaly, Level, Verdict, check, picture};
+use checker::transactions::{Anomaly, IsolationVerdict, Level, check, picture};
 use support::appends;
 
 /// A transaction: its client, its accesses and its answers, as JSON with single quotes. The answer `null` aborts it.
 type Txn = (u32, String, String);
 
-/// Adds transactions that are concurrent, but for those of one client.
+/// Adds transactions that are all concurrent, except for those of the same client.
 fn plant(history: &mut History, txns: &[Txn]) {
     let json = |text: &str| format!("[{}]", text.replace('\'', "\"")).parse::<OwnedValue>().unwrap();
     for (place, (client, accesses, answers)) in txns.iter().enumerate() {
@@ -28,14 +28,14 @@ fn plant(history: &mut History, txns: &[Txn]) {
 
 fn found(history: &History, level: Level) -> Vec<Anomaly> {
     match check(history, &[], level, 10_000_000).unwrap().verdict {
-        Verdict::Consistent => Vec::new(),
-        Verdict::Inconsistent(anomalies) => anomalies,
-        Verdict::Unknown(why) => panic!("{why}"),
+        IsolationVerdict::Consistent => Vec::new(),
+        IsolationVerdict::Inconsistent(anomalies) => anomalies,
+        IsolationVerdict::Unknown(why) => panic!("{why}"),
     }
 }
 
-/// Transactions in a ring: each depends on the one before it by the edge of its place, through a key of that edge's
-/// own.
+/// Builds a ring of transactions in which each depends on its predecessor by the corresponding edge, with a separate
+/// key per edge.
 fn ring(edges: &[&str]) -> Vec<Txn> {
     let mut txns = vec![(Vec::new(), Vec::new()); edges.len() + 1];
     for (from, edge) in edges.iter().enumerate() {
@@ -57,7 +57,7 @@ fn ring(edges: &[&str]) -> Vec<Txn> {
         .collect()
 }
 
-/// What the literature calls a ring at a level; `None` if the level allows it.
+/// Returns the literature's name for a ring at `level`, or `None` if the level allows it.
 fn name_of(edges: &[&str], level: Level) -> Option<&'static str> {
     let count = |kind| edges.iter().filter(|edge| **edge == kind).count();
     let is_adjacent = (0..edges.len()).any(|at| edges[at] == "rw" && edges[(at + 1) % edges.len()] == "rw");
@@ -249,6 +249,6 @@ fn a_list_that_a_lost_transaction_may_have_overwritten_is_not_refused() {
     );
     assert!(matches!(
         check(&history, &[], Level::Serializable, 1_000).unwrap().verdict,
-        Verdict::Unknown(_)
+        IsolationVerdict::Unknown(_)
     ));
 }

@@ -1,4 +1,4 @@
-//! Every verdict on tiny random histories of every model against brute force.
+//! Checks the verdicts on tiny random histories of every model against brute force.
 //!
 //! The suite checks a slice; `make fuzz-checker` checks 200,000 histories of each model.
 
@@ -13,12 +13,12 @@ use support::{oracle, small};
 /// Histories of each model in the test suite.
 const SLICE: u64 = 1_500;
 
-/// Most operations of a history.
+/// The maximum number of operations in a history.
 const OPERATIONS_MAX: u64 = 7;
 
 /// How often each verdict was given.
 #[derive(Debug, Default)]
-struct Seen {
+struct Tally {
     linearizable: u64,
     refused: u64,
 }
@@ -39,7 +39,7 @@ impl Visitor for Hold<'_> {
             ..Options::default()
         };
         let report =
-            check_history(history, model.name(), &options).unwrap_or_else(|misfit| panic!("{misfit}; {}", place()));
+            check_history(history, model.name(), &options).unwrap_or_else(|mismatch| panic!("{mismatch}; {}", place()));
         let expected = brute::is_linearizable(history, model);
         match &report.verdict {
             Verdict::Linearizable(witness) => {
@@ -59,8 +59,8 @@ fn written(history: &History) -> String {
     String::from_utf8(bytes).expect("JSON is text")
 }
 
-fn hold(model: &str, seeds: std::ops::Range<u64>) -> Seen {
-    let mut seen = Seen::default();
+fn hold(model: &str, seeds: std::ops::Range<u64>) -> Tally {
+    let mut seen = Tally::default();
     for seed in seeds {
         let history = small::history(model, seed, OPERATIONS_MAX);
         let report = visit(
@@ -100,7 +100,7 @@ fn a_slice_of_small_histories_is_judged_as_brute_force_does() {
     }
 }
 
-/// `make fuzz-checker` runs it; the slice above is a part of every test run.
+/// Run by `make fuzz-checker`. The sample above is part of every test run.
 #[test]
 #[ignore = "it takes minutes: `make fuzz-checker`"]
 fn two_hundred_thousand_small_histories_of_each_model() {

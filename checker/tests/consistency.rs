@@ -1,8 +1,8 @@
-//! Sequential consistency and bounded staleness, each against a search through all orders.
+//! Tests sequential consistency and bounded staleness against a search of all orders.
 
 mod support;
 
-use checker::consistency::{Sequential, check_sequential, check_sequential_until, with_stale_reads};
+use checker::consistency::{SequentialVerdict, check_sequential, check_sequential_until, with_stale_reads};
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 use checker::linearizability::{Options, Spent, check};
 use checker::models::{Model, Visitor, visit};
@@ -10,8 +10,8 @@ use support::{oracle, small};
 
 const SLICE: u64 = 600;
 
-/// Whether some order of `rest` that begins in `states` answers as `model` does; one that precedes another comes before
-/// it.
+/// Returns whether some order of `rest`, starting from `states`, agrees with `model` and respects the precedence
+/// relation.
 fn has_order<M: Model>(
     history: &History,
     model: &M,
@@ -40,10 +40,10 @@ fn has_order<M: Model>(
     })
 }
 
-/// When an operation was called and returned, what was asked and answered.
+/// An operation's call time, return time, request and response.
 type Drawn = (u64, Option<u64>, Op<OwnedValue>, Option<Output<OwnedValue>>);
 
-/// Operations of some small histories, one for each key, by three clients.
+/// Merges small histories, one per key, into a history of three clients.
 fn mixed(model: &str, seed: u64, keys: i64) -> History {
     let mut all: Vec<Drawn> = Vec::new();
     for key in 0..keys {
@@ -84,7 +84,7 @@ impl Visitor for InOrderOfClients<'_> {
     fn visit<M: Model>(self, model: &M) -> bool {
         let history = self.0;
         let ids: Vec<OperationId> = history.ids().collect();
-        // The history is by call. What has no outcome holds nobody up.
+        // The history is sorted by call. An operation of unknown outcome need not precede any other.
         let precedes = |one: OperationId, other: OperationId| {
             let (one_op, other_op) = (history.operation(one), history.operation(other));
             one < other && one_op.client == other_op.client && one_op.returned.is_some()
@@ -92,7 +92,7 @@ impl Visitor for InOrderOfClients<'_> {
         let expected = has_order(history, model, &ids, &[], &precedes);
         let found = check_sequential(history, model, &Options::default()).expect("the operations fit the model");
         match &found {
-            Sequential::Consistent(order) => {
+            SequentialVerdict::Consistent(order) => {
                 let completed = ids.iter().filter(|&&id| history.operation(id).returned.is_some());
                 assert!(
                     completed.into_iter().all(|id| order.contains(id)),
@@ -116,10 +116,10 @@ impl Visitor for InOrderOfClients<'_> {
                     assert!(model.apply(&mut state.1, history, &operation), "{id} is refused");
                 }
             }
-            Sequential::Inconsistent(dead) => assert!(!dead.next.is_empty() && !dead.to_string().is_empty()),
-            Sequential::Unknown { .. } => panic!("six operations need few steps"),
+            SequentialVerdict::Inconsistent(dead) => assert!(!dead.next.is_empty() && !dead.to_string().is_empty()),
+            SequentialVerdict::Unknown { .. } => panic!("six operations need few steps"),
         }
-        let found = matches!(found, Sequential::Consistent(_));
+        let found = matches!(found, SequentialVerdict::Consistent(_));
         assert_eq!(found, expected, "{}: {history:?}", model.name());
         found
     }
@@ -189,7 +189,7 @@ fn bounded_staleness_is_what_a_search_through_all_orders_finds() {
     assert!(stale > strict + 50, "{strict} and {stale}");
 }
 
-/// Many clients write, and then one reads what nobody wrote: every order has to be tried.
+/// Many clients write, and then one reads a value that was never written, so every order has to be tried.
 #[test]
 fn a_search_for_sequential_consistency_stops_when_told_to_or_when_memory_is_full() {
     let mut history = History::new();
@@ -210,7 +210,7 @@ fn a_search_for_sequential_consistency_stops_when_told_to_or_when_memory_is_full
     )
     .expect("the operations fit")
     {
-        Sequential::Unknown { spent, .. } => spent,
+        SequentialVerdict::Unknown { spent, .. } => spent,
         other => panic!("{other:?}"),
     };
     let options = Options {
@@ -228,7 +228,7 @@ fn a_search_for_sequential_consistency_stops_when_told_to_or_when_memory_is_full
 
 #[test]
 fn keys_that_are_consistent_alone_need_not_be_together() {
-    // Each client reads what the other wrote before it is written, in the order of its own operations.
+    // Each client writes its own key and then reads the other's as still unwritten.
     let lines = [
         r#"{"client":1,"op":"write","key":"x","value":1,"call":1,"return":2}"#,
         r#"{"client":1,"op":"read","key":"y","output":null,"call":3,"return":4}"#,
@@ -238,7 +238,7 @@ fn keys_that_are_consistent_alone_need_not_be_together() {
     let history = History::read(lines.join("\n").as_bytes()).expect("the lines are sound");
     let model = checker::models::Register::default();
     let verdict = check_sequential(&history, &model, &Options::default()).expect("the operations fit");
-    let Sequential::Inconsistent(dead) = verdict else {
+    let SequentialVerdict::Inconsistent(dead) = verdict else {
         panic!("{verdict:?}")
     };
     assert_eq!(dead.key, None);

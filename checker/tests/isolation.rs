@@ -1,19 +1,19 @@
-//! Levels of isolation against brute force: on tiny histories every order of the transactions is tried by the
-//! definition of the level.
+//! Tests isolation levels against brute force, which checks every order of a tiny history's transactions against the
+//! level's definition.
 
 mod support;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::{History, Op, Output, OwnedValue};
-use checker::transactions::{Level, Verdict, check};
+use checker::transactions::{IsolationVerdict, Level, check};
 use support::draws::Draws;
 
-/// A step of a transaction: a key, and what was written or appended, or read.
+/// A step of a transaction: a key, and the value read, written or appended.
 #[derive(Clone, Debug)]
 enum Step {
     Read(usize, Vec<i64>),
-    /// Of a register; what was there before is gone.
+    /// Overwrites a register.
     Write(usize, i64),
     Append(usize, i64),
 }
@@ -23,17 +23,17 @@ struct Txn {
     client: u32,
     call: u64,
     returned: u64,
-    /// Of unknown outcome; then reads say nothing.
+    /// Whether the outcome is unknown, in which case the reads carry no information.
     is_unknown: bool,
     steps: Vec<Step>,
-    /// The revision that the database gave its writes to registers, if it told.
+    /// The revision of the transaction's register writes, if the database reported one.
     revision: Option<i64>,
 }
 
 type State = BTreeMap<usize, Vec<i64>>;
 
-/// Transactions of a database that is more or less isolated: each reads at one moment and writes at another, and now
-/// and then an answer is bent.
+/// Generates transactions of a weakly isolated database: each reads at one moment and writes at another, and some
+/// responses are corrupted.
 fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
     let mut draws = Draws::new(seed);
     let count = 2 + draws.below(4) as usize;
@@ -63,7 +63,7 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
             revision: None,
         });
     }
-    // Clients take turns; who overlaps is another client.
+    // Overlapping transactions get different clients.
     txns.sort_by_key(|txn| txn.call);
     let mut free: Vec<u64> = Vec::new();
     for txn in &mut txns {
@@ -74,7 +74,7 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
         free[client] = txn.returned;
         txn.client = client as u32;
     }
-    // What each does, at its moments.
+    // Execute each transaction's reads and writes at their times.
     let mut moments: Vec<(u64, usize, bool)> = Vec::new();
     for (index, txn) in txns.iter().enumerate() {
         let span = txn.returned - txn.call;
@@ -107,7 +107,7 @@ fn draw(seed: u64, are_lists: bool) -> Vec<Txn> {
                     if draws.per_mille(bend) {
                         let other = &states[draws.below(states.len() as u64) as usize];
                         *read = other.get(key).cloned().unwrap_or_default();
-                        // Perhaps what was not final, or not there.
+                        // Sometimes return an intermediate or nonexistent value.
                         match draws.below(4) {
                             0 => drop(read.pop()),
                             1 => read.push(1 + draws.below(serial as u64) as i64),
@@ -169,7 +169,7 @@ fn history(txns: &[Txn], are_lists: bool) -> History {
     history
 }
 
-/// All orders of what may have happened, tried one after another.
+/// A brute-force search over all orders of the transactions that may have committed.
 struct Brute<'t> {
     txns: &'t [Txn],
     level: Level,
@@ -213,7 +213,7 @@ impl Brute<'_> {
         !one.is_unknown && (is_session || is_real)
     }
 
-    /// As [`precedes`](Self::precedes), or by the revisions of a key that both wrote.
+    /// Like [`precedes`](Self::precedes), but also considers the revisions of a key that both wrote.
     fn must_precede(&self, one: usize, other: usize) -> bool {
         let revisions = self.txns[one].revision.zip(self.txns[other].revision);
         self.precedes(one, other)
@@ -221,7 +221,7 @@ impl Brute<'_> {
                 .is_some_and(|(first, second)| first < second && !self.writes(one).is_disjoint(&self.writes(other)))
     }
 
-    /// The state after `txn` in `state`, of which it has seen `seen`; `None` when it has read something else.
+    /// Applies `txn` to `state`, reading from the snapshot `seen`. Returns `None` if its reads do not match.
     fn after(&self, txn: usize, seen: &State, state: &State) -> Option<State> {
         let (mut seen, mut state) = (seen.clone(), state.clone());
         for step in &self.txns[txn].steps {
@@ -273,7 +273,7 @@ impl Brute<'_> {
         self.txns[txn].steps.iter().filter_map(key).collect()
     }
 
-    /// Each transaction begins and ends; what has ended since one began must not have written what it writes.
+    /// Interleaves begins and commits. A transaction's writes must not conflict with those committed since it began.
     fn snapshots(
         &self,
         there: &[usize],
@@ -321,7 +321,8 @@ impl Brute<'_> {
 
     fn is_allowed(&self, order: &[usize]) -> bool {
         let place = |txn: usize| order.iter().position(|&one| one == txn).expect("it is there");
-        // What each has read of others: a key, who wrote it (none: the start), and how much of the list there was.
+        // Each transaction's external reads: the key, its writer (`None` for the initial state), and the length of the
+        // list.
         let mut views: Vec<(usize, usize, Option<usize>, usize)> = Vec::new();
         for &txn in order {
             if self.txns[txn].is_unknown {
@@ -347,7 +348,7 @@ impl Brute<'_> {
                 }
             }
         }
-        // A list has what was appended by the commits up to its writer, in their order.
+        // A list contains the appends of all commits up to its writer, in commit order.
         let seen = |one: usize, other: usize| {
             let direct = |one: usize, other: usize| {
                 views
@@ -394,8 +395,8 @@ impl Brute<'_> {
         order.iter().all(kept)
     }
 
-    /// What a read has seen of others: `None` where it contradicts what the transaction itself did; `Some(None)`:
-    /// nothing new.
+    /// Returns the part of a read that came from other transactions: `None` if it contradicts the transaction's own
+    /// steps, and `Some(None)` if it shows nothing new.
     fn outside(
         &self,
         key: usize,
@@ -441,8 +442,8 @@ impl Brute<'_> {
         }
     }
 
-    /// Who wrote the version `read` of `key` last, within the order of commits; the start wrote the empty one. `None`:
-    /// nobody did.
+    /// Returns the last writer, in commit order, of version `read` of `key`: `Some(None)` for the empty initial
+    /// version, and `None` if there is no writer.
     fn wrote_last(&self, order: &[usize], reader: usize, key: usize, read: &[i64]) -> Option<Option<usize>> {
         let Some(&last) = read.last() else {
             return Some(None);
@@ -488,7 +489,7 @@ fn permutations(items: &[usize]) -> impl Iterator<Item = Vec<usize>> {
     all.into_iter()
 }
 
-/// How many histories of each level hold.
+/// Compares the checker with brute force at every level, counting the histories that satisfy each.
 fn compare(seeds: std::ops::Range<u64>) {
     for are_lists in [true, false] {
         let mut held = [0u64; 8];
@@ -501,12 +502,12 @@ fn compare(seeds: std::ops::Range<u64>) {
                 let brute = Brute { txns: &txns, level }.holds();
                 held[place] += u64::from(brute);
                 let verdict = match &report.verdict {
-                    Verdict::Consistent => true,
-                    Verdict::Inconsistent(anomalies) => {
+                    IsolationVerdict::Consistent => true,
+                    IsolationVerdict::Inconsistent(anomalies) => {
                         assert!(!anomalies.is_empty() && anomalies.iter().all(|one| !one.sentence.is_empty()));
                         false
                     }
-                    Verdict::Unknown(_) => {
+                    IsolationVerdict::Unknown(_) => {
                         unknown += 1;
                         continue;
                     }
@@ -523,14 +524,13 @@ fn compare(seeds: std::ops::Range<u64>) {
             "lists {are_lists}: of {} held {named:?}, unknown {unknown}",
             seeds.end - seeds.start
         );
-        // Every level holds of some and not of others, and the weaker ones of more.
+        // Every level accepts some histories and rejects others, and weaker levels accept more.
         assert!(held.iter().all(|&count| count > 0 && count < seeds.end - seeds.start));
         assert!(held[0] > held[1] && held[1] > held[2] && held[3] > held[5] && held[5] > held[7]);
     }
 }
 
-/// The names and sentences of what is wrong with transactions, each of one client after another:
-/// `(client, steps, answer)`.
+/// Returns the names and descriptions of the anomalies in consecutive transactions, given as `(client, steps, answer)`.
 fn anomalies(level: Level, txns: &[(u32, &str, &str)]) -> Vec<(&'static str, String)> {
     let line = |(place, (client, steps, answer)): (usize, &(u32, &str, &str))| {
         let (call, end) = (2 * place, 2 * place + 1);
@@ -544,7 +544,9 @@ fn anomalies(level: Level, txns: &[(u32, &str, &str)]) -> Vec<(&'static str, Str
         .expect("they are transactions")
         .verdict
     {
-        Verdict::Inconsistent(anomalies) => anomalies.into_iter().map(|one| (one.name, one.sentence)).collect(),
+        IsolationVerdict::Inconsistent(anomalies) => {
+            anomalies.into_iter().map(|one| (one.name, one.sentence)).collect()
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -594,11 +596,12 @@ fn every_level_says_what_every_order_says() {
     compare(0..400);
 }
 
-/// `make fuzz-checker` runs it.
+/// Run by `make fuzz-checker`.
 #[test]
 #[ignore = "it takes long: `make fuzz-checker`"]
 fn every_level_says_what_every_order_says_of_a_hundred_thousand_histories() {
-    // By and by, so that an interrupted run says how many it has seen: as many of lists as of registers.
+    // Work in batches so that an interrupted run reports its progress. Half the histories use lists, and half
+    // registers.
     for part in 0..50 {
         let first = (1 << 32) + part * 1_000;
         compare(first..first + 1_000);

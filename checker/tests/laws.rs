@@ -1,7 +1,7 @@
-//! Every part of every refusal against brute force, of all models, on histories of all sizes.
+//! Checks every part of every refusal against brute force, for all models and history sizes.
 //!
-//! The suite checks a slice; `make fuzz-checker` holds 10,000 small and as many large refusals of each model to the
-//! laws of `support/laws.rs`.
+//! The suite checks a sample; `make fuzz-checker` checks 10,000 small and 10,000 large refusals per model against the
+//! laws in `support/laws.rs`.
 
 mod support;
 
@@ -12,7 +12,7 @@ use checker::linearizability::{Options, Verdict, check_history};
 use checker::models::{Model, Visitor, visit};
 use support::claims::KINDS;
 use support::draws::Draws;
-use support::laws::{Held, Laws};
+use support::laws::{LawReport, Laws};
 use support::long::{self, Shape};
 use support::oracle::{self, Values};
 use support::small;
@@ -20,33 +20,33 @@ use support::small;
 /// Refusals of each model in the test suite.
 const SLICE: u64 = 60;
 
-/// What became of some histories.
+/// Counts of the results for a batch of histories.
 #[derive(Clone, Debug, Default)]
-struct Seen {
+struct Tally {
     refused: u64,
     linearizable: u64,
     unknown: u64,
-    /// Refusals of which every question was answered; cores that are said to be minimal; moments that are said to be
-    /// the first.
+    /// The numbers of fully verified refusals, of cores claimed to be minimal, and of returns claimed to be the first
+    /// impossible one.
     whole: u64,
     minimal: u64,
     first: u64,
-    /// Refusals that rest on the proof of a method, no core having been shown.
+    /// Refusals that have no core and rely on a method's proof.
     bare: u64,
     core: usize,
     /// How many sentences there were of each kind.
     kinds: BTreeMap<&'static str, u64>,
 }
 
-struct Hold<'h> {
+struct CheckLaws<'h> {
     history: &'h History,
     options: Options,
     steps_max: u64,
     place: String,
 }
 
-impl Visitor for Hold<'_> {
-    type Output = (Seen, Held);
+impl Visitor for CheckLaws<'_> {
+    type Output = (Tally, LawReport);
 
     fn visit<M: Model>(self, model: &M) -> Self::Output {
         let options = Options {
@@ -54,7 +54,7 @@ impl Visitor for Hold<'_> {
             ..self.options.clone()
         };
         let report = check_history(self.history, model.name(), &options).expect("the operations fit the model");
-        let mut seen = Seen::default();
+        let mut seen = Tally::default();
         match &report.verdict {
             Verdict::Linearizable(_) => seen.linearizable = 1,
             Verdict::Unknown(_) => seen.unknown = 1,
@@ -73,7 +73,7 @@ impl Visitor for Hold<'_> {
                     held.broken,
                     written(self.history)
                 );
-                seen = Seen {
+                seen = Tally {
                     refused: 1,
                     whole: u64::from(held.open == 0),
                     minimal: u64::from(refusal.is_core_minimal),
@@ -86,7 +86,7 @@ impl Visitor for Hold<'_> {
                 return (seen, held);
             }
         }
-        (seen, Held::default())
+        (seen, LawReport::default())
     }
 }
 
@@ -96,8 +96,8 @@ fn written(history: &History) -> String {
     String::from_utf8(bytes).expect("JSON is text")
 }
 
-impl Seen {
-    fn add(&mut self, other: &Seen) {
+impl Tally {
+    fn add(&mut self, other: &Tally) {
         self.refused += other.refused;
         self.linearizable += other.linearizable;
         self.unknown += other.unknown;
@@ -112,12 +112,12 @@ impl Seen {
     }
 }
 
-fn hold(model: &str, history: &History, steps_max: u64, place: String, seen: &mut Seen) {
+fn hold(model: &str, history: &History, steps_max: u64, place: String, seen: &mut Tally) {
     hold_with(model, history, (Options::default(), steps_max), place, seen);
 }
 
-fn hold_with(model: &str, history: &History, (options, steps_max): (Options, u64), place: String, seen: &mut Seen) {
-    let hold = Hold {
+fn hold_with(model: &str, history: &History, (options, steps_max): (Options, u64), place: String, seen: &mut Tally) {
+    let hold = CheckLaws {
         history,
         options,
         steps_max,
@@ -127,9 +127,9 @@ fn hold_with(model: &str, history: &History, (options, steps_max): (Options, u64
     seen.add(&one);
 }
 
-/// Tiny histories of one object until `refusals` were refused.
-fn small_refusals(model: &str, refusals: u64, first: u64) -> Seen {
-    let mut seen = Seen::default();
+/// Checks tiny single-object histories until `refusals` of them are refused.
+fn small_refusals(model: &str, refusals: u64, first: u64) -> Tally {
+    let mut seen = Tally::default();
     for seed in first.. {
         if seen.refused == refusals {
             break;
@@ -147,9 +147,9 @@ fn small_refusals(model: &str, refusals: u64, first: u64) -> Seen {
     seen
 }
 
-/// Large histories of any shape, each broken by a stale answer or by several.
-fn large_refusals(model: &'static str, refusals: u64, first: u64, operations_max: u64) -> Seen {
-    let mut seen = Seen::default();
+/// Checks large histories of any shape, each with one or more stale responses.
+fn large_refusals(model: &'static str, refusals: u64, first: u64, operations_max: u64) -> Tally {
+    let mut seen = Tally::default();
     for seed in first..first + 10 * refusals {
         if seen.refused >= refusals {
             break;
@@ -174,7 +174,7 @@ fn large_refusals(model: &'static str, refusals: u64, first: u64, operations_max
             is_broken: true,
         };
         let history = long::broken(shape, seed, [1, 5, 30][draws.below(3) as usize]);
-        // What is unknown with little is unknown sooner.
+        // A small budget makes hard histories give up sooner.
         let options = Options {
             steps_max: 200_000,
             core_steps_max: 200_000,
@@ -209,8 +209,8 @@ fn refusals_of_larger_histories_obey_the_laws() {
     }
 }
 
-/// Where the first impossible return is not found out within the budget, a core may be complete before the one that was
-/// reached.
+/// If the first impossible return is not found within the budget, a core may be complete before the return that the
+/// search reached.
 #[test]
 fn what_is_stuck_is_in_the_core_wherever_the_search_ended() {
     for (model, seed) in [("queue", 4_294_974_103), ("mutex", 4_294_973_897)] {
@@ -221,7 +221,7 @@ fn what_is_stuck_is_in_the_core_wherever_the_search_ended() {
 /// A sweep lets operations of unknown outcome happen any number of times, so it can get stuck later than every order.
 #[test]
 fn the_first_impossible_return_may_lie_before_the_one_at_which_a_sweep_got_stuck() {
-    let mut seen = Seen::default();
+    let mut seen = Tally::default();
     for (model, seed) in [
         ("bank", 4_294_979_605),
         ("lock", 4_295_017_004),
@@ -235,12 +235,12 @@ fn the_first_impossible_return_may_lie_before_the_one_at_which_a_sweep_got_stuck
     assert_eq!((seen.refused, seen.first), (5, 4));
 }
 
-/// With hardly any budget nothing can be searched: whatever a fast method proves is refused all the same, and no core
-/// is named.
+/// With almost no budget, nothing can be searched. A history that a fast method proves impossible is still refused,
+/// without a core.
 #[test]
 fn what_a_method_proves_is_refused_without_a_core_that_nobody_could_show() {
     for model in ["register", "cas-register", "queue", "stack", "priority-queue"] {
-        let mut seen = Seen::default();
+        let mut seen = Tally::default();
         for seed in 0..8 * SLICE {
             let history = small::history(model, seed, 5 + seed % 6);
             let options = Options {
@@ -256,10 +256,10 @@ fn what_a_method_proves_is_refused_without_a_core_that_nobody_could_show() {
     }
 }
 
-/// Each sentence that there is was said of some history, and so was held.
+/// Every kind of sentence is produced by some history, and is therefore verified.
 #[test]
 fn every_sentence_is_held() {
-    let mut seen = Seen::default();
+    let mut seen = Tally::default();
     let models = [
         ("cas-register", 2_000),
         ("kv", 1_000),
@@ -277,12 +277,12 @@ fn every_sentence_is_held() {
     for (model, refusals) in models {
         seen.add(&small_refusals(model, refusals, 1 << 40));
     }
-    // What rests on a method's proof needs a small budget, and what failed when a file was read needs a file.
+    // The sentence about a method's proof needs a small budget, and those about failures dropped on import need a file.
     let is_elsewhere = |kind: &str| {
         let elsewhere = [
             "as the method",
-            "only by what failed",
-            "which is no balance",
+            "only by failed writes",
+            "which is not a balance",
             "does not show account",
         ];
         elsewhere.iter().any(|part| kind.contains(part))
@@ -292,7 +292,7 @@ fn every_sentence_is_held() {
     }
 }
 
-/// What failed was dropped when the file was read, and is named only if nobody else brought the value.
+/// A failed operation is dropped on import, and is mentioned only if no other operation wrote the value.
 #[test]
 fn what_is_said_of_operations_that_were_dropped_is_held() {
     let event = |process: u32, kind: &str, f: &str, value: &str| {
@@ -308,7 +308,7 @@ fn what_is_said_of_operations_that_were_dropped_is_held() {
         + &call(2, "ok", "read", "[1 2]");
     let history = History::read(text.as_bytes()).expect("valid");
     let one_kind = |model: &'static str, history: &History| {
-        let mut seen = Seen::default();
+        let mut seen = Tally::default();
         hold(model, history, 1_000, format!("{model}, with what failed"), &mut seen);
         let kinds: Vec<&str> = seen.kinds.into_keys().collect();
         assert_eq!(kinds.len(), 1, "{kinds:?}");
@@ -320,14 +320,14 @@ fn what_is_said_of_operations_that_were_dropped_is_held() {
         + &call(2, "fail", "write", "7")
         + &call(3, "ok", "read", "7");
     let history = History::read(text.as_bytes()).expect("valid");
-    assert!(one_kind("register", &history).contains("only by what failed"));
-    // Who adds 3 to a counter in vain does not bring 3.
+    assert!(one_kind("register", &history).contains("only by failed writes"));
+    // A failed addition of 3 to a counter does not write the value 3.
     let text = call(1, "ok", "add", "2") + &call(1, "fail", "add", "3") + &call(2, "ok", "read", "3");
     let history = History::read(text.as_bytes()).expect("valid");
     assert!(!one_kind("counter", &history).contains("aborted read"));
 }
 
-/// Of a long ledger a core is counted rather than searched for.
+/// The core of a long ledger history is found by counting instead of searching.
 #[test]
 fn a_long_history_of_a_bank_has_a_core_where_money_is_missing() {
     let refused = |last: &[(&str, &str)]| {
@@ -340,7 +340,7 @@ fn a_long_history_of_a_bank_has_a_core_where_money_is_missing() {
             text += &format!("{{\"client\":1,{asked},\"key\":null,{answer},\"call\":{call},\"return\":{end}}}\n");
         }
         let history = History::read(text.as_bytes()).expect("valid");
-        let mut seen = Seen::default();
+        let mut seen = Tally::default();
         hold("bank", &history, 100_000, format!("{last:?}"), &mut seen);
         (seen.refused, seen.bare, seen.core)
     };
@@ -358,13 +358,13 @@ fn a_long_history_of_a_bank_has_a_core_where_money_is_missing() {
     assert_eq!(refused(&[read, kept]), (1, 0, 2));
 }
 
-/// Reads of a bank that no bank can show.
+/// Reads that no state of a bank can produce.
 #[test]
 fn what_is_said_of_a_read_that_shows_no_balances_is_held() {
     for (read, expected) in [
         (
             r#"[["a",2],["b",null],["c",2]]"#,
-            "it shows null for account \"b\", which is no balance",
+            "it shows null for account \"b\", which is not a balance",
         ),
         (
             r#"[["a",2],["b",2],["d",2]]"#,
@@ -375,7 +375,7 @@ fn what_is_said_of_a_read_that_shows_no_balances_is_held() {
     ] {
         let line = format!(r#"{{"client":1,"op":"read","key":null,"output":{read},"call":1,"return":2}}"#);
         let history = History::read(line.as_bytes()).expect("valid");
-        let mut seen = Seen::default();
+        let mut seen = Tally::default();
         hold("bank", &history, 1_000, expected.to_owned(), &mut seen);
         let options = Options {
             initial: oracle::initial("bank"),
@@ -387,7 +387,7 @@ fn what_is_said_of_a_read_that_shows_no_balances_is_held() {
     }
 }
 
-/// All models, or those that `LAWS_MODELS` names, with commas between them.
+/// Returns all models, or those in the comma-separated `LAWS_MODELS`.
 #[expect(clippy::disallowed_methods, reason = "what is checked, and not how")]
 fn chosen() -> Vec<&'static str> {
     let named = std::env::var("LAWS_MODELS").unwrap_or_default();
@@ -395,7 +395,7 @@ fn chosen() -> Vec<&'static str> {
     oracle::MODELS.iter().copied().filter(is_chosen).collect()
 }
 
-/// `make fuzz-checker` runs it.
+/// Run by `make fuzz-checker`.
 #[test]
 #[ignore = "it takes long: `make fuzz-checker`"]
 fn ten_thousand_small_refusals_of_each_model_obey_the_laws() {
@@ -404,12 +404,12 @@ fn ten_thousand_small_refusals_of_each_model_obey_the_laws() {
     }
 }
 
-/// `make fuzz-checker` runs it; it takes hours.
+/// Run by `make fuzz-checker`; takes hours.
 #[test]
 #[ignore = "it takes long: `make fuzz-checker`"]
 fn ten_thousand_large_refusals_of_each_model_obey_the_laws() {
-    let mut seen = vec![Seen::default(); chosen().len()];
-    // By and by, so that an interrupted run has seen some of every model.
+    let mut seen = vec![Tally::default(); chosen().len()];
+    // Work in batches so that an interrupted run has covered every model.
     for part in 0..1_000 {
         for (model, seen) in chosen().into_iter().zip(&mut seen) {
             let first = (1 << 32) + part * 100;

@@ -1,4 +1,5 @@
-//! The fast methods against the general search, through the front door, on histories that are too long for brute force.
+//! Tests the fast methods against the general search, through the public API, on histories that are too long for brute
+//! force.
 
 mod support;
 
@@ -7,7 +8,7 @@ use checker::linearizability::{Method, Options, Report, Verdict, check, check_hi
 use checker::models::{Model, Visitor, visit};
 use support::long::{self, Shape};
 use support::oracle::{self, Values};
-use support::same::Same;
+use support::same::Opaque;
 
 /// Histories of each model and shape in the test suite.
 const SLICE: u64 = 6;
@@ -32,7 +33,7 @@ impl Visitor for Both<'_> {
     type Output = (Report, Report);
 
     fn visit<M: Model>(self, model: &M) -> Self::Output {
-        // Where the search would be long, there is nothing to compare with.
+        // If the search takes too long, skip the comparison.
         let options = Options {
             steps_max: 50_000,
             configurations_max: 20_000,
@@ -42,12 +43,13 @@ impl Visitor for Both<'_> {
         let fits = "the operations fit the model";
         (
             check(self.0, model, &options).expect(fits),
-            check(self.0, &Same(model), &options).expect(fits),
+            check(self.0, &Opaque(model), &options).expect(fits),
         )
     }
 }
 
-/// Holds the methods against each other; how many histories of distinct values were decided by one that was meant to.
+/// Checks the methods against each other. Returns how many histories of distinct values an intended method decided, and
+/// the total.
 fn hold(model: &'static str, methods: &[Method], seeds: std::ops::Range<u64>) -> (u64, u64) {
     let (mut fast, mut all) = (0, 0);
     for seed in seeds {
@@ -58,7 +60,7 @@ fn hold(model: &'static str, methods: &[Method], seeds: std::ops::Range<u64>) ->
             (Values::Few(3), 100),
         ] {
             for is_broken in [false, true] {
-                // Of few equal elements one more or less is hardly told.
+                // With few distinct elements, one more or fewer is rarely detectable.
                 if is_broken && values != Values::Distinct && !model.ends_with("register") {
                     continue;
                 }
@@ -95,12 +97,12 @@ fn every_fast_method_says_what_the_search_says_and_decides_most_of_its_own() {
     for (model, methods) in MODELS {
         let (fast, all) = hold(model, methods, 0..SLICE);
         println!("{model}: {fast} of {all}");
-        // Texts that are appended to are for the search, as are sets that are read as a whole or refused.
+        // String appends are left to the search, as are sets that are read as a whole or refused.
         let share = match model {
             "kv" | "set" => 0,
-            // Where an account is empty, the search may have to tell.
+            // The search may be needed if an account is empty.
             "bank" => all / 4,
-            // Where many additions are lost, too.
+            // Likewise if many additions are lost.
             "counter" => all / 2,
             _ => all * 3 / 4,
         };
@@ -136,7 +138,7 @@ fn queues_with_many_empty_answers_are_decided_by_their_own_method() {
     }
 }
 
-/// `make fuzz-checker` runs it.
+/// Run by `make fuzz-checker`.
 #[test]
 #[ignore = "it takes minutes: `make fuzz-checker`"]
 fn thousands_of_longer_histories_are_decided_alike() {

@@ -1,20 +1,20 @@
-//! Histories that are told call by call: each is refused at the event at which the check of all that is known refuses
-//! it first, or not at all.
+//! Feeds histories to the online checker event by event. It must refuse each at the first event at which an offline
+//! check of the prefix does, or not at all.
 
 mod support;
 
 use checker::history::{History, Op, Operation, OperationId, Output, OwnedValue};
-use checker::linearizability::{InOrder, Online, OnlineCheck, Options, OutOfOrder, Verdict, check};
+use checker::linearizability::{InOrder, OnlineCheck, OnlineVerdict, Options, OutOfOrder, Verdict, check};
 use checker::models::{KeyValue, Model, Visitor, visit};
 use support::draws::Draws;
 use support::long::{self, Shape};
 use support::oracle::{self, Values};
-use support::same::Same;
+use support::same::Opaque;
 use support::small;
 
 const SLICE: u64 = 1_000;
 
-/// A call or a return, in the order in which they are told.
+/// Returns the calls and returns in the order in which they are fed in.
 fn events(history: &History) -> Vec<(u64, bool, OperationId)> {
     let mut events: Vec<(u64, bool, OperationId)> = Vec::new();
     for id in history.ids() {
@@ -36,18 +36,18 @@ fn output(history: &History, operation: &Operation) -> Output<OwnedValue> {
     output.map(|atom| OwnedValue::from(history.value(atom)))
 }
 
-/// The event at which `history` becomes impossible, told one by one.
-struct Tell<'h> {
+/// Finds the event at which the online checker refuses `history`.
+struct FeedOnline<'h> {
     history: &'h History,
-    /// Decides when an operation of unknown outcome is said to be one.
+    /// Decides when an operation of unknown outcome is reported as lost.
     draws: Draws,
 }
 
-impl Visitor for Tell<'_> {
+impl Visitor for FeedOnline<'_> {
     type Output = Option<usize>;
 
     fn visit<M: Model>(mut self, model: &M) -> Option<usize> {
-        let mut online = OnlineCheck::with_configurations(Same(model), 1 << 14);
+        let mut online = OnlineCheck::with_configurations(Opaque(model), 1 << 14);
         let mut calls = vec![None; self.history.operations().len()];
         for (time, is_return, id) in events(self.history) {
             let operation = self.history.operation(id);
@@ -63,18 +63,17 @@ impl Visitor for Tell<'_> {
             }
         }
         match online.settle(u64::MAX) {
-            Online::Possible => None,
-            Online::Impossible { event, .. } => Some(event),
-            Online::GaveUp => panic!("seven operations need no more than 2^14 configurations"),
+            OnlineVerdict::Possible => None,
+            OnlineVerdict::Impossible { event, .. } => Some(event),
+            OnlineVerdict::GaveUp => panic!("seven operations need no more than 2^14 configurations"),
         }
     }
 }
 
-/// Checks what was known of a history after each of its returns, as a whole each time: in flight means that no answer
-/// is known.
-struct Whole<'h>(&'h History);
+/// Checks the prefix up to each return offline, treating in-flight operations as having unknown outcomes.
+struct CheckPrefixes<'h>(&'h History);
 
-impl Visitor for Whole<'_> {
+impl Visitor for CheckPrefixes<'_> {
     type Output = Option<usize>;
 
     fn visit<M: Model>(self, model: &M) -> Option<usize> {
@@ -97,7 +96,7 @@ impl Visitor for Whole<'_> {
         let mut ends: Vec<u64> = self.0.operations().filter_map(|operation| operation.returned).collect();
         ends.sort_unstable();
         ends.dedup();
-        // What is impossible stays so.
+        // Once a prefix is impossible, all longer ones are.
         let possible = ends.partition_point(|end| !is_impossible(end));
         let end = ends.get(possible)?;
         Some(events.iter().filter(|(time, ..)| time <= end).count())
@@ -112,12 +111,12 @@ fn told_one_by_one_a_history_becomes_impossible_when_the_whole_check_says_so() {
             let history = small::history(model, (1 << 40) + seed, 7);
             let initial = oracle::initial(model);
             let draws = Draws::new(seed);
-            let tell = Tell {
+            let tell = FeedOnline {
                 history: &history,
                 draws,
             };
             let told = visit(model, initial.as_ref(), tell).expect("a known model");
-            let whole = visit(model, initial.as_ref(), Whole(&history)).expect("a known model");
+            let whole = visit(model, initial.as_ref(), CheckPrefixes(&history)).expect("a known model");
             assert_eq!(told, whole, "model {model}, seed {seed}: {history:?}");
             refused += u64::from(told.is_some());
         }
@@ -140,7 +139,7 @@ fn shape(is_broken: bool) -> Shape {
     }
 }
 
-/// Tells the effects in the order of the generator, each as late as it can be.
+/// Reports the effects in the generator's order, each as late as possible.
 fn follow(long: &long::Long) -> Result<InOrder<KeyValue>, (OutOfOrder, usize)> {
     let mut follower = InOrder::new(KeyValue);
     let mut effects = (1..).zip(&long.order).peekable();
@@ -178,7 +177,11 @@ fn an_order_is_left_at_the_event_at_which_the_history_becomes_impossible() {
         let long = long::history(shape(true), seed);
         let (error, event) = follow(&long).expect_err("one answer is stale");
         assert!(matches!(error, OutOfOrder::Refused(_)), "seed {seed}: {error}");
-        assert_eq!(Whole(&long.history).visit(&KeyValue), Some(event), "seed {seed}");
+        assert_eq!(
+            CheckPrefixes(&long.history).visit(&KeyValue),
+            Some(event),
+            "seed {seed}"
+        );
     }
 }
 
@@ -192,7 +195,7 @@ fn memory_does_not_grow_with_the_history() {
         online.complete(read, 4 * round + 3, Output::value(["a", "b"][round as usize % 2]));
         assert!(online.open() <= 2 && online.configurations() <= 4);
     }
-    assert_eq!(online.settle(u64::MAX), Online::Possible);
+    assert_eq!(online.settle(u64::MAX), OnlineVerdict::Possible);
 }
 
 #[test]
@@ -202,7 +205,7 @@ fn what_returns_and_what_is_called_at_one_time_are_concurrent() {
     online.complete(write, 5, Output::Ok);
     let read = online.invoke(2, 5, Op::read("x"));
     online.complete(read, 6, Output::value(""));
-    assert_eq!(online.settle(7), Online::Possible);
+    assert_eq!(online.settle(7), OnlineVerdict::Possible);
     let mut follower = InOrder::new(KeyValue);
     let write = follower.invoke(1, 0, Op::write("x", "a"));
     follower.take_effect(write, 1).expect("it is the first");

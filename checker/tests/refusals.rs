@@ -1,4 +1,4 @@
-//! What a refusal says: the sentence of each kind of core, the nearest orders, the moment, and the picture.
+//! Tests the contents of a refusal: the sentence for each kind of core, the nearest orders, the time, and the picture.
 
 use checker::history::{History, Op, Output, OwnedValue};
 use checker::linearizability::{
@@ -44,7 +44,7 @@ fn a_value_out_of_nothing_is_told() {
     says(
         "register",
         &[line],
-        "`read -> 3` by client 4 [30, 31] found 3, which nobody had written by 31, unless it began so: --initial 3.",
+        "`read -> 3` by client 4 [30, 31] found 3, which nobody had written by 31, unless that was the initial state: --initial 3.",
     );
     let txn =
         r#"{"client":4,"op":"txn","key":null,"value":[["r","a"],["r","b"]],"output":[null,3],"call":30,"return":31}"#;
@@ -52,10 +52,10 @@ fn a_value_out_of_nothing_is_told() {
     assert!(
         found
             .sentence
-            .ends_with(r#", unless it began so: --initial '[["b",3]]'."#),
+            .ends_with(r#", unless that was the initial state: --initial '[["b",3]]'."#),
         "{found}"
     );
-    // It began with nothing, or what there was at first is gone.
+    // Either the register started empty, or its initial value was overwritten.
     for before in [
         r#"{"client":1,"op":"read","key":null,"output":null,"call":1,"return":2}"#,
         r#"{"client":1,"op":"write","key":null,"value":4,"call":1,"return":2}"#,
@@ -65,7 +65,7 @@ fn a_value_out_of_nothing_is_told() {
     }
 }
 
-/// Of few operations it is always found which contradict each other, and since when, also where a method cannot tell.
+/// A short history always gets a core and a first impossible return, even if the method cannot provide them.
 #[test]
 fn what_a_method_cannot_explain_is_searched() {
     let add = r#"{"client":3,"op":"add","key":null,"value":2,"output":7,"call":11,"return":14}"#;
@@ -101,7 +101,7 @@ fn an_item_that_only_an_aborted_transaction_appended_is_told() {
     assert!(refusal.sentence.contains(told), "{refusal}");
 }
 
-/// What was there at the start is from nobody who failed.
+/// The initial value is not attributed to a failed operation.
 #[test]
 fn a_value_of_the_start_is_not_from_an_operation_that_failed() {
     let lines = [
@@ -307,7 +307,7 @@ fn a_witness_from_a_file_is_verified_and_a_false_one_refused() {
     assert_eq!(verify(vec![vec![2, 0, 1]]), Ok(()));
     assert_eq!(verify(vec![vec![0, 2, 1]]), Err(WitnessError::Refused { id: id(2) }));
     assert_eq!(verify(vec![vec![2, 0]]), Err(WitnessError::Missing { id: id(1) }));
-    // Each order begins anew, so a key in two of them would forget what was written.
+    // Each order starts from the initial state, so a key split over two orders would lose its writes.
     assert_eq!(
         verify(vec![vec![0, 1], vec![2]]),
         Err(WitnessError::Misplaced { id: id(2) })
@@ -337,8 +337,8 @@ fn what_was_done_to_the_system_stands_beside_the_core_and_as_bands_in_the_pictur
     assert!(svg.contains("start-&lt;cut&gt; [4, 7]"), "{svg}");
 }
 
-/// Operations of two keys in turn, so many that they are not replayed at one go: what a key holds, and the latest call,
-/// go on.
+/// Two keys alternate over more operations than one replay batch holds. The state and the latest call must carry over
+/// between batches.
 #[test]
 fn a_long_witness_is_verified_key_by_key() {
     let mut history = History::new();
@@ -371,8 +371,8 @@ fn a_long_witness_is_verified_key_by_key() {
         let early = id(2 * place - 1);
         assert_eq!(
             verify(&|[_, order]| order.swap(place - 1, place)),
-            // A read before its write is refused before the write comes; a write before an earlier read comes too
-            // early.
+            // A read placed before its write is rejected by the model; a write placed before an earlier read violates
+            // real time.
             Err(if place % 2 == 0 {
                 WitnessError::Late { id: early }
             } else {
@@ -402,7 +402,7 @@ fn a_long_witness_is_verified_key_by_key() {
     }
 }
 
-/// Two compare-and-sets at one moment, either of which the other one's answer rules out.
+/// Two simultaneous compare-and-sets, each of which is ruled out by the other's response.
 #[test]
 fn a_core_of_two_compare_and_sets_is_minimal() {
     let lines = [

@@ -1,9 +1,9 @@
-//! Histories as other tools write them: what is read, as what, and what is said of what is not.
+//! Tests histories written by other tools: which are accepted, how they are interpreted, and the errors for the rest.
 
 use checker::consistency::with_stale_reads;
 use checker::history::{Clock, Format, History, Keys, Op, OwnedValue, Value};
 use checker::linearizability::{Options, check_history};
-use checker::models::{guess, nearest_misfit};
+use checker::models::{guess, nearest_mismatch};
 
 fn read(text: &str) -> (History, Format) {
     History::read_with(text.as_bytes(), Keys::Auto).unwrap_or_else(|error| panic!("{error}\n{text}"))
@@ -184,7 +184,7 @@ fn a_queue_is_drained_element_by_element() {
         )
     };
     assert!(is_linearizable(&events("[1 2]"), "queue"));
-    // Who drains a queue leaves nothing in it: what is missing is lost.
+    // A drain empties the queue, so any missing element was lost.
     for lost in ["[]", "[1]", "[1 1]", ":exhausted"] {
         assert!(!is_linearizable(&events(lost), "queue"), "{lost}");
     }
@@ -217,7 +217,7 @@ fn a_drain_may_have_events_for_each_element() {
     assert!(refused(&(text + &event("invoke", "enqueue", "9"))).contains("in flight"));
 }
 
-/// What one client does after another, as events: `(f, how it ended, what was asked, what was answered)`.
+/// Formats consecutive calls, one per client, as events. Each is `(f, outcome, request, response)`.
 fn in_turn(calls: &[(&str, &str, &str, &str)]) -> String {
     let events = calls.iter().enumerate().map(|(process, (f, kind, asked, answered))| {
         let event =
@@ -292,11 +292,11 @@ fn where_no_model_fits_the_nearest_is_named() {
     ]);
     let (history, _) = read(&text);
     assert!(guess(&history).is_none());
-    let misfit = nearest_misfit(&history).expect("none fits");
-    assert_eq!((misfit.model, misfit.id.index()), ("register", 2));
+    let mismatch = nearest_mismatch(&history).expect("none fits");
+    assert_eq!((mismatch.model, mismatch.id.index()), ("register", 2));
 }
 
-/// An operation as Porcupine keeps them, over several lines as etcd's robustness tests write them.
+/// Formats a Porcupine operation over several lines, as etcd's robustness tests do.
 fn kept(client: u32, call: u64, returned: u64, input: &str, output: &str) -> String {
     format!(
         "{{\n  \"ClientId\": {client},\n  \"Input\": {input},\n  \"Call\": {call},\n  \"Output\": {output},\n  \"Return\": {returned}\n}}\n"
@@ -641,7 +641,8 @@ fn a_failure_with_an_error_has_found_nothing() {
         assert!(is_linearizable(text, "cas-register"), "{text}");
         assert_eq!(read(text).0.import().failed.len(), 1);
     }
-    // Without an error it has found another value, in an old log; and so has a read.
+    // In an old log, a failure without an error means that the operation found a different value. The same goes for a
+    // read.
     let without = |text: &str| text.replace("\t[:unavailable \"no leader\"]", "");
     assert!(!is_linearizable(&without(&old), "cas-register"));
     assert!(is_linearizable(&without(&today), "cas-register"));

@@ -1,17 +1,17 @@
-//! Judges, each state of one once. A judge may be large, so only those are kept whole that a state of the frontier
-//! still needs; of the others their numbers are.
+//! Interned judge states. A judge may be large, so it is only kept in full while a frontier state needs it. For the
+//! others, only the id is kept.
 
 use crate::System;
 use crate::table::{Map, fingerprint, number_of};
 
-/// Every state in which a judge was.
+/// Every judge state seen so far.
 pub struct Judges<S: System> {
     numbers: Map<u128, u32>,
     judges: Vec<Option<S::Judge>>,
     /// (judge, notes) → judge.
-    heard: Map<(u32, u32), u32>,
-    /// How often a judge was told something.
-    hearings: u64,
+    observed: Map<(u32, u32), u32>,
+    /// The number of calls to `System::observe`.
+    observations: u64,
 }
 
 impl<S: System> Judges<S> {
@@ -19,12 +19,12 @@ impl<S: System> Judges<S> {
         Self {
             numbers: Map::default(),
             judges: Vec::new(),
-            heard: Map::default(),
-            hearings: 0,
+            observed: Map::default(),
+            observations: 0,
         }
     }
 
-    /// The number of a judge, who is kept.
+    /// Stores a judge and returns its id.
     pub fn admit(&mut self, judge: S::Judge) -> u32 {
         let next = number_of(self.judges.len());
         let number = *self.numbers.entry(fingerprint(&judge)).or_insert(next);
@@ -36,8 +36,8 @@ impl<S: System> Judges<S> {
         number
     }
 
-    /// The judge that this one becomes by hearing these notes, the `number`-th, of a node.
-    pub fn hear(
+    /// Returns the id of the judge that results when `judge` observes a node's `notes`, whose id is `number`.
+    pub fn observe(
         &mut self,
         system: &S,
         judge: u32,
@@ -45,21 +45,21 @@ impl<S: System> Judges<S> {
         number: u32,
         notes: &S::Notes,
     ) -> Result<u32, S::Violation> {
-        if let Some(after) = self.heard.get(&(judge, number))
+        if let Some(after) = self.observed.get(&(judge, number))
             && self.judges[*after as usize].is_some()
         {
             return Ok(*after);
         }
-        self.hearings += 1;
+        self.observations += 1;
         let before = &self.judges[judge as usize];
         let mut after = before.clone().expect("the judge of a state of the frontier is kept");
-        system.hear(&mut after, self.hearings, node, notes)?;
+        system.observe(&mut after, self.observations, node, notes)?;
         let after = self.admit(after);
-        self.heard.insert((judge, number), after);
+        self.observed.insert((judge, number), after);
         Ok(after)
     }
 
-    /// Keeps only these judges whole.
+    /// Drops every judge except the `needed` ones. Ids are kept.
     pub fn keep(&mut self, needed: impl Iterator<Item = u32>) {
         let mut is_needed = vec![false; self.judges.len()];
         needed.for_each(|judge| is_needed[judge as usize] = true);

@@ -1,12 +1,11 @@
-//! All runs of a few sans-IO nodes, searched to the end: every order in which messages arrive, timers end, disks are
-//! done and nodes crash.
+//! Exhaustive search over the runs of a few sans-IO nodes: every order in which messages arrive, timers fire, disk
+//! writes complete and nodes crash.
 //!
-//! This is model checking of the code itself: the [`System`] says what may happen to a node and runs the real thing,
-//! and its judge holds the real properties. Time is only who may act next. What there is to find within the [`Bounds`]
-//! is found, by the shortest way to it; where nothing is, that is said of all states and not of those that somebody
-//! happened to draw.
+//! This model-checks the code itself: the [`System`] lists the actions enabled on a node and runs the real
+//! implementation, and its judge checks the real properties. Time is reduced to which node may act next. Any violation
+//! within the [`Bounds`] is found, by the shortest path. A clean result covers all states, not a random sample.
 //!
-//! Two nodes that add up what they are told, and a rule that they break together:
+//! In this example, two nodes add up the numbers they receive, and together break a rule:
 //!
 //! ```
 //! use exhaust::{Bounds, Ending, QUOTAS, Quota, Repeats, Search, Step, System};
@@ -29,7 +28,7 @@
 //!         Step { node: (node, 0), sent: vec![], notes: None }
 //!     }
 //!
-//!     /// Each may say 1 to the other, once in a run.
+//!     /// Either node may send 1 to the other, once per run.
 //!     fn acts(&self, _: &(usize, u8)) -> Vec<((), Option<Quota>)> {
 //!         vec![((), Some(0))]
 //!     }
@@ -50,7 +49,7 @@
 //!         0
 //!     }
 //!
-//!     fn hear(&self, highest: &mut u8, _: u64, _: usize, sum: &u8) -> Result<(), String> {
+//!     fn observe(&self, highest: &mut u8, _: u64, _: usize, sum: &u8) -> Result<(), String> {
 //!         *highest = (*highest).max(*sum);
 //!         if *highest > 1 { Err(format!("a sum is {sum}")) } else { Ok(()) }
 //!     }
@@ -73,5 +72,5 @@ mod system;
 mod table;
 
 pub use network::Repeats;
-pub use search::{Bounds, Ending, Happened, Moment, NODES_MAX, Progress, QUOTAS, Search};
+pub use search::{Bounds, Ending, NODES_MAX, PathStep, Progress, QUOTAS, Search, StepCause};
 pub use system::{Quota, Step, System};

@@ -1,33 +1,32 @@
-//! The messages under way, as sets that many states share.
+//! The messages in flight, stored as sets that many states share.
 //!
-//! A message that nobody ever delivers is a lost one, so losses need no step of their own. What else a network may do,
-//! the [`Repeats`] say.
+//! A message that is never delivered is lost, so loss needs no step of its own. [`Repeats`] controls duplication.
 
 use crate::table::{Map, Table, number_of};
 
 /// How often a message may arrive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Repeats {
-    /// Any number of times: what was sent once stays under way for ever.
+    /// Any number of times: a sent message stays in flight forever.
     Unlimited,
-    /// Once, but for so many repetitions in the whole run.
+    /// Once, plus at most this many duplicate deliveries in the whole run.
     AtMost(u8),
 }
 
-/// The empty set, and a step that sends nothing.
+/// The id of the empty set, which also represents a step that sends nothing.
 pub const NONE: u32 = 0;
 
-/// Every set of messages that was ever under way, or sent in one step. Messages are numbers here.
+/// Every set of messages that was ever in flight or sent in one step. Messages are represented by ids.
 #[derive(Debug)]
 pub struct Network {
     repeats: Repeats,
     sets: Table<Box<[u32]>>,
-    /// (set, message that arrives and is gone, set that is sent) → set.
+    /// (set, delivered message to remove, sent set) → set.
     changes: Map<(u32, u32, u32), u32>,
 }
 
 impl Network {
-    /// Nothing is under way.
+    /// Creates a network with nothing in flight.
     pub fn new(repeats: Repeats) -> Self {
         let mut sets = Table::new();
         sets.number(Box::default());
@@ -38,12 +37,12 @@ impl Network {
         }
     }
 
-    /// Whether what has arrived stays under way.
+    /// Returns whether delivered messages stay in flight.
     pub fn keeps(&self) -> bool {
         self.repeats == Repeats::Unlimited
     }
 
-    /// The number of this set, whose messages are in any order.
+    /// Returns the id of the set of `messages`, which may be in any order.
     pub fn set(&mut self, mut messages: Vec<u32>) -> u32 {
         messages.sort_unstable();
         if self.keeps() {
@@ -56,7 +55,7 @@ impl Network {
         self.sets.get(set)
     }
 
-    /// What is under way after `set` when `arrived` is gone and `sent` has joined.
+    /// Returns `set` with `arrived` removed and `sent` added.
     pub fn after(&mut self, set: u32, arrived: Option<u32>, sent: u32) -> u32 {
         if arrived.is_none() && sent == NONE {
             return set;
@@ -75,7 +74,7 @@ impl Network {
         after
     }
 
-    /// How many different sets there were.
+    /// Returns the number of distinct sets seen.
     pub fn len(&self) -> u32 {
         number_of(self.sets.len())
     }

@@ -1,12 +1,11 @@
-//! The search: breadth first, so that the first violation has the shortest path that there is.
+//! The search. It is breadth-first, so the first violation found has the shortest path.
 //!
-//! A state is a few numbers, by which its parts are found: what each node is, what is under way, what the judge
-//! remembers. A node of the system is run once for each of its own states and each thing that happens to it there,
-//! however many states of the whole have both.
+//! A state is a few ids that refer to its parts: each node's state, the messages in flight, and the judge. A node is
+//! run once per pair of its own state and an input, however many global states contain that pair.
 
 mod path;
 
-pub use path::{Happened, Moment};
+pub use path::{PathStep, StepCause};
 
 use crate::judges::Judges;
 use crate::network::{NONE, Network, Repeats};
@@ -16,24 +15,24 @@ use hashbrown::HashSet;
 use rustc_hash::FxBuildHasher;
 use std::ops::Range;
 
-/// The most nodes that a system may have.
+/// The maximum number of nodes in a system.
 pub const NODES_MAX: usize = 5;
-/// How many quotas there are. The last one is for repeated messages.
+/// The number of quotas. The last one is for repeated messages.
 pub const QUOTAS: usize = 8;
 const REPEATED: Quota = QUOTAS - 1;
 
-/// How far the search goes.
+/// The limits of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// How often what counts against each quota may happen in one run.
+    /// For each quota, the maximum number of actions charged to it in one run.
     pub quotas: [u8; QUOTAS - 1],
     /// How often a message may arrive.
     pub repeats: Repeats,
-    /// The most steps of a run.
+    /// The maximum number of steps in a run.
     pub depth: Option<u32>,
-    /// Whether every step counts. If not, a message that a node sends again and again without any change to itself is
-    /// under way as soon as it can be: there are far fewer states, no violation is missed, and the way to one may be a
-    /// little longer than it must be.
+    /// Whether every step is explored separately. If not, a message that a node can send repeatedly without changing
+    /// its state is put in flight as early as possible. That yields far fewer states and misses no violation, but the
+    /// path to one may be slightly longer than necessary.
     pub is_exact: bool,
 }
 
@@ -41,19 +40,19 @@ pub struct Bounds {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct State {
     nodes: [u32; NODES_MAX],
-    under_way: u32,
+    in_flight: u32,
     judge: u32,
     spent: [u8; QUOTAS],
 }
 
-/// What happens in one step.
+/// The input of one step.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Cause<A> {
     Act(usize, A),
     Arrival(u32),
 }
 
-/// What came of a step of one node, in numbers.
+/// The result of one node's step, as ids.
 #[derive(Clone, Copy, Debug)]
 struct Change {
     node: u32,
@@ -62,43 +61,43 @@ struct Change {
     is_beyond: bool,
 }
 
-/// A step that has broken something, and the state that it was taken from.
-struct Broken<S: System> {
+/// A step that violated a property, and the state it was taken from.
+struct ViolatingStep<S: System> {
     origin: u32,
     cause: u32,
     violation: S::Violation,
 }
 
-/// How a search has ended.
+/// How a search ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending<V> {
-    /// Every state within the bounds was reached, and nothing is wrong with any.
+    /// Every state within the bounds was reached, and none violates a property.
     Complete,
-    /// The last step of [`Search::path`] breaks something. No shorter run does.
+    /// The last step of [`Search::path`] violates a property. No shorter run does.
     Violated(V),
-    /// Nothing was wrong as far as the search went; these states were reached and not gone on from.
+    /// The search stopped early, without finding a violation.
     Stopped {
-        /// How many they are.
+        /// The number of states reached but not expanded.
         frontier: u64,
     },
 }
 
-/// How far a search has come.
+/// The statistics of a search so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Progress {
-    /// Different states that were gone on from, and the one that something is wrong with.
+    /// Distinct states expanded, plus the violating state if there is one.
     pub states: u64,
-    /// Steps from one state to another, or to the same, that were looked at.
+    /// Transitions examined, including self-loops.
     pub steps: u64,
-    /// The length of the shortest runs to the states that the search is at.
+    /// The length of the shortest paths to the current frontier.
     pub depth: u32,
-    /// Different states of single nodes.
+    /// Distinct states of individual nodes.
     pub node_states: u64,
-    /// Different messages.
+    /// Distinct messages.
     pub messages: u64,
-    /// Different states of the judge.
+    /// Distinct states of the judge.
     pub judges: u64,
-    /// Different sets of messages under way.
+    /// Distinct sets of in-flight messages.
     pub networks: u64,
     /// Steps that were not taken because their quota was used up.
     pub over_quota: [u64; QUOTAS],
@@ -106,7 +105,7 @@ pub struct Progress {
     pub beyond: u64,
 }
 
-/// What may happen to a node, by its cause, and the quota that it counts against.
+/// The actions enabled on a node, as cause ids with the quotas they count against.
 type Acts = Box<[(u32, Option<Quota>)]>;
 
 /// A search through the runs of a system.
@@ -115,37 +114,36 @@ pub struct Search<'s, S: System> {
     bounds: Bounds,
     quotas: [u8; QUOTAS],
     nodes: Table<S::Node>,
-    /// What may happen to a node in each of its states.
+    /// The enabled actions, indexed by node state.
     acts: Vec<Acts>,
     causes: Table<Cause<S::Act>>,
-    /// By cause: the node that it happens to.
+    /// The target node, indexed by cause.
     receivers: Vec<usize>,
     messages: Table<(usize, S::Message)>,
     notes: Table<(usize, S::Notes)>,
-    /// (node, cause) → what comes of it.
+    /// (node, cause) → result.
     changes: Map<(u32, u32), Change>,
     network: Network,
-    /// (node, set of messages) → where `arrivals` has those of them that make a difference to the node or to what is
-    /// under way.
+    /// (node, set of messages) → the range of `arrivals` with the messages that affect the node or the network.
     effective: Map<(u32, u32), (u32, u32)>,
     arrivals: Vec<u32>,
     judges: Judges<S>,
     initial: State,
-    /// What the nodes let be seen as they started.
+    /// The results of booting the nodes.
     started: Vec<Change>,
     known: HashSet<u128, FxBuildHasher>,
-    /// For each state, the one that it was reached from, and by what.
+    /// For each state, its predecessor and the cause that led from there.
     origins: Vec<(u32, u32)>,
-    /// What happened in the run that has broken something.
+    /// The causes along the violating run.
     path: Vec<u32>,
     progress: Progress,
 }
 
 impl<'s, S: System> Search<'s, S> {
-    /// A search that has not begun.
+    /// Creates a search at the initial state.
     ///
     /// # Panics
-    /// When the system has more than [`NODES_MAX`] nodes, or is wrong before anything has happened.
+    /// If the system has more than [`NODES_MAX`] nodes, or violates a property in its initial state.
     pub fn new(system: &'s S, bounds: Bounds) -> Self {
         assert!(system.nodes() <= NODES_MAX, "a system has at most {NODES_MAX} nodes");
         let mut quotas = [0; QUOTAS];
@@ -170,7 +168,7 @@ impl<'s, S: System> Search<'s, S> {
             judges: Judges::new(),
             initial: State {
                 nodes: [0; NODES_MAX],
-                under_way: NONE,
+                in_flight: NONE,
                 judge: 0,
                 spent: [0; QUOTAS],
             },
@@ -191,7 +189,7 @@ impl<'s, S: System> Search<'s, S> {
             let step = self.system.boot(node);
             let change = self.changed(node, step);
             state.nodes[node] = change.node;
-            state.under_way = self.network.after(state.under_way, None, change.sent);
+            state.in_flight = self.network.after(state.in_flight, None, change.sent);
             state.judge = self
                 .judged(state.judge, change, (0, 0))
                 .unwrap_or_else(|_| panic!("node {node} breaks a property as it starts for the first time"));
@@ -203,9 +201,9 @@ impl<'s, S: System> Search<'s, S> {
         self.origins.push((0, 0));
     }
 
-    /// Searches until there is nothing left, something is wrong, or `goes_on` says no; it is asked every few thousand
-    /// states.
-    pub fn run(&mut self, mut goes_on: impl FnMut(&Progress) -> bool) -> Ending<S::Violation> {
+    /// Searches until no states are left, a property is violated, or `keep_going` returns `false`. `keep_going` is
+    /// called every few thousand states.
+    pub fn run(&mut self, mut keep_going: impl FnMut(&Progress) -> bool) -> Ending<S::Violation> {
         let mut frontier = vec![(0, self.initial)];
         while !frontier.is_empty() {
             let is_deep = self.bounds.depth.is_some_and(|depth| self.progress.depth >= depth);
@@ -214,10 +212,10 @@ impl<'s, S: System> Search<'s, S> {
             }
             let mut next = Vec::new();
             for (at, (origin, state)) in frontier.iter().enumerate() {
-                if at % 4096 == 0 && !goes_on(&self.told()) {
+                if at % 4096 == 0 && !keep_going(&self.progress()) {
                     return self.stopped(frontier.len() - at + next.len());
                 }
-                if let Err(Broken {
+                if let Err(ViolatingStep {
                     origin,
                     cause,
                     violation,
@@ -225,7 +223,7 @@ impl<'s, S: System> Search<'s, S> {
                 {
                     self.progress.states += 1;
                     self.find_path(origin, cause);
-                    return Ending::Violated(self.retold().err().unwrap_or(violation));
+                    return Ending::Violated(self.recheck_path().err().unwrap_or(violation));
                 }
             }
             frontier = next;
@@ -241,8 +239,8 @@ impl<'s, S: System> Search<'s, S> {
         }
     }
 
-    /// How far the search has come.
-    pub fn told(&self) -> Progress {
+    /// Returns the statistics so far.
+    pub fn progress(&self) -> Progress {
         Progress {
             node_states: self.nodes.len() as u64,
             messages: self.messages.len() as u64,
@@ -253,7 +251,7 @@ impl<'s, S: System> Search<'s, S> {
     }
 
     /// Takes every step that a state allows.
-    fn expand(&mut self, origin: u32, state: State, next: &mut Vec<(u32, State)>) -> Result<(), Broken<S>> {
+    fn expand(&mut self, origin: u32, state: State, next: &mut Vec<(u32, State)>) -> Result<(), ViolatingStep<S>> {
         let movable = self.movable(&state);
         let Some((origin, state)) = self.with_all_answers(movable, origin, state)? else {
             return Ok(());
@@ -266,7 +264,7 @@ impl<'s, S: System> Search<'s, S> {
                     self.follow(origin, state, after, cause, None, next)?;
                 }
             }
-            for at in self.effective(node, state.nodes[node], state.under_way) {
+            for at in self.effective(node, state.nodes[node], state.in_flight) {
                 let cause = self.arrivals[at];
                 if self.network.keeps() {
                     self.follow(origin, state, state, cause, None, next)?;
@@ -281,53 +279,53 @@ impl<'s, S: System> Search<'s, S> {
         Ok(())
     }
 
-    /// The state with all messages under way that the nodes send without any change to themselves, and where it comes
-    /// from; `None` if that is a state which is known. Messages stay under way here, and may be late for ever: whatever
-    /// can happen without these can happen with them.
+    /// Puts in flight every message that the nodes can send without changing their state. Returns the resulting state
+    /// and its origin, or `None` if it is already known. This is sound because messages stay in flight here and may be
+    /// delayed forever: anything that can happen without them can also happen with them.
     fn with_all_answers(
         &mut self,
         movable: usize,
         mut origin: u32,
         mut state: State,
-    ) -> Result<Option<(u32, State)>, Broken<S>> {
+    ) -> Result<Option<(u32, State)>, ViolatingStep<S>> {
         if self.bounds.is_exact || !self.network.keeps() {
             return Ok(Some((origin, state)));
         }
-        let first = state.under_way;
+        let first = state.in_flight;
         loop {
-            let known = state.under_way;
+            let known = state.in_flight;
             for node in 0..movable {
                 for at in self.effective(node, state.nodes[node], known) {
                     let cause = self.arrivals[at];
                     let change = self.change(state.nodes[node], cause);
-                    let under_way = self.network.after(state.under_way, None, change.sent);
-                    let is_free = change.node == state.nodes[node] && !change.is_beyond && under_way != state.under_way;
+                    let in_flight = self.network.after(state.in_flight, None, change.sent);
+                    let is_free = change.node == state.nodes[node] && !change.is_beyond && in_flight != state.in_flight;
                     if !is_free || self.judged(state.judge, change, (origin, cause))? != state.judge {
                         continue;
                     }
-                    state.under_way = under_way;
+                    state.in_flight = in_flight;
                     let answered = number_of(self.origins.len());
                     self.origins.push((origin, cause));
                     origin = answered;
                 }
             }
-            if state.under_way == known {
+            if state.in_flight == known {
                 break;
             }
         }
-        let is_new = state.under_way == first || self.known.insert(fingerprint(&state));
+        let is_new = state.in_flight == first || self.known.insert(fingerprint(&state));
         Ok(is_new.then_some((origin, state)))
     }
 
-    /// Where `arrivals` has the messages of this set that make a difference when they reach a node in this state. One
-    /// that makes none, or stays away for ever, leads to nothing that is not possible without.
-    fn effective(&mut self, node: usize, state: u32, under_way: u32) -> Range<usize> {
-        if let Some((from, to)) = self.effective.get(&(state, under_way)) {
+    /// Returns the range of `arrivals` with the messages of this set that have an effect on a node in this state.
+    /// Delivering any other message enables nothing that is not already possible.
+    fn effective(&mut self, node: usize, state: u32, in_flight: u32) -> Range<usize> {
+        if let Some((from, to)) = self.effective.get(&(state, in_flight)) {
             return *from as usize..*to as usize;
         }
         let from = self.arrivals.len();
-        for at in 0..self.network.messages(under_way).len() {
-            let messages = self.network.messages(under_way);
+        for at in 0..self.network.messages(in_flight).len() {
+            let messages = self.network.messages(in_flight);
             let cause = messages[at];
             let is_same = at > 0 && messages[at - 1] == cause;
             if self.receivers[cause as usize] != node || is_same {
@@ -335,18 +333,18 @@ impl<'s, S: System> Search<'s, S> {
             }
             let change = self.change(state, cause);
             let is_idle = change.node == state && change.notes.is_none();
-            if !is_idle || self.network.after(under_way, None, change.sent) != under_way {
+            if !is_idle || self.network.after(in_flight, None, change.sent) != in_flight {
                 self.arrivals.push(cause);
             }
         }
         let to = self.arrivals.len();
         self.effective
-            .insert((state, under_way), (number_of(from), number_of(to)));
+            .insert((state, in_flight), (number_of(from), number_of(to)));
         from..to
     }
 
-    /// The nodes to which something may happen: all, or, where they differ only in their numbers, those that have moved
-    /// and the first that has not. Each run has a twin in which the nodes first move in the order of their numbers.
+    /// Returns how many nodes may take a step: all of them or, in a symmetric system, those that have moved plus the
+    /// first that has not. Every run has a symmetric twin in which the nodes make their first moves in order of id.
     fn movable(&self, state: &State) -> usize {
         let nodes = self.system.nodes();
         if !self.system.is_symmetric() {
@@ -356,7 +354,7 @@ impl<'s, S: System> Search<'s, S> {
         (0..nodes).find(has_not_moved).map_or(nodes, |first| first + 1)
     }
 
-    /// The state with one more thing counted against a quota; `None` if that is used up.
+    /// Returns the state with one more use of `quota`, or `None` if the quota is exhausted.
     fn charged(&mut self, mut state: State, quota: Option<Quota>) -> Option<State> {
         let Some(quota) = quota else { return Some(state) };
         if state.spent[quota] == self.quotas[quota] {
@@ -376,12 +374,12 @@ impl<'s, S: System> Search<'s, S> {
         cause: u32,
         gone: Option<u32>,
         next: &mut Vec<(u32, State)>,
-    ) -> Result<(), Broken<S>> {
+    ) -> Result<(), ViolatingStep<S>> {
         self.progress.steps += 1;
         let node = self.receivers[cause as usize];
         let change = self.change(before.nodes[node], cause);
         after.nodes[node] = change.node;
-        after.under_way = self.network.after(before.under_way, gone, change.sent);
+        after.in_flight = self.network.after(before.in_flight, gone, change.sent);
         after.judge = self.judged(before.judge, change, (origin, cause))?;
         if change.is_beyond {
             self.progress.beyond += 1;
@@ -392,7 +390,7 @@ impl<'s, S: System> Search<'s, S> {
         Ok(())
     }
 
-    /// What comes of it when this happens to a node in this state.
+    /// Returns the result of applying `cause` to a node in this state.
     fn change(&mut self, state: u32, cause: u32) -> Change {
         if let Some(change) = self.changes.get(&(state, cause)) {
             return *change;
@@ -429,7 +427,7 @@ impl<'s, S: System> Search<'s, S> {
         }
     }
 
-    /// The number of the arrival of a message.
+    /// Returns the cause id for the arrival of a message.
     fn sent(&mut self, message: (usize, S::Message)) -> u32 {
         let node = message.0;
         let (message, _) = self.messages.number(message);
@@ -444,12 +442,12 @@ impl<'s, S: System> Search<'s, S> {
         number
     }
 
-    /// The judge after a change, which came about from `origin`, by this cause.
-    fn judged(&mut self, judge: u32, change: Change, (origin, cause): (u32, u32)) -> Result<u32, Broken<S>> {
+    /// Returns the judge after `change`, which `cause` produced from state `origin`.
+    fn judged(&mut self, judge: u32, change: Change, (origin, cause): (u32, u32)) -> Result<u32, ViolatingStep<S>> {
         let Some(number) = change.notes else { return Ok(judge) };
         let (node, notes) = self.notes.get(number);
-        let heard = self.judges.hear(self.system, judge, *node, number, notes);
-        heard.map_err(|violation| Broken {
+        let observed = self.judges.observe(self.system, judge, *node, number, notes);
+        observed.map_err(|violation| ViolatingStep {
             origin,
             cause,
             violation,

@@ -1,54 +1,53 @@
-//! What a system says of itself, to be searched.
+//! The interface of a searchable system.
 
 use std::hash::Hash;
 
-/// A few nodes that are state machines without input and output of their own, and somebody who judges what they do.
+/// A few nodes that are sans-IO state machines, and a judge that checks their behaviour.
 ///
-/// Equal hashes must mean equal futures: two nodes with the same hash deal alike with whatever comes, and two judges
-/// with the same hash judge alike whatever they hear. What makes no difference should be left out of a hash, since it
-/// would make one state into many.
+/// Equal hashes must mean equal futures: two nodes with the same hash react identically to every input, and two judges
+/// with the same hash reach the same verdicts. Leave irrelevant data out of a hash, since it would split one state into
+/// many.
 pub trait System {
-    /// All that a node is, in memory and on its disk.
+    /// The complete state of a node, in memory and on disk.
     type Node: Hash;
     /// A message from one node to another.
     type Message: Hash;
-    /// What may happen to a node beside a message that reaches it: its timer ends, its disk is done, it crashes, a
-    /// client asks.
+    /// An input other than a message: a timeout, a completed write, a crash or a client request.
     type Act: Copy + Eq + Hash;
-    /// What a node lets be seen of one step.
+    /// The observations that a node reports to the judge for one step.
     type Notes: Hash;
-    /// What was seen so far, as far as a later verdict depends on it.
+    /// The checker state: everything observed so far that a later verdict depends on.
     type Judge: Clone + Hash;
-    /// What must not happen, and did.
+    /// A property violation.
     type Violation;
 
-    /// How many nodes there are; at most [`NODES_MAX`](crate::NODES_MAX).
+    /// Returns the number of nodes, at most [`NODES_MAX`](crate::NODES_MAX).
     fn nodes(&self) -> usize;
 
-    /// A node as it starts for the first time.
+    /// Starts a node for the first time.
     fn boot(&self, node: usize) -> Step<Self>;
 
-    /// What may happen to a node in this state, each with the quota that it counts against, if there is one.
+    /// Returns the actions enabled in this state, each with the quota it counts against, if any.
     fn acts(&self, state: &Self::Node) -> Vec<(Self::Act, Option<Quota>)>;
 
-    /// Something happens to a node.
+    /// Applies an action to a node.
     fn act(&self, state: &Self::Node, act: Self::Act) -> Step<Self>;
 
-    /// A message reaches the node that it is for.
+    /// Delivers a message to its recipient.
     fn deliver(&self, state: &Self::Node, message: &Self::Message) -> Step<Self>;
 
-    /// Whether the search goes no further where a node is in this state, because it is beyond a bound.
+    /// Returns whether this node state is beyond a bound, so that the search should not expand it.
     fn is_beyond(&self, state: &Self::Node) -> bool;
 
-    /// Who judges, before anything has happened.
+    /// Returns the judge in its initial state.
     fn judge(&self) -> Self::Judge;
 
-    /// Tells the judge what was seen of `node` in one step. Numbers of events rise along every run, from 0 as the nodes
-    /// start; along the run that is found to be wrong, they are those of its steps.
+    /// Passes the notes from one step of `node` to the judge. Event numbers increase along every run, starting from 0
+    /// at boot. In the reported violating run they are the step numbers.
     ///
     /// # Errors
-    /// What must not happen, if it has happened.
-    fn hear(
+    /// Returns the violation, if the notes reveal one.
+    fn observe(
         &self,
         judge: &mut Self::Judge,
         event: u64,
@@ -56,22 +55,22 @@ pub trait System {
         notes: &Self::Notes,
     ) -> Result<(), Self::Violation>;
 
-    /// Whether the nodes differ in nothing but their numbers. Then of all runs that are the same but for the numbers of
-    /// the nodes, one is enough.
+    /// Returns whether the nodes differ only in their ids. If so, runs that are equal up to a permutation of ids need
+    /// only be explored once.
     fn is_symmetric(&self) -> bool {
         false
     }
 }
 
-/// The number of a quota, below [`QUOTAS`](crate::QUOTAS): a limit on how often something may happen in one run.
+/// The index of a quota, below [`QUOTAS`](crate::QUOTAS). A quota limits how often something may happen in one run.
 pub type Quota = usize;
 
-/// What came of one step of a node.
+/// The result of one step of a node.
 pub struct Step<S: System + ?Sized> {
-    /// The node after it.
+    /// The node's state after the step.
     pub node: S::Node,
-    /// What it has sent, and to whom.
+    /// The messages sent, each with its recipient.
     pub sent: Vec<(usize, S::Message)>,
-    /// What it let be seen, if anything.
+    /// The observations for the judge, if any.
     pub notes: Option<S::Notes>,
 }

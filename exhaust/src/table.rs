@@ -1,21 +1,21 @@
-//! Each thing once, under a number: a state of the whole system is then a few numbers.
+//! Interning: each value is stored once under an id, so that a global state is just a few ids.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use std::hash::Hash;
 use xxhash_rust::xxh3::Xxh3;
 
-/// A map for look-up only, the same on every machine.
+/// A map used only for lookups. It behaves the same on every machine.
 pub type Map<K, V> = HashMap<K, V, FxBuildHasher>;
 
-/// 128 bits that tell things apart: of a hundred million things, two have the same with a probability below 10⁻²².
+/// Returns a 128-bit hash. Among a hundred million values, the probability of a collision is below 10⁻²².
 pub fn fingerprint(thing: &impl Hash) -> u128 {
     let mut hasher = Xxh3::new();
     thing.hash(&mut hasher);
     hasher.digest128()
 }
 
-/// Things, numbered in the order in which they were first seen.
+/// Interned values, numbered in the order they were first seen.
 #[derive(Debug)]
 pub struct Table<T> {
     numbers: Map<u128, u32>,
@@ -30,7 +30,7 @@ impl<T: Hash> Table<T> {
         }
     }
 
-    /// The number of a thing, and whether it is new.
+    /// Returns the id of a value, and whether the value is new.
     pub fn number(&mut self, thing: T) -> (u32, bool) {
         let next = number_of(self.things.len());
         let number = *self.numbers.entry(fingerprint(&thing)).or_insert(next);
@@ -50,7 +50,7 @@ impl<T: Hash> Table<T> {
     }
 }
 
-/// The number of what comes next after so many.
+/// Returns the next id for a table of `len` values.
 pub fn number_of(len: usize) -> u32 {
     u32::try_from(len).expect("memory ends before there are 2^32 things")
 }

@@ -1,15 +1,15 @@
-//! A small election, searched: each node asks the others for their votes, and has one vote. What may be wrong with it
-//! is found by the shortest way, and what is not wrong is known of all runs.
+//! Searches a small election in which each node has one vote and asks the others for theirs. Bugs are found by the
+//! shortest path, and the correct version is verified for all runs.
 
-use exhaust::{Bounds, Ending, Happened, Progress, QUOTAS, Quota, Repeats, Search, Step, System};
+use exhaust::{Bounds, Ending, Progress, QUOTAS, Quota, Repeats, Search, Step, StepCause, System};
 
-/// How the voters are made.
+/// The parameters of the election.
 #[derive(Clone, Copy)]
 struct Election {
     nodes: usize,
     /// A crash loses the vote.
     forgets: bool,
-    /// The search may know that the nodes are alike.
+    /// Whether the search may exploit symmetry.
     alike: bool,
 }
 
@@ -17,7 +17,7 @@ struct Election {
 struct Voter {
     id: usize,
     voted_for: Option<usize>,
-    /// Who has voted for this node, as bits.
+    /// A bit set of the nodes that voted for this one.
     votes: u8,
     leads: bool,
 }
@@ -30,7 +30,7 @@ enum Message {
     Vote {
         from: usize,
     },
-    /// It has voted for somebody else. Changes nothing, for either side.
+    /// The sender has voted for a different node. This changes nothing on either side.
     No {
         from: usize,
     },
@@ -122,7 +122,7 @@ impl System for Election {
         None
     }
 
-    fn hear(&self, leader: &mut Option<usize>, event: u64, node: usize, (): &()) -> Result<(), (u64, usize, usize)> {
+    fn observe(&self, leader: &mut Option<usize>, event: u64, node: usize, (): &()) -> Result<(), (u64, usize, usize)> {
         match *leader.get_or_insert(node) {
             first if first != node => Err((event, first, node)),
             _ => Ok(()),
@@ -155,7 +155,7 @@ fn bounds(crashes: u8, repeats: Repeats, is_exact: bool) -> Bounds {
 fn searched(election: Election, bounds: Bounds) -> (Ending<(u64, usize, usize)>, usize, Progress) {
     let mut search = Search::new(&election, bounds);
     let ending = search.run(|_| true);
-    (ending, search.path().len(), search.told())
+    (ending, search.path().len(), search.progress())
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn two_leaders_are_found_by_the_shortest_way() {
             for is_exact in [false, true] {
                 let election = Election { alike, ..forgetful };
                 let (ending, steps, _) = searched(election, bounds(1, repeats, is_exact));
-                // Two stand, one voter gets both requests and crashes in between, and both get its vote.
+                // Two nodes campaign, one voter crashes between their requests, and both get its vote.
                 assert_eq!(steps, 7, "{repeats:?} {alike} {is_exact}");
                 assert!(matches!(ending, Ending::Violated((7, _, _))), "{ending:?}");
             }
@@ -197,11 +197,11 @@ fn a_path_tells_what_happened_to_whom() {
     let path = search.path();
     let crash = path
         .iter()
-        .find(|moment| matches!(moment.happened, Happened::Act(Act::Crash)));
+        .find(|moment| matches!(moment.cause, StepCause::Act(Act::Crash)));
     let crash = crash.expect("a vote is forgotten in a crash");
     assert_eq!((crash.before.voted_for.is_some(), crash.after.voted_for), (true, None));
     let last = path.last().expect("seven steps");
-    assert!(matches!(last.happened, Happened::Arrival(Message::Vote { .. })));
+    assert!(matches!(last.cause, StepCause::Arrival(Message::Vote { .. })));
     assert!(last.after.leads && last.notes.is_some() && last.node == last.after.id);
 }
 

@@ -1,16 +1,15 @@
-//! What the wire codec costs, against what the `serde` feature gives: `cargo bench -p raft-core --features
-//! serde,wire-lz4,wire-zstd --bench wire`.
+//! Compares the wire codec with the `serde` feature: `cargo bench -p raft-core --features serde,wire-lz4,wire-zstd
+//! --bench wire`.
 //!
-//! Each figure is CPU time of this process, the median of seven repetitions of about 20 ms each. *Encode* turns a
-//! message into bytes in a buffer that is used again; *decode* turns bytes that have arrived into a message that owns
-//! its commands. For frames, decoding includes [`Decoder::push`], so the bytes are copied twice, and both include the
-//! checksums. JSON is `serde_json` and postcard is `postcard` on the crate's own `Serialize`; postcard can't decode the
-//! enum of bodies, which carries its tag inside, so for it the body is measured as an enum of the bench with the same
-//! fields.
+//! Each figure is process CPU time, the median of seven repetitions of about 20 ms each. *Encode* writes a message into
+//! a reused buffer; *decode* turns received bytes into a message that owns its commands. For frames, decoding includes
+//! [`Decoder::push`], so the bytes are copied twice, and both directions include the checksums. JSON is `serde_json`
+//! and postcard is `postcard`, on the crate's own `Serialize`. Postcard can't decode the internally tagged enum of
+//! bodies, so it is measured on a local enum with the same fields.
 //!
-//! The incompressible bytes are those of a small generator; the compressible ones are log-like text.
+//! The incompressible bytes come from a small generator; the compressible ones are log-like text.
 
-// A benchmark is about the time that passes, and divides.
+// A benchmark measures time and needs floating-point division.
 #![allow(clippy::float_arithmetic, missing_docs)]
 
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
@@ -18,7 +17,7 @@ use raft_core::{Body, Configuration, Content, Entry, EntryId, Message, NodeId, P
 use serde::{Deserialize, Serialize};
 use std::hint::black_box;
 
-/// [`Body`], for the formats that can't carry a tag inside; only the variants that are measured.
+/// The measured variants of [`Body`], for formats that don't support internally tagged enums.
 #[derive(Serialize, Deserialize)]
 enum Plain {
     RequestVote {
@@ -105,7 +104,7 @@ const LAST: EntryId = EntryId {
     index: 1_000_000,
 };
 
-/// Each entry has its part of `bytes`, of `each` bytes.
+/// Splits `bytes` into entries of `each` bytes.
 fn append(each: usize, bytes: &Payload) -> Message {
     let entry = |(index, part): (u64, &[u8])| Entry {
         index,
@@ -161,7 +160,7 @@ fn cpu_time() -> u64 {
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
-/// Nanoseconds of CPU time that one call takes.
+/// Returns the CPU time per call, in nanoseconds.
 fn measure(mut call: impl FnMut()) -> f64 {
     let timed = |calls: u64, call: &mut dyn FnMut()| {
         let start = cpu_time();

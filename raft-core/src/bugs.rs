@@ -1,8 +1,8 @@
 //! The planted bugs: documented consensus bugs, each one guard removed or one expression replaced, so that a harness
 //! can be measured by what it catches. They exist only with the feature `bugs`, and a node has at most one of them.
 //!
-//! This module owns their names, [`mutate!`], and the wrong code that does not fit into a line. What a bug breaks, what
-//! exposes it and what hides it is told by the catalogue of whoever measures.
+//! This module holds their names, [`mutate!`], and any buggy code that does not fit on one line. The harness's
+//! catalogue describes what each bug breaks, what exposes it and what hides it.
 
 #[cfg(feature = "bugs")]
 use crate::{
@@ -23,8 +23,8 @@ use alloc::boxed::Box;
 #[cfg(feature = "bugs")]
 use alloc::vec::Vec;
 
-/// `mutate!(self, Name, right => wrong)` is the expression `right`. Only where the planted bug `Name` is switched on,
-/// in a build with the feature `bugs`, it is `wrong`. The first argument is whatever has a field `planted`.
+/// `mutate!(self, Name, right => wrong)` evaluates to `right`, or to `wrong` if the `bugs` feature is on and the
+/// planted bug `Name` is enabled. The first argument is any value with a `planted` field.
 #[cfg(feature = "bugs")]
 macro_rules! mutate {
     ($holder:expr, $($bug:ident)|+, $right:expr => $wrong:expr) => {
@@ -39,31 +39,31 @@ macro_rules! mutate {
     }};
 }
 
-/// The bug that is switched on. Takes no room without the feature `bugs`.
+/// The enabled bug. Zero-sized without the `bugs` feature.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Hash)]
 pub(crate) struct Planted {
     #[cfg(feature = "bugs")]
     pub(crate) bug: Option<Bug>,
 }
 
-/// What a server with a planted bug remembers where a correct one forgets.
+/// Extra state that a server with a planted bug keeps and a correct one discards.
 #[cfg(feature = "bugs")]
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Memory {
-    /// `LateProgressReset`: the followers of this node when it led last.
+    /// `LateProgressReset`: the followers' progress from the last time this node led.
     pub(crate) peers: Vec<Progress>,
-    /// `PreCandidateKeepsLeader`: the leader that this node has missed.
+    /// `PreCandidateKeepsLeader`: the leader that this node timed out on.
     pub(crate) missed: Option<NodeId>,
-    /// `TermBumpWithoutStepDown`: who leads the term that this leader has entered.
+    /// `TermBumpWithoutStepDown`: the actual leader of the term that this leader has entered.
     pub(crate) successor: Option<NodeId>,
 }
 
 #[cfg(feature = "bugs")]
 impl Raft {
-    /// As [`restore`](Self::restore), with a planted bug that is switched on.
+    /// Like [`restore`](Self::restore), but enables a planted bug.
     ///
     /// # Errors
-    /// As [`restore`](Self::restore).
+    /// See [`restore`](Self::restore).
     pub fn restore_with_bug(
         config: Config,
         durable: DurableState,
@@ -76,11 +76,11 @@ impl Raft {
     }
 }
 
-/// The wrong code that has no room beside the right one. Each method is named by the bug that it belongs to.
+/// Buggy code that is too long to sit next to the correct code. Each method's comment names its bug.
 #[cfg(feature = "bugs")]
 impl Raft {
-    /// `ResumeLeaderAfterRestart`: a node that had voted for itself in the term of its last entry led that term, and
-    /// leads again.
+    /// `ResumeLeaderAfterRestart`: a node that voted for itself in the term of its last entry assumes it led that term,
+    /// and leads again.
     pub(crate) fn resume_leadership(&mut self) {
         let (storage, id) = (&self.server.storage, self.server.config.id);
         if storage.hard_state().voted_for == Some(id) && storage.log().last().term == storage.term() {
@@ -90,7 +90,7 @@ impl Raft {
         }
     }
 
-    /// `LateProgressReset`: a new leader begins with what it knew of its followers when it led before.
+    /// `LateProgressReset`: a new leader reuses its followers' progress from the last time it led.
     pub(crate) fn recall_peers(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.peers = core::mem::take(&mut self.memory.peers);
@@ -109,7 +109,7 @@ impl Raft {
         false
     }
 
-    /// `TermBumpWithoutStepDown`: it steps down at its next tick.
+    /// `TermBumpWithoutStepDown`: the leader steps down at its next tick.
     pub(crate) fn step_down_late(&mut self) {
         let is_due = matches!(&self.role, RoleState::Leader(leader) if leader.tick_deadline <= self.server.now);
         match self.memory.successor.take_if(|_| is_due) {
@@ -118,8 +118,8 @@ impl Raft {
         }
     }
 
-    /// `StaleVoteRespCounted` and `AcceptStaleTermAppend`: whether a message of an earlier term is dealt with like one
-    /// of the current.
+    /// `StaleVoteRespCounted` and `AcceptStaleTermAppend`: returns whether a message from an earlier term is treated as
+    /// current.
     pub(crate) fn takes_stale(&self, body: &Body) -> bool {
         match body {
             Body::VoteReply { granted } => *granted && self.server.planted.bug == Some(Bug::StaleVoteRespCounted),
@@ -157,7 +157,7 @@ impl Leader {
         }
     }
 
-    /// `ReadQuorumMinusOne`: the latest round that one node less than a quorum has answered.
+    /// `ReadQuorumMinusOne`: returns the latest round acknowledged by one node fewer than a quorum.
     pub(crate) fn round_of_too_few(&self, server: &Server) -> u64 {
         let round = |id| self.peer(id).map_or(server.stamp.round, |peer| peer.round);
         let fewer = |voters| quorum::majority(voters).saturating_sub(1).max(1);
@@ -180,7 +180,7 @@ impl Rounds {
 
 #[cfg(feature = "bugs")]
 impl Server {
-    /// `LocalLeaderRead` and `LocalFollowerRead`: a read is answered from what this node has applied.
+    /// `LocalLeaderRead` and `LocalFollowerRead`: answers a read from this node's applied state.
     pub(crate) fn read_locally(&mut self, id: RequestId) {
         self.reads.confirm(self.committed.applied, id);
         self.answer_reads();
@@ -192,8 +192,8 @@ impl Server {
             .compact_if_due(WriteId(u64::MAX), self.config.snapshot_tail);
     }
 
-    /// `PurgedPrevIsConflict` takes entries that begin before the start of the log for a conflict and clears the log.
-    /// `PrevZeroMatches` appends them, wherever they belong.
+    /// `PurgedPrevIsConflict` treats entries that begin before the start of the log as a conflict and clears the log.
+    /// `PrevZeroMatches` appends them regardless of their position.
     pub(crate) fn on_compacted_prev(
         &mut self,
         from: NodeId,
@@ -212,8 +212,8 @@ impl Server {
     }
 }
 
-/// `HalfQuorum` takes half of an even number of voters for a majority, `UnionQuorum` lets one majority of both sets
-/// decide in a joint configuration, and `LearnerCounted` lets learners vote.
+/// `HalfQuorum` treats half of an even number of voters as a majority, `UnionQuorum` accepts a majority of the union of
+/// both sets in a joint configuration, and `LearnerCounted` lets learners vote.
 #[cfg(feature = "bugs")]
 impl Configuration {
     fn as_seen_with(&self, planted: Planted) -> Self {
@@ -261,11 +261,11 @@ impl Configuration {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Bug {
     // Elections and terms.
-    /// Votes leave before the term and the vote are durable.
+    /// Votes are sent before the term and the vote are durable.
     TermVoteNotPersisted,
     /// A candidate asks for votes before its own vote is durable.
     SelfVoteAfterSend,
-    /// The vote is forgotten whenever a node becomes follower, also in the same term.
+    /// The vote is cleared whenever a node becomes a follower, even within the same term.
     VoteClearedSameTerm,
     /// A vote is granted without comparing the logs.
     VoteWithoutLogCheck,
@@ -275,66 +275,66 @@ pub enum Bug {
     StaleVoteRespCounted,
     /// Votes are counted by message instead of by voter.
     VoteRespCountedPerMessage,
-    /// A reply of a later term is dropped.
+    /// A reply from a later term is dropped.
     IgnoreHigherTermInReply,
-    /// Entries of a leader of an earlier term are taken.
+    /// Entries from a leader of an earlier term are accepted.
     AcceptStaleTermAppend,
     /// A leader enters a later term at once and steps down only at its next tick.
     TermBumpWithoutStepDown,
     /// A pre-vote request of an earlier term is dropped, and its sender never learns of the later one.
     PreVoteLowTermDropped,
-    /// A node that stands for election goes on believing in the leader that it misses.
+    /// A campaigning node still believes in the leader that it timed out on.
     PreCandidateKeepsLeader,
-    /// The election timeout is the same on all nodes, each time.
+    /// The election timeout is always the same on all nodes.
     FixedElectionTimeout,
-    /// Whatever arrives resets the election timer.
+    /// Any message or request resets the election timer.
     TimerResetByTraffic,
-    /// Elections begin without the pre-vote that was asked for.
+    /// Elections skip pre-vote even though it is enabled.
     NoPreVote,
-    /// A leader that hears no quorum stays.
+    /// A leader that does not hear from a quorum does not step down.
     NoCheckQuorum,
     // Quorums and commitment.
-    /// Half of an even number of voters is taken for a majority.
+    /// Half of an even number of voters counts as a majority.
     HalfQuorum,
     /// Learners count in quorums.
     LearnerCounted,
-    /// A leader commits only when somebody else acknowledges.
+    /// A leader commits only when another node acknowledges.
     SingleVoterNeverCommits,
     /// An entry of an earlier term is committed by counting its replicas.
     CommitPriorTerm,
-    /// The search for what can be committed ends at the first entry of an earlier term.
+    /// The search for committable entries stops at the first entry of an earlier term.
     CommitBreakAtOldTerm,
     // Log replication.
     /// A follower compares the index of the preceding entry and not its term.
     SkipPrevTermCheck,
-    /// A follower removes all that follows the preceding entry, whether it conflicts or not.
+    /// A follower truncates everything after the preceding entry, whether it conflicts or not.
     TruncateUnconditionally,
-    /// A conflicting entry is replaced, and those that follow it stay.
+    /// A conflicting entry is replaced, but the entries after it are kept.
     AppendWithoutTruncate,
-    /// An entry that does not fit into a message is skipped, and smaller ones behind it are sent.
+    /// An entry that does not fit into a message is skipped, and smaller ones after it are sent.
     BatchGap,
-    /// Where entries begin before what is committed, those that are there already are appended again.
+    /// When a batch begins before the commit index, entries already in the log are appended again.
     PrevZeroMatches,
     /// A follower's commit index is bounded by its last entry instead of the last entry that the leader verified.
     CommitNotCapped,
-    /// The commit index may fall.
+    /// The commit index may decrease.
     CommitRegress,
-    /// The match index may fall.
+    /// The match index may decrease.
     MatchRegress,
     /// A follower acknowledges its last entry instead of the last that the leader verified.
     AckLastIndex,
-    /// A leader takes the hint of a refusal for an acknowledgement.
+    /// A leader treats the hint in a rejection as an acknowledgement.
     NackAdvancesMatch,
-    /// The hint of a refusal is the follower's last entry, and the leader goes on from there.
+    /// The hint in a rejection is the follower's last entry, and the leader continues from there.
     NackHintLastIndex,
-    /// A leader goes back at a refusal that is out of date, even behind what was acknowledged.
+    /// A leader rewinds on a stale rejection, even past acknowledged entries.
     StaleNackRewinds,
-    /// A new leader begins with what it knew of its followers when it led before.
+    /// A new leader reuses its followers' progress from the last time it led.
     LateProgressReset,
     // Storage and durability.
     /// A follower acknowledges entries before they are durable.
     AckBeforePersist,
-    /// A write that failed is taken for durable.
+    /// A failed write is treated as durable.
     IgnoreWriteError,
     /// A leader counts its own entries before they are durable.
     LeaderSelfAckBeforePersist,
@@ -342,26 +342,26 @@ pub enum Bug {
     ResumeLeaderAfterRestart,
     /// A candidate advertises entries that its disk does not have yet. Expected to be harmless: a negative control.
     ElectOnUnpersistedLog,
-    /// The completion of a write confirms entries that have replaced those which it held.
+    /// A completed write confirms entries that have since replaced the ones it contained.
     AsyncAppendAba,
     // Snapshots and compaction.
     /// Installing a snapshot sets the current term to that of its last entry.
     SnapshotSetsTerm,
-    /// A snapshot of what is committed already is installed.
+    /// A snapshot that covers only already committed entries is installed.
     AcceptStaleSnapshot,
-    /// Entries that begin before the start of a compacted log are taken for a conflict, and the log is cleared.
+    /// Entries that begin before the start of a compacted log are treated as a conflict, and the log is cleared.
     PurgedPrevIsConflict,
     /// A leader sends entries to a follower whose next entry is the last that was compacted.
     SnapshotBoundaryOffByOne,
-    /// Installing a snapshot clears the log, also what follows on the snapshot.
+    /// Installing a snapshot clears the log, including matching entries after the snapshot.
     SnapshotDropsMatchingSuffix,
-    /// A snapshot holds the incoming voters of a configuration and nothing else of it.
+    /// A snapshot keeps only the incoming voters of the configuration.
     SnapshotDropsConfig,
     /// A snapshot is labelled with the commit index, applied or not.
     SnapshotIndexAhead,
     /// The log is compacted before the snapshot that replaces it is durable.
     CompactBeforeSnapshotDurable,
-    /// A leader ignores the acknowledgement that ends the sending of a snapshot.
+    /// A leader ignores the acknowledgement that completes a snapshot transfer.
     SnapshotAckLost,
     // Membership.
     /// In a joint configuration a majority of all voters decides, instead of one of each set.
@@ -374,9 +374,9 @@ pub enum Bug {
     ConfigNotRolledBack,
     /// A leader steps down as soon as it has appended a configuration without itself.
     RemovedLeaderQuitsEarly,
-    /// A node that does not know itself as a voter refuses to vote.
+    /// A node that does not consider itself a voter refuses to vote.
     LearnerRefusesVote,
-    /// Nodes that are no voters stand for election.
+    /// Non-voters campaign.
     LearnerCampaigns,
     /// The configuration of a snapshot replaces a later one from the log.
     JoinerAcceptsOlderConfig,
@@ -385,28 +385,28 @@ pub enum Bug {
     ReadIndexWithoutTermCommit,
     /// A leader answers reads without confirming that it still leads.
     LocalLeaderRead,
-    /// One answer less than a quorum confirms a read.
+    /// One acknowledgement fewer than a quorum confirms a read.
     ReadQuorumMinusOne,
     /// A read is answered when its index is committed, applied or not.
     ReadBeforeApplied,
     /// A lease begins when its confirmation arrives.
     LeaseFromAckTime,
-    /// A lease lasts as if all clocks went at the same rate.
+    /// The lease duration assumes that all clocks run at the same rate.
     LeaseIgnoresDrift,
-    /// Voters hear candidates although a leader has just spoken.
+    /// Voters consider candidates even though they have just heard from a leader.
     LeaseWithoutStickiness,
     /// A follower answers reads from its own state.
     LocalFollowerRead,
-    /// A read that was passed on and not answered is forgotten.
+    /// A forwarded read that gets no answer is forgotten.
     ForwardedReadForgotten,
-    /// A leader takes proposals while it hands over.
+    /// A leader accepts proposals during a leadership transfer.
     TransferKeepsWriting,
-    /// A leader hands over at once, whatever the target lacks.
+    /// A leader transfers leadership immediately, however far behind the target is.
     TransferToLaggard,
     // Applying and flow control.
-    /// Entries are given out as soon as they are appended.
+    /// Entries are handed to the state machine as soon as they are appended.
     ApplyUncommitted,
-    /// A change of pace forgets which messages are under way, and not their bytes.
+    /// A change of replication mode clears the in-flight messages but not their byte count.
     InflightLeak,
     /// A group goes quiet as soon as one member has everything.
     QuietWithLaggards,
@@ -414,6 +414,6 @@ pub enum Bug {
     BackoffNotCleared,
     /// The pause between heartbeats to a silent follower doubles without bound.
     HeartbeatBackoffUncapped,
-    /// A refusal does not stop the sending of entries without waiting.
+    /// A rejection does not stop pipelining.
     NoProbeFallback,
 }

@@ -47,7 +47,7 @@ mod tests {
     use crate::types::Content;
     use alloc::vec::Vec;
 
-    /// The same type with what serde derives for a sequence of numbers.
+    /// The same type, with serde's derived encoding as a sequence of numbers.
     #[derive(serde::Serialize)]
     #[serde(rename_all = "kebab-case")]
     enum Derived {

@@ -25,7 +25,7 @@ pub(crate) struct Committed {
     planted: Planted,
 }
 
-/// A client's proposal, and the entry that was made of it.
+/// A client's proposal and the position of its entry.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Proposal {
     index: Index,
@@ -34,7 +34,7 @@ struct Proposal {
 }
 
 impl Committed {
-    /// Everything up to `index` is committed and applied.
+    /// Creates a state in which everything up to `index` is committed and applied.
     pub(crate) fn up_to(index: Index, planted: Planted) -> Self {
         Self {
             index,
@@ -45,7 +45,7 @@ impl Committed {
         }
     }
 
-    /// How many proposals have no answer yet.
+    /// Returns the number of unanswered proposals.
     pub(crate) fn proposals(&self) -> usize {
         self.proposals.len()
     }
@@ -54,7 +54,7 @@ impl Committed {
         self.proposals.push_back(Proposal { index, term, id });
     }
 
-    /// The next entry for the state machine, which gets at most `max_unapplied` before it has applied them.
+    /// Returns the next entry for the state machine, which may hold at most `max_unapplied` unapplied entries.
     fn next<'l>(&mut self, log: &'l Log, max_unapplied: u64) -> Option<&'l Entry> {
         let end = mutate!(self, ApplyUncommitted, self.index => log.last_index());
         if self.handed_out >= end || self.handed_out - self.applied >= max_unapplied {
@@ -65,7 +65,7 @@ impl Committed {
         Some(entry.expect("a committed entry is in the log until it is applied"))
     }
 
-    /// The next proposal that the entry at `index` decides, with its outcome. That entry is of `term`.
+    /// Returns the next proposal decided by the entry with this `index` and `term`, and its outcome.
     fn next_decided(&mut self, index: Index, term: Term) -> Option<(RequestId, Outcome)> {
         let proposal = self.proposals.pop_front_if(|proposal| proposal.index <= index)?;
         let is_its_own = (proposal.index, proposal.term) == (index, term);
@@ -79,8 +79,8 @@ impl Committed {
 }
 
 impl Server {
-    /// Moves the commit index forward to `index` and hands out what is newly committed. Returns what [`Self::hand_out`]
-    /// does.
+    /// Advances the commit index to `index` and hands out the newly committed entries. Returns the result of
+    /// [`Self::hand_out`].
     pub(crate) fn commit(&mut self, index: Index) -> usize {
         assert!(
             index <= self.storage.log().last_index(),
@@ -90,7 +90,7 @@ impl Server {
         self.hand_out()
     }
 
-    /// The state machine has applied all entries up to `index`. Returns what [`Self::hand_out`] does.
+    /// Records that all entries up to `index` are applied. Returns the result of [`Self::hand_out`].
     pub(crate) fn applied(&mut self, index: Index) -> usize {
         let Committed {
             handed_out, applied, ..
@@ -106,8 +106,8 @@ impl Server {
         bytes
     }
 
-    /// Hands out committed entries, each once and in order, and after each the answer to its proposal. Returns the
-    /// bytes of those of the current term, which a leader had counted as uncommitted.
+    /// Hands out committed entries once and in order, each followed by the answer to its proposal. Returns the size in
+    /// bytes of the current term's entries, which a leader had counted as uncommitted.
     fn hand_out(&mut self) -> usize {
         let mut bytes = 0;
         while let Some(entry) = self.committed.next(self.storage.log(), self.config.max_unapplied) {
@@ -123,7 +123,7 @@ impl Server {
         bytes
     }
 
-    /// A snapshot has replaced everything up to `index`, for the state machine too.
+    /// Records that a snapshot has replaced everything up to `index`, in the state machine too.
     pub(crate) fn skip_to(&mut self, index: Index) {
         self.committed.index = index;
         self.committed.handed_out = index;
@@ -136,7 +136,7 @@ impl Server {
         }
     }
 
-    /// The entries from `from` on were removed from the log: nobody here can say whether they will be committed.
+    /// Answers the proposals whose entries were truncated at `from`. This node cannot know whether they will commit.
     pub(crate) fn forget_proposals(&mut self, from: Index) {
         let commit = self.committed.index;
         assert!(
@@ -148,7 +148,7 @@ impl Server {
         }
     }
 
-    /// Answers every proposal that waits: its outcome can no longer be seen from here.
+    /// Answers every pending proposal, because this node can no longer learn the outcomes.
     pub(crate) fn give_up_proposals(&mut self) {
         while let Some(proposal) = self.committed.proposals.pop_front() {
             self.answer(proposal.id, Outcome::Unknown);
@@ -171,8 +171,8 @@ impl Server {
 }
 
 impl Leader {
-    /// Sections 5.3 and 5.4.2: commits what a majority has. The leader counts itself only as far as its own disk has
-    /// the log.
+    /// Sections 5.3 and 5.4.2: commits the entries stored on a majority. The leader counts itself only for entries that
+    /// are durable on its own disk.
     pub(crate) fn advance_commit(&mut self, server: &mut Server) -> Tenure {
         let own = mutate!(server, LeaderSelfAckBeforePersist,
             server.storage.durable_index() => server.storage.log().last_index());
@@ -180,7 +180,7 @@ impl Leader {
         if replicated <= server.committed.index || !server.may_commit_by_counting(replicated) {
             return Tenure::Continues;
         }
-        // A new leader may find a committed configuration that its predecessor had no time to deal with.
+        // A new leader may find a committed configuration that its predecessor had no time to act on.
         let is_news = server.storage.configuration_index() > server.committed.index || !server.has_committed_in_term();
         let bytes = server.commit(replicated);
         self.no_longer_uncommitted(bytes);

@@ -1,4 +1,4 @@
-//! The settings of a node, and the check that it can run with them.
+//! The settings of a node, and their validation.
 
 use crate::configuration::{Configuration, Members};
 use crate::types::NodeId;
@@ -10,8 +10,8 @@ use core::fmt;
 pub struct Config {
     /// The id of this node.
     pub id: NodeId,
-    /// The members of a new cluster, the same on all of its nodes. Leave them empty on a node that joins a cluster; it
-    /// waits until a leader sends it the log. Once log or snapshot name the members, this has no effect.
+    /// The members of a new cluster, the same on all of its nodes. Leave this empty on a node that joins an existing
+    /// cluster; it waits until a leader sends it the log. Ignored once the log or a snapshot contains a configuration.
     pub members: Members,
     /// The shortest election timeout (paper, section 5.2). It must be longer than `heartbeat_interval`.
     pub election_timeout_min: u64,
@@ -24,7 +24,7 @@ pub struct Config {
     /// Whether a node asks for pre-votes before it starts an election (thesis, section 9.6).
     pub pre_vote: bool,
     /// Whether a leader steps down when no quorum has answered it for `election_timeout_max` (thesis, section 6.2), and
-    /// a voter ignores candidates when it has heard a leader within `election_timeout_min` (section 4.2.3).
+    /// a voter ignores candidates if it has heard from a leader within `election_timeout_min` (section 4.2.3).
     pub check_quorum: bool,
     /// The largest difference in rate between any two clocks, in parts per million. If it is set, leaders answer reads
     /// from a lease (thesis, section 6.4.1), for which all nodes need `check_quorum`. Otherwise a quorum confirms every
@@ -34,36 +34,37 @@ pub struct Config {
     /// longer by `election_timeout_max`. This delay halves with each election in a row that the node has started and
     /// not won.
     pub priority: u8,
-    /// After how long without a request the group goes quiet, without heartbeats and elections until something happens.
-    /// If the leader fails meanwhile, the others notice it at the next request. `None` means never.
+    /// The idle time after which the group quiesces: heartbeats and elections stop until something happens. If the
+    /// leader fails meanwhile, the others notice at the next request. `None` disables quiescence.
     pub quiesce_after: Option<u64>,
-    /// The most entries in one `AppendEntries`; at least 1.
+    /// The maximum number of entries in one `AppendEntries`; at least 1.
     pub max_entries_per_append: usize,
-    /// The most bytes of entries in one `AppendEntries`. An entry that is larger is sent alone.
+    /// The maximum size of the entries in one `AppendEntries`, in bytes. A larger entry is sent alone.
     pub max_bytes_per_append: usize,
-    /// The most `AppendEntries` with entries that wait for an answer of one follower; at least 1.
+    /// The maximum number of unacknowledged, non-empty `AppendEntries` per follower; at least 1.
     pub max_inflight: usize,
-    /// The most bytes of entries in those messages.
+    /// The maximum size of the unacknowledged entries per follower, in bytes.
     pub max_inflight_bytes: usize,
-    /// The most bytes that a command may have.
+    /// The maximum size of a command, in bytes.
     pub max_entry_bytes: usize,
-    /// The most bytes of uncommitted entries that a leader accepts in its term. If there are none, it accepts an entry
-    /// of any size.
+    /// The maximum size of the uncommitted entries that a leader accepts in its term, in bytes. If there are none, it
+    /// accepts an entry of any size.
     pub max_uncommitted_bytes: usize,
-    /// The most entries that the state machine is given before it has applied them; at least 1. While more than that
-    /// are committed and not applied, a leader refuses proposals.
+    /// The maximum number of entries handed to the state machine but not yet applied; at least 1. A leader refuses
+    /// proposals while more than this many committed entries are unapplied.
     pub max_unapplied: u64,
     /// How many entries a learner may be behind when it becomes a voter.
     pub max_promotion_lag: u64,
-    /// After how many applied entries the core asks for a snapshot; at least 1. `None` leaves snapshots to the driver.
+    /// The number of applied entries after which the core asks for a snapshot; at least 1. `None` leaves snapshots to
+    /// the driver.
     pub snapshot_threshold: Option<u64>,
     /// How many entries before a snapshot stay in the log, for followers that are a little behind.
     pub snapshot_tail: u64,
-    /// The size of a chunk of a snapshot in bytes; at least 1.
+    /// The size of a snapshot chunk in bytes; at least 1.
     pub snapshot_chunk_bytes: usize,
-    /// The most chunks in flight to one follower; at least 1.
+    /// The maximum number of chunks in flight to one follower; at least 1.
     pub max_snapshot_chunks_inflight: usize,
-    /// The seed of the jitter of the election timeouts. It should be different on every node and at every start.
+    /// The seed for election timeout jitter. It should be different on every node and at every start.
     pub seed: u64,
 }
 
@@ -109,14 +110,14 @@ impl Config {
     /// Checks that a node can run with these settings.
     ///
     /// # Errors
-    /// The first rule that they break.
+    /// Returns the first rule that the settings break.
     pub fn validate(&self) -> Result<(), ConfigError> {
         let none = self.members == Members::default();
         let sensible = none || Configuration::default().towards(&self.members).is_some();
         let checks = [
             (
                 sensible,
-                "members must name 1 to 32 voters and no node twice, or nobody on a node that joins a cluster",
+                "members must name 1 to 32 voters and no node twice, or be empty on a node that joins a cluster",
             ),
             (self.heartbeat_interval > 0, "heartbeat_interval must be at least 1 ns"),
             (
@@ -158,8 +159,8 @@ impl Config {
         }
     }
 
-    /// The longest pause between heartbeats to a follower that does not answer. It is well below the election timeout,
-    /// so that a follower that comes back hears the leader before it stands for election.
+    /// Returns the longest pause between heartbeats to an unresponsive follower. It is well below the election timeout,
+    /// so that a returning follower hears from the leader before it campaigns.
     pub(crate) fn max_heartbeat_interval(&self) -> u64 {
         self.heartbeat_interval.max(self.election_timeout_min / 2)
     }
@@ -173,7 +174,7 @@ impl Config {
     }
 }
 
-/// The error of settings that a node cannot run with.
+/// The error returned for invalid settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ConfigError {
     rule: &'static str,

@@ -1,5 +1,5 @@
-//! The members of a cluster (thesis, chapter 4) as plain data: which of them decide, how one set of members leads to
-//! another, and which configuration a log puts in force.
+//! Cluster membership (thesis, chapter 4) as plain data: quorums, transitions between sets of members, and the active
+//! configuration of a log.
 
 use crate::bugs::Planted;
 use crate::quorum::{self, Vote};
@@ -16,14 +16,14 @@ pub struct Members {
     pub learners: Vec<NodeId>,
 }
 
-/// The members in force. During a change from one set of voters to another, both sets decide (joint consensus; thesis,
-/// section 4.3).
+/// The active membership. During a change from one set of voters to another, decisions need both sets (joint consensus;
+/// thesis, section 4.3).
 #[derive(Clone, PartialEq, Eq, Debug, Default, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Configuration {
     /// The voters; in a joint configuration, those of the new set.
     pub voters: Vec<NodeId>,
-    /// The voters of the old set in a joint configuration; empty in any other.
+    /// The voters of the old set in a joint configuration; empty otherwise.
     pub outgoing: Vec<NodeId>,
     /// The members that receive the log without a vote.
     pub learners: Vec<NodeId>,
@@ -32,10 +32,10 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    /// The most voters that one set may have.
+    /// The maximum number of voters in one set.
     pub const MAX_VOTERS: usize = 32;
 
-    /// The configuration that has only these `voters`.
+    /// Creates a configuration with only these `voters`.
     #[must_use]
     pub fn of(voters: Vec<NodeId>) -> Self {
         Self {
@@ -44,7 +44,7 @@ impl Configuration {
         }
     }
 
-    /// Whether two sets of voters decide.
+    /// Returns whether decisions need two sets of voters.
     #[must_use]
     pub fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
@@ -56,7 +56,7 @@ impl Configuration {
         self.voters.contains(&id) || self.outgoing.contains(&id)
     }
 
-    /// All members, each once.
+    /// Returns all members, without duplicates.
     pub fn members(&self) -> impl Iterator<Item = NodeId> + '_ {
         let lists = [&self.voters, &self.outgoing, &self.learners, &self.learners_next];
         let earlier = move |at: usize, id: &NodeId| lists[..at].iter().any(|list| list.contains(id));
@@ -69,9 +69,9 @@ impl Configuration {
         self.is_voter(id) || self.learners.contains(&id) || self.learners_next.contains(&id)
     }
 
-    /// The next configuration on the way to `members`. They take over in one step if at most one voter is added or
-    /// removed (thesis, section 4.1), and by way of a joint configuration otherwise. `None` if there are no voters
-    /// among them, more than [`Self::MAX_VOTERS`], or a node that is named twice.
+    /// Returns the next configuration on the way to `members`. The change takes one step if at most one voter is added
+    /// or removed (thesis, section 4.1), and goes through a joint configuration otherwise. Returns `None` if `members`
+    /// has no voters, more than [`Self::MAX_VOTERS`], or a duplicate node.
     #[must_use]
     pub fn towards(&self, members: &Members) -> Option<Self> {
         debug_assert!(!self.is_joint(), "one change at a time");
@@ -99,7 +99,7 @@ impl Configuration {
         })
     }
 
-    /// The configuration that follows this joint one.
+    /// Returns the configuration that follows this joint one.
     #[must_use]
     pub fn left(&self) -> Self {
         let learners = self.learners.iter().chain(&self.learners_next).copied().collect();
@@ -110,14 +110,14 @@ impl Configuration {
         }
     }
 
-    /// The sets of voters that decide, each by a majority of its own: one, or two while joint.
+    /// Returns the sets of voters that each need their own majority: one, or two while joint.
     pub(crate) fn voter_sets(&self) -> impl Iterator<Item = &[NodeId]> {
         let outgoing = self.is_joint().then_some(&self.outgoing[..]);
         core::iter::once(&self.voters[..]).chain(outgoing)
     }
 
-    /// The largest value that a majority of each set of voters has reached, where `value` gives what each node has
-    /// reached. 0 in a configuration without voters.
+    /// Returns the largest value reached by a majority of each set of voters, given each node's `value`. Returns 0 if
+    /// there are no voters.
     #[must_use]
     pub fn reached(&self, value: impl Fn(NodeId) -> u64) -> u64 {
         let reached_in = |voters: &[NodeId]| {
@@ -129,8 +129,8 @@ impl Configuration {
         self.voter_sets().map(reached_in).min().unwrap_or(0)
     }
 
-    /// The state of an election in which these nodes have `granted` and `refused` their votes. It takes a majority of
-    /// each set of voters to win.
+    /// Returns the state of an election, given the nodes that have `granted` and `refused` their votes. Winning takes a
+    /// majority of each set of voters.
     #[must_use]
     pub fn tally(&self, granted: &[NodeId], refused: &[NodeId]) -> Vote {
         let tally_in = |voters: &[NodeId]| {
@@ -142,7 +142,7 @@ impl Configuration {
     }
 }
 
-/// The configuration in which these are the members.
+/// Creates a non-joint configuration with these members.
 impl From<Members> for Configuration {
     fn from(Members { voters, learners }: Members) -> Self {
         Self {
@@ -153,11 +153,11 @@ impl From<Members> for Configuration {
     }
 }
 
-/// The configurations in a log, oldest first. The last one is active as soon as it is appended, committed or not
-/// (thesis, section 4.1), and no longer when its entry is removed.
+/// The configurations in a log, oldest first. The last one is active from the moment it is appended, committed or not
+/// (thesis, section 4.1), until its entry is removed.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Configurations {
-    /// Each with the index of its entry. The first is that of a snapshot or of the start, so there is always one.
+    /// Each configuration with the index of its entry. Never empty: the first is the initial one or a snapshot's.
     history: Vec<(Index, Configuration)>,
     planted: Planted,
 }
@@ -168,7 +168,7 @@ impl Configurations {
         Self { history, planted }
     }
 
-    /// The one place that says which configuration is in force.
+    /// Returns the active configuration. This is the single source of truth for it.
     pub(crate) fn active(&self) -> &Configuration {
         &self.history.last().expect("there is always one").1
     }
@@ -178,7 +178,7 @@ impl Configurations {
         self.history.last().expect("there is always one").0
     }
 
-    /// The configuration that was active as of the entry at `index`, which is not compacted.
+    /// Returns the configuration that was active as of the entry at `index`, which must not be compacted.
     pub(crate) fn as_of(&self, index: Index) -> &Configuration {
         let at = self.history.partition_point(|(from, _)| *from <= index);
         &self.history[at.saturating_sub(1)].1
@@ -195,7 +195,7 @@ impl Configurations {
             .any(|(_, configuration)| configuration.is_voter(id))
     }
 
-    /// These entries were appended to the log.
+    /// Records the configurations among newly appended entries.
     pub(crate) fn append_all<'e>(&mut self, entries: impl Iterator<Item = &'e Entry>) {
         for entry in entries {
             if let Content::Configuration(configuration) = &entry.content {
@@ -208,13 +208,13 @@ impl Configurations {
         }
     }
 
-    /// The entries from `from` on were removed from the log.
+    /// Records that the log was truncated at `from`.
     pub(crate) fn truncated(&mut self, from: Index) {
         let kept = self.history.partition_point(|(index, _)| *index < from).max(1);
         mutate!(self, ConfigNotRolledBack, self.history.truncate(kept) => ());
     }
 
-    /// A snapshot with this configuration has replaced the log up to `index`. Later entries stay.
+    /// Records that a snapshot with this configuration has replaced the log up to `index`. Later entries stay.
     pub(crate) fn restored(&mut self, index: Index, configuration: Configuration) {
         self.history
             .retain(|(at, _)| mutate!(self, JoinerAcceptsOlderConfig, *at > index => false));

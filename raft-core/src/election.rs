@@ -10,7 +10,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-/// The votes that a candidate has received, or a pre-candidate the promises of votes.
+/// The votes received by a candidate, or the pre-votes received by a pre-candidate.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Votes {
     granted: Vec<NodeId>,
@@ -29,9 +29,9 @@ impl Votes {
     }
 }
 
-/// Standing for election.
+/// Campaigning.
 impl Raft {
-    /// No leader was heard for an election timeout.
+    /// Handles an election timeout, which means that no leader was heard from.
     pub(crate) fn election_timeout(&mut self) {
         mutate!(self.server, PreCandidateKeepsLeader, () => self.memory.missed = self.leader());
         self.server.timer.failed_elections = self.server.timer.failed_elections.saturating_add(1);
@@ -42,9 +42,8 @@ impl Raft {
         }
     }
 
-    /// An operator wants this node to stand for election. Where there are leases, a leader may be answering reads alone
-    /// because this node has just answered its heartbeat. Then the vote of this node is promised, and it may not vote
-    /// for itself either (section 6.4.1).
+    /// Campaigns at an operator's command. With leases, a leader may be serving reads locally because this node has
+    /// just acknowledged its heartbeat. This node has then promised not to vote, even for itself (section 6.4.1).
     pub(crate) fn campaign_by_order(&mut self) {
         let is_promised = self.server.config.lease_duration().is_some() && self.is_leader_alive();
         let leads = matches!(self.role, RoleState::Leader(_));
@@ -53,16 +52,16 @@ impl Raft {
         }
     }
 
-    /// The leader asks this node to take over. There is no pre-vote, and voters need not wait until they miss the
-    /// leader.
+    /// Handles the leader's request to take over. Pre-vote is skipped, and voters need not wait for the leader to time
+    /// out.
     pub(crate) fn on_timeout_now(&mut self) {
         if matches!(self.role, RoleState::Follower { .. }) && self.server.may_campaign() {
             self.start_election(true);
         }
     }
 
-    /// Asks whether an election in the next term could be won, without starting it. So a node that was cut off cannot
-    /// depose a working leader when it comes back.
+    /// Asks whether an election in the next term could be won, without starting one. This keeps a partitioned node from
+    /// deposing a working leader when it rejoins.
     fn start_pre_vote(&mut self) {
         self.role = RoleState::PreCandidate(Votes::default());
         self.server.reset_election_timer();
@@ -73,7 +72,7 @@ impl Raft {
         self.count_vote(self.server.config.id, true);
     }
 
-    /// Starts an election (section 5.2): a new term, a vote for itself, and requests that leave once both are durable.
+    /// Starts an election (section 5.2): enters a new term, votes for itself, and requests votes once both are durable.
     fn start_election(&mut self, transfer: bool) {
         let id = self.server.config.id;
         self.server.storage.adopt_term(self.term() + 1);
@@ -108,7 +107,7 @@ impl Raft {
         }
     }
 
-    /// Counts each node once, however often its vote arrives. The configuration says who votes.
+    /// Counts each node once, however often its vote arrives. The configuration determines whose votes count.
     fn count_vote(&mut self, from: NodeId, granted: bool) {
         let (RoleState::PreCandidate(votes) | RoleState::Candidate(votes)) = &mut self.role else {
             return;
@@ -131,8 +130,8 @@ impl Raft {
         }
     }
 
-    /// Sections 5.2 and 8: a new leader appends an entry of its own term, by which it can commit what earlier terms
-    /// have left, and announces itself by heartbeats.
+    /// Sections 5.2 and 8: a new leader appends an entry of its own term, which lets it commit entries from earlier
+    /// terms, and announces itself with heartbeats.
     fn become_leader(&mut self) {
         assert!(
             matches!(self.role, RoleState::Candidate(_)),
@@ -158,12 +157,12 @@ impl Leader {
 
 /// Voting.
 impl Raft {
-    /// Every node is answered, member or not, since this node may not know yet of its own membership or the candidate's
+    /// Answers any node, member or not, since this node may not yet know about its own membership or the candidate's
     /// (thesis, section 4.1).
     pub(crate) fn on_pre_vote(&mut self, from: NodeId, term: Term, last: EntryId) {
         let is_free = term > self.term() || (self.leader().is_none() && self.server.storage.may_vote_for(from));
         if is_free && self.server.may_elect(last) && !self.is_leader_alive() {
-            // This promises nothing, so it waits for no write.
+            // A pre-vote promises nothing, so it need not wait for a write.
             self.server
                 .send_in_term(term, from, Body::PreVoteReply { granted: true });
         } else {
@@ -183,8 +182,8 @@ impl Server {
         self.reply_after_hard_state(from, Body::VoteReply { granted });
     }
 
-    /// Whether this node may vote for a candidate whose log ends with `last`. It votes whatever it knows of its own
-    /// membership, which may be out of date.
+    /// Returns whether this node may vote for a candidate whose log ends with `last`. It ignores its own view of its
+    /// membership, which may be stale.
     fn may_elect(&self, last: EntryId) -> bool {
         self.storage.promises().are_known()
             && self.is_up_to_date(last)
@@ -199,7 +198,7 @@ impl Server {
         mutate!(self, VoteWithoutLogCheck, is_up_to_date => true)
     }
 
-    /// What this node, as a candidate, says of its log: only what its disk can vouch for.
+    /// Returns the last entry that this node advertises as a candidate. Only durable entries count.
     fn last_for_election(&self) -> EntryId {
         mutate!(self, ElectOnUnpersistedLog, self.storage.last_durable() => self.storage.log().last())
     }
@@ -216,8 +215,8 @@ impl Server {
             members.tally(granted, refused) => members.tally_by_wrong_quorum(self.planted, granted, refused))
     }
 
-    /// What a leader appends first. In an empty log it writes down the founders, so that nodes which join later, and
-    /// every snapshot, know them from the log.
+    /// Returns a new leader's first entry. In an empty log it records the initial members, so that nodes that join
+    /// later, and every snapshot, get them from the log.
     fn first_entry(&self) -> Content {
         match self.storage.log().last_index() {
             0 => Content::Configuration(Box::new(self.storage.configuration().clone())),

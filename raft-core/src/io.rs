@@ -1,4 +1,4 @@
-//! What crosses the boundary of the core: inputs in one direction, outputs in the other.
+//! The inputs and outputs of the core.
 
 use crate::configuration::Members;
 use crate::message::Message;
@@ -6,16 +6,16 @@ use crate::types::{Entry, EntryId, HardState, Index, NodeId, Payload, RequestId,
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// Something that has happened outside the core, for [`crate::Raft::handle`].
+/// An external event, passed to [`crate::Raft::handle`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Input {
-    /// A message has arrived. It may be late, repeated or out of order, but not forged.
+    /// A message has arrived. It may be late, duplicated or reordered, but not forged.
     Message(Message),
     /// A client proposes a command. Only a leader accepts it. Gets exactly one [`Answer`].
     Propose {
         /// Identifies the answer.
         id: RequestId,
-        /// The command.
+        /// The command, which is opaque to the core.
         payload: Payload,
     },
     /// A client wants to read the state machine of this node, leader or not (thesis, section 6.4). Gets exactly one
@@ -29,60 +29,60 @@ pub enum Input {
     ChangeMembership {
         /// Identifies the answer.
         id: RequestId,
-        /// The new members. They may have nothing in common with the present ones.
+        /// The new members. They need not overlap with the current ones.
         members: Members,
     },
     /// An operator transfers leadership (thesis, section 3.10). Gets exactly one [`Answer`].
     Transfer {
         /// Identifies the answer.
         id: RequestId,
-        /// The voter that is to lead.
+        /// The voter that should become leader.
         to: NodeId,
     },
-    /// An operator wants this node to stand for election now. Where there are leases, it refuses to if it has heard a
-    /// leader within the shortest election timeout.
+    /// An operator tells this node to campaign now. With leases enabled, it refuses if it has heard from a leader
+    /// within the minimum election timeout.
     Campaign,
     /// This write, and every write before it, is durable.
     Persisted(WriteId),
-    /// This write has failed, because the disk is full or has an error. The node takes no part until
-    /// [`Input::Persisted`] says that this write or a later one is durable after all, with all before it. For that, the
-    /// driver keeps every [`Persist`] that is not durable, and repeats them in order, since a failed sync may have
-    /// dropped any of them. Otherwise, restart the node from what its disk has, or replace it.
+    /// This write failed, because the disk is full or returned an error. The node stops participating until
+    /// [`Input::Persisted`] reports that this write or a later one, and all before it, are durable. To recover, the
+    /// driver keeps every [`Persist`] that is not yet durable and retries them in order, since a failed sync may have
+    /// dropped any of them. Otherwise, restart the node from its disk, or replace it.
     WriteFailed(WriteId),
     /// The state machine has applied every entry up to this index.
     Applied(Index),
-    /// The driver has taken a snapshot of the state machine, because of [`Output::TakeSnapshot`] or for reasons of its
-    /// own.
+    /// The driver has taken a snapshot of the state machine, in response to [`Output::TakeSnapshot`] or on its own
+    /// initiative.
     SnapshotTaken {
         /// The last entry that the state machine had applied.
         index: Index,
         /// The state machine in its own format.
         data: Payload,
     },
-    /// The time of [`crate::Raft::next_deadline`] has come.
+    /// The clock has reached [`crate::Raft::next_deadline`].
     Timeout,
 }
 
-/// Something for the driver to do, from [`crate::Raft::poll_output`].
+/// An action for the driver, returned by [`crate::Raft::poll_output`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
     /// Send this message now. It may get lost.
     Send(Message),
-    /// Make this durable after all earlier writes. Then send the messages in [`Persist::then`], and give
+    /// Make this durable after all earlier writes. Then send the messages in [`Persist::then`] and report
     /// [`Input::Persisted`].
     Persist(Persist),
-    /// Apply this committed entry, and give [`Input::Applied`]. Entries come in order, each once between two restarts.
+    /// Apply this committed entry and report [`Input::Applied`]. Entries come in order, and only once between restarts.
     Apply(Entry),
-    /// Replace the state machine by this snapshot, and give [`Input::Applied`] with its last index. The next entry
-    /// follows it.
+    /// Replace the state machine with this snapshot and report [`Input::Applied`] with its last index. The next entry
+    /// follows that index.
     Restore(Arc<Snapshot>),
-    /// Take a snapshot of the state machine, and give [`Input::SnapshotTaken`] when it is ready. The state machine has
+    /// Take a snapshot of the state machine and report [`Input::SnapshotTaken`] when it is ready. The state machine has
     /// applied [`crate::Config::snapshot_threshold`] entries since the last one.
     TakeSnapshot {
-        /// The last entry that the state machine has applied by now.
+        /// The last entry that the state machine has applied so far.
         index: Index,
     },
-    /// Answer the client or operator that has made this request.
+    /// Answer the client or operator that made this request.
     Answer(Answer),
 }
 
@@ -93,15 +93,15 @@ pub struct Persist {
     pub id: WriteId,
     /// Term and vote, if they changed.
     pub hard_state: Option<HardState>,
-    /// A new snapshot, which replaces the one before.
+    /// A new snapshot, which replaces the previous one.
     pub snapshot: Option<Arc<Snapshot>>,
-    /// Remove the entries from this index on, before the others are appended.
+    /// Remove the entries from this index on, before appending `entries`.
     pub truncate: Option<Index>,
-    /// The log now begins after this entry. Those up to it may be deleted.
+    /// The log now begins after this entry. Entries up to it may be deleted.
     pub start: Option<EntryId>,
-    /// Append these entries. They follow the last one that is left, or `start`.
+    /// Append these entries. They follow the last remaining entry, or `start`.
     pub entries: Vec<Entry>,
-    /// Send these messages once the write is durable: votes, and acknowledgements of what it holds.
+    /// Send these messages once the write is durable: votes, and acknowledgements of its contents.
     pub then: Vec<Message>,
 }
 
@@ -110,15 +110,15 @@ pub struct Persist {
 pub struct Answer {
     /// The id of the request.
     pub id: RequestId,
-    /// How the request has ended.
+    /// How the request ended.
     pub outcome: Outcome,
 }
 
 /// The outcome of a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// The proposal, or the last step of the membership change, is committed. Its entry was in the [`Output::Apply`]
-    /// just before, if this answers a proposal.
+    /// The proposal, or the last step of the membership change, is committed. For a proposal, its entry was in the
+    /// immediately preceding [`Output::Apply`].
     Committed {
         /// The index of the entry.
         index: Index,
@@ -132,44 +132,43 @@ pub enum Outcome {
     },
     /// A later term has begun. Usually, the target of the transfer leads it.
     Transferred,
-    /// The request was refused. It has had no effect and never will; only a transfer that was given up may still
+    /// The request was refused. It has had no effect and never will, except that a timed-out transfer may still
     /// succeed.
     Refused(Refusal),
-    /// This node can no longer see what becomes of the request. Another node may still have the entry and commit it, so
-    /// a retry is safe only in a client session (thesis, section 6.3).
+    /// This node can no longer learn the outcome. Another node may still have the entry and commit it, so a retry is
+    /// safe only in a client session (thesis, section 6.3).
     Unknown,
 }
 
 /// Why a request was refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Refusal {
-    /// This node does not lead.
+    /// This node is not the leader.
     NotLeader {
         /// The leader, if this node knows it.
         leader: Option<NodeId>,
     },
-    /// A leadership transfer is under way.
+    /// A leadership transfer is in progress.
     Transferring,
     /// The command is larger than [`crate::Config::max_entry_bytes`].
     TooLarge,
-    /// [`crate::Config::max_uncommitted_bytes`] bytes wait to be committed.
+    /// The uncommitted entries would exceed [`crate::Config::max_uncommitted_bytes`].
     TooManyUncommitted,
-    /// More than [`crate::Config::max_unapplied`] entries wait to be applied.
+    /// More than [`crate::Config::max_unapplied`] entries are waiting to be applied.
     TooManyUnapplied,
     /// The leader has not committed an entry of its own term yet (Ongaro, raft-dev, 2015).
     NotReady,
     /// An earlier membership change is not complete.
     ChangeInProgress,
-    /// There are no voters among the members, more than [`crate::Configuration::MAX_VOTERS`], or a node that is named
-    /// twice.
+    /// The members include no voters, more than [`crate::Configuration::MAX_VOTERS`], or a duplicate node.
     BadMembers,
-    /// A learner that is to become a voter is more than [`crate::Config::max_promotion_lag`] entries behind.
+    /// A learner to be promoted is more than [`crate::Config::max_promotion_lag`] entries behind.
     NotCaughtUp,
-    /// The target of a leadership transfer is not a voter, or leads already.
+    /// The target of a leadership transfer is not a voter, or is already the leader.
     BadTarget,
     /// The leadership transfer has taken longer than an election timeout.
     TransferTimedOut,
-    /// The leader that this node has asked did not answer.
+    /// The leader did not answer a read that this node forwarded.
     NoAnswer,
     /// A write of this node has failed and is not durable yet.
     StorageFailed,

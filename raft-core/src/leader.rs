@@ -1,8 +1,8 @@
-//! What a server has only while it leads (paper, figure 2: "volatile state on leaders"). All of it begins with an
-//! election and ends when the server steps down, so nothing has to be reset by hand.
+//! Leader-only state (paper, figure 2: "volatile state on leaders"). It is created on election and dropped on stepping
+//! down, so nothing has to be reset by hand.
 //!
-//! What a leader does stands in the modules named after it: `replication`, `commit`, `membership`, `snapshot`, `read`,
-//! `transfer` and `liveness`. Each of their methods borrows the leader and the [`Server`] that it works on.
+//! A leader's behaviour is in the modules `replication`, `commit`, `membership`, `snapshot`, `read`, `transfer` and
+//! `liveness`. Each of their methods borrows the leader and the [`Server`] that it works on.
 
 use crate::io::{Outcome, Refusal};
 use crate::message::{Body, RequestStamp};
@@ -13,7 +13,7 @@ use crate::transfer::Transfer;
 use crate::types::{NodeId, RequestId, Time};
 use alloc::vec::Vec;
 
-/// Whether a leader stays in office after what it has just done.
+/// Whether a node is still the leader after an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use = "a leader whose tenure is over must step down"]
 pub(crate) enum Tenure {
@@ -21,7 +21,7 @@ pub(crate) enum Tenure {
     Over,
 }
 
-/// Most of what a leader does cannot end its tenure, and so returns nothing.
+/// Most leader actions cannot end the tenure, and so return `()`.
 impl From<()> for Tenure {
     fn from((): ()) -> Self {
         Self::Continues
@@ -31,27 +31,27 @@ impl From<()> for Tenure {
 /// The state of a leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {
-    /// What the leader knows of each other member (figure 2: `nextIndex[]` and `matchIndex[]`).
+    /// The replication progress of each other member (figure 2: `nextIndex[]` and `matchIndex[]`).
     pub(crate) peers: Vec<Progress>,
-    /// The rounds of heartbeats by which a quorum confirms that it still leads.
+    /// The heartbeat rounds in which a quorum confirms this node's leadership.
     pub(crate) rounds: Rounds,
     /// The end of the current heartbeat interval.
     pub(crate) tick_deadline: Time,
     /// When the last request arrived; an idle group goes quiet some time after it.
     pub(crate) busy_at: Time,
-    /// Bytes of the entries of its own term that were not handed to the state machine yet.
+    /// The size in bytes of this term's entries that have not been handed to the state machine yet.
     pub(crate) uncommitted_bytes: usize,
-    /// The leadership transfer under way.
+    /// The leadership transfer in progress.
     pub(crate) transfer: Option<Transfer>,
-    /// Whether another node was told to stand for election in this term. It may win at any time, in spite of the
-    /// promises that a lease relies on, so this leader has no lease any more.
+    /// Whether another node was told to campaign in this term. It may win at any time, despite the promises that a
+    /// lease relies on, so this leader no longer has a lease.
     pub(crate) lease_revoked: bool,
-    /// The request for the membership change under way.
+    /// The request for the membership change in progress.
     pub(crate) change: Option<RequestId>,
 }
 
 impl Leader {
-    /// A leader that was elected at `now` and knows nobody yet.
+    /// Creates a leader elected at `now`, with no peers yet.
     pub(crate) fn elected(now: Time) -> Self {
         Self {
             peers: Vec::new(),
@@ -65,8 +65,8 @@ impl Leader {
         }
     }
 
-    /// Answers everybody who still waits for something that only a leader can do. `deposed` says that a later term has
-    /// begun, and `successor` who leads now, if that is known.
+    /// Answers every pending request that only a leader can complete. `deposed` means that a later term has begun, and
+    /// `successor` is the new leader, if known.
     pub(crate) fn step_down(self, server: &mut Server, deposed: bool, successor: Option<NodeId>) {
         if let Some(transfer) = self.transfer {
             let outcome = if deposed {
@@ -93,7 +93,7 @@ impl Leader {
         self.peers.iter().find(|peer| peer.id == id)
     }
 
-    /// The follower that has answered, if the answer belongs to its current session.
+    /// Records a reply and returns the follower's progress, if the reply belongs to its current session.
     pub(crate) fn answering_peer(&mut self, now: Time, from: NodeId, stamp: RequestStamp) -> Option<&mut Progress> {
         let is_current = |peer: &&mut Progress| peer.id == from && peer.session() == stamp.session;
         let peer = self.peers.iter_mut().find(is_current)?;
@@ -101,7 +101,7 @@ impl Leader {
         Some(peer)
     }
 
-    /// The largest value that a quorum has reached: this node has reached `own`, and each peer what `of_peer` says.
+    /// Returns the largest value reached by a quorum, given `own` for this node and `of_peer` for each peer.
     pub(crate) fn reached_by_quorum(&self, server: &Server, own: u64, of_peer: impl Fn(&Progress) -> u64) -> u64 {
         let value = |id| match self.peer(id) {
             Some(peer) => of_peer(peer),

@@ -1,8 +1,8 @@
 //! The Raft consensus algorithm as a pure state machine: no clock, no socket, no thread, no file, no global randomness.
 //!
-//! One sentence is the whole contract: **after each [`Raft::handle`], drain [`Raft::poll_output`] to `None`, and come
-//! back at [`Raft::next_deadline`].** What has happened outside goes in as an [`Input`], with the reading of the node's
-//! clock; what the driver must do comes out as an [`Output`]. The core never blocks and never calls back.
+//! The whole contract is: **after each [`Raft::handle`], drain [`Raft::poll_output`] to `None`, and come back at
+//! [`Raft::next_deadline`].** External events go in as an [`Input`], along with the time on the node's clock. Actions
+//! for the driver come out as an [`Output`]. The core never blocks and never calls back.
 //!
 //! A driver for a cluster of one:
 //!
@@ -35,30 +35,30 @@
 //!
 //! # The path of a message
 //!
-//! [`Raft::handle`] passes a message to the rules for all servers in `raft`, and these to the rule for its kind: in
-//! `election`, `replication`, `snapshot`, `read`, `transfer` or `liveness`. `server` has the state that every role
-//! shares, with the persistent part in `storage`; `leader` has what exists only while a server leads. Both rely on
-//! modules that know no messages: `log`, `writes` (what the disk has), `progress` (what a follower has), `rounds` (who
-//! still confirms the leader), `configuration` and `quorum` (who decides). What is committed leaves by way of `commit`,
-//! and everything else through the outbox, from which [`Raft::poll_output`] takes it.
+//! [`Raft::handle`] applies the rules for all servers, in `raft`, and then dispatches the message to `election`,
+//! `replication`, `snapshot`, `read`, `transfer` or `liveness`. `server` holds the state that every role shares, with
+//! the persistent part in `storage`; `leader` holds leader-only state. Both build on modules that handle no messages:
+//! `log`, `writes` (durability), `progress` (per-follower replication), `rounds` (leadership confirmation), and
+//! `configuration` and `quorum` (membership and majorities). Committed entries leave through `commit`, and everything
+//! else through the outbox, which [`Raft::poll_output`] drains.
 //!
-//! Each guard of the algorithm stands in one place, under the name that the paper gives it:
+//! Each guard of the algorithm is implemented in one place, and named as in the paper:
 //!
 //! | guard | where | source |
 //! |---|---|---|
-//! | the term moves, the vote is forgotten | `Storage::adopt_term` | figure 2 |
-//! | one vote in a term | `Storage::may_vote_for`, `Storage::vote_for` | section 5.2 |
+//! | a new term clears the vote | `Storage::adopt_term` | figure 2 |
+//! | one vote per term | `Storage::may_vote_for`, `Storage::vote_for` | section 5.2 |
 //! | only a candidate with an up-to-date log gets it | `Server::is_up_to_date` | section 5.4.1 |
-//! | nothing is said before it is durable | `Server::reply_after_hard_state`, `Server::acknowledge`, `Writes` | figure 2 |
+//! | nothing is promised before it is durable | `Server::reply_after_hard_state`, `Server::acknowledge`, `Writes` | figure 2 |
 //! | entries are appended where the logs agree | `Server::on_append_entries`, `Log::merge` | section 5.3 |
-//! | only entries of the own term are committed by counting | `Leader::advance_commit`, `Server::may_commit_by_counting` | section 5.4.2 |
+//! | only entries of the current term are committed by counting | `Leader::advance_commit`, `Server::may_commit_by_counting` | section 5.4.2 |
 //! | a follower commits no further than the leader has verified | `Server::learn_commit` | figure 2 |
 //! | `match_index` never decreases | `Progress::accepted` | figure 2 |
 //! | a read waits for a quorum | `Leader::start_round_if_due`, `Rounds` | thesis, section 6.4 |
 //! | a lease counts from when its round began | `Leader::lease_until` | thesis, section 6.4.1 |
-//! | candidates are ignored while a leader is heard | `Raft::ignores`, `Raft::is_leader_alive` | thesis, section 4.2.3 |
+//! | candidates are ignored while a leader is active | `Raft::ignores`, `Raft::is_leader_alive` | thesis, section 4.2.3 |
 //! | the last configuration in the log is in force | `Configurations::active` | thesis, section 4.1 |
-//! | one change at a time, none before a commit in the own term | `Leader::refuses_change` | thesis, chapter 4 |
+//! | one change at a time, none before a commit in the current term | `Leader::refuses_change` | thesis, chapter 4 |
 //! | a joint configuration is left when it is committed | `Leader::configuration_committed` | thesis, section 4.3 |
 //! | the log is compacted only after a durable snapshot | `Storage::compact_if_due` | section 7 |
 //! | a stale snapshot is not installed | `Server::on_install_snapshot` | section 7 |

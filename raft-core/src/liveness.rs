@@ -1,5 +1,5 @@
-//! Time: election timeouts (paper, section 5.2), heartbeats, check-quorum (thesis, section 6.2), and quiescence.
-//! Heartbeats are left out where other messages serve as well, and become rarer where nobody answers.
+//! Timing: election timeouts (paper, section 5.2), heartbeats, check-quorum (thesis, section 6.2), and quiescence.
+//! Heartbeats are skipped when other messages serve the purpose, and back off when a follower does not answer.
 
 use crate::io::Input;
 use crate::leader::{Leader, Tenure};
@@ -10,7 +10,7 @@ use crate::random::Jitter;
 use crate::server::Server;
 use crate::types::{NodeId, Time};
 
-/// When a server stands for election, and whether it believes that a leader is at work.
+/// Tracks when a server should campaign, and whether it believes that a leader is active.
 #[derive(Clone, Debug)]
 pub(crate) struct ElectionTimer {
     pub(crate) jitter: Jitter,
@@ -37,8 +37,8 @@ impl ElectionTimer {
 }
 
 impl Server {
-    /// Draws the next election timeout (section 5.2). A node of lower priority waits longer at first. Its extra delay
-    /// halves with each election that it fails to win, so that a priority never keeps the cluster without a leader.
+    /// Draws the next election timeout (section 5.2). A lower-priority node waits longer at first. Its extra delay
+    /// halves with each election that it fails to win, so priorities never leave the cluster without a leader.
     pub(crate) fn reset_election_timer(&mut self) {
         let (config, timer) = (&self.config, &mut self.timer);
         let (min, max) = (config.election_timeout_min, config.election_timeout_max);
@@ -48,16 +48,16 @@ impl Server {
         timer.deadline = self.now.after(timeout).after(delay);
     }
 
-    /// Whether this node may stand for election: it is a voter, and knows everything that it has promised. A voter that
-    /// its own log leaves out may stand until that configuration is committed as far as it knows, because it may be the
-    /// only one whose log is good enough to win and to commit its removal (thesis, section 4.2.2). It does not count
-    /// its own vote then.
+    /// Returns whether this node may campaign: it is a voter and remembers all its promises. A voter that its own log
+    /// removes may campaign until it knows that configuration to be committed, because it may be the only node whose
+    /// log is good enough to win and commit the removal (thesis, section 4.2.2). It does not count its own vote in that
+    /// case.
     pub(crate) fn may_campaign(&self) -> bool {
         let is_voter = self.storage.may_be_voter(self.config.id, self.committed.index);
         mutate!(self, LearnerCampaigns, is_voter => true) && self.storage.promises().are_known()
     }
 
-    /// Whether a leader was heard within the last `timeout`.
+    /// Returns whether this node has heard from a leader within the last `timeout`.
     fn has_heard_leader_within(&self, timeout: u64) -> bool {
         self.timer
             .leader_heard
@@ -66,8 +66,8 @@ impl Server {
 }
 
 impl Raft {
-    /// When to give [`Input::Timeout`], unless there is another input before. `None` if only another input can change
-    /// anything.
+    /// Returns when the driver should pass [`Input::Timeout`], unless another input comes first. Returns `None` if no
+    /// timer is running.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Time> {
         let server = &self.server;
@@ -82,7 +82,7 @@ impl Raft {
         earlier(server.reads.deadline(), of_role)
     }
 
-    /// Does what is due by now.
+    /// Fires the timers that are due.
     pub(crate) fn check_timers(&mut self) {
         if self.server.storage.has_failed() {
             return;
@@ -98,7 +98,7 @@ impl Raft {
         }
     }
 
-    /// A leader of the current term has sent a message.
+    /// Records a message from the leader of the current term.
     pub(crate) fn hear_leader(&mut self, leader: NodeId) {
         assert!(
             !matches!(self.role, RoleState::Leader(_)),
@@ -110,8 +110,8 @@ impl Raft {
         self.server.timer.leader_heard = Some(self.server.now);
     }
 
-    /// Who leads, as far as this node knows. A node without an election timer may not have noticed that its leader is
-    /// gone, so what it heard long ago does not count.
+    /// Returns the leader, if known. A node without an election timer may not have noticed that its leader is gone, so
+    /// a leader last heard from long ago does not count.
     pub(crate) fn known_leader(&self) -> Option<NodeId> {
         let server = &self.server;
         let is_current = server.timer.quiet
@@ -120,8 +120,7 @@ impl Raft {
         self.leader().filter(|_| is_current)
     }
 
-    /// Whether this node believes that a leader is at work: it leads, or has heard a leader within the shortest
-    /// election timeout.
+    /// Returns whether this node is the leader, or has heard from one within the minimum election timeout.
     pub(crate) fn is_leader_alive(&self) -> bool {
         let timeout = self.server.config.election_timeout_min;
         let is_heard = self.server.has_heard_leader_within(timeout);
@@ -131,16 +130,16 @@ impl Raft {
             || is_missed
     }
 
-    /// Thesis, section 4.2.3: while a leader is at work, requests for votes are ignored, except from a candidate that
-    /// the leader itself has told to stand. So removed servers cannot disturb the others, and leases hold.
+    /// Thesis, section 4.2.3: while a leader is active, vote requests are ignored, unless the leader itself told the
+    /// candidate to campaign. This keeps removed servers from disrupting the others, and makes leases safe.
     pub(crate) fn ignores(&self, body: &Body) -> bool {
         let is_uncalled = matches!(body, Body::RequestVote { transfer: false, .. });
         mutate!(self.server, IgnoreHigherTermInReply, false => body.is_reply())
             || is_uncalled && self.server.config.check_quorum && self.is_leader_alive()
     }
 
-    /// A quiet group wakes up at every input that is not part of falling quiet. A leader then sends heartbeats at once,
-    /// and the others wait for them.
+    /// Wakes a quiet group on any input that is not part of quiescing. A leader then sends heartbeats immediately, and
+    /// the others wait for them.
     pub(crate) fn wake_for(&mut self, input: &Input) {
         mutate!(self.server, TimerResetByTraffic, () => self.reset_timer_for(input));
         let (is_idle, is_request) = match input {
@@ -166,7 +165,7 @@ impl Raft {
         }
     }
 
-    /// A follower falls quiet with its leader if it has everything.
+    /// Quiesces a follower along with its leader, if its whole log is committed.
     pub(crate) fn follow_into_quiet(&mut self, quiesce: bool) {
         let has_all = self.server.committed.index == self.server.storage.log().last_index();
         self.server.timer.quiet = quiesce && has_all && matches!(self.role, RoleState::Follower { .. });
@@ -174,7 +173,7 @@ impl Raft {
 }
 
 impl Leader {
-    /// A leader with followers acts once in each heartbeat interval, for all of them.
+    /// Returns the next deadline. A leader with followers ticks once per heartbeat interval, for all of them.
     fn deadline(&self) -> Option<Time> {
         let tick = (!self.peers.is_empty()).then_some(self.tick_deadline);
         let transfer = self.transfer.as_ref().map(|transfer| transfer.deadline);
@@ -193,7 +192,7 @@ impl Leader {
         tenure
     }
 
-    /// A heartbeat interval has passed.
+    /// Handles the end of a heartbeat interval.
     fn tick(&mut self, server: &mut Server) -> Tenure {
         self.tick_deadline = server.now.after(server.config.heartbeat_interval);
         let needs_quorum = mutate!(server, NoCheckQuorum, server.config.check_quorum => false);
@@ -216,9 +215,9 @@ impl Leader {
         server.now < Time(heard).after(server.config.election_timeout_max)
     }
 
-    /// Section 5.2: heartbeats keep the others from starting elections. A follower that got another message lately
-    /// needs none. A heartbeat that falls due within a quarter of the interval is sent now; any other waits for the
-    /// next tick.
+    /// Section 5.2: heartbeats keep the others from starting elections. A follower that was recently sent another
+    /// message needs none. A heartbeat due within a quarter of the interval is sent now; the rest wait for the next
+    /// tick.
     fn send_due_heartbeats(&mut self, server: &mut Server) {
         let (interval, max) = (server.config.heartbeat_interval, server.config.max_heartbeat_interval());
         let soon = server.now.after(interval / 4);
@@ -235,8 +234,7 @@ impl Leader {
             .for_each(|peer| server.send_heartbeat(peer, false));
     }
 
-    /// A group goes quiet when there was no request for long enough, every member has the whole log, and all of them
-    /// answer.
+    /// A group quiesces when it has been idle long enough and every member is responsive and has the whole log.
     fn may_go_quiet(&self, server: &Server) -> bool {
         let last_index = server.storage.log().last_index();
         let is_idle = |after| server.now >= self.busy_at.after(after);
@@ -250,13 +248,13 @@ impl Leader {
             && mutate!(server, QuietWithLaggards, self.peers.iter().all(is_settled) => self.peers.iter().any(is_settled))
     }
 
-    /// Ends the silence of a quiet group. Nobody was asked to answer meanwhile, so nobody is missed.
+    /// Wakes a quiet group. No follower was expected to answer meanwhile, so all count as recently heard from.
     fn wake(&mut self, server: &mut Server) -> Tenure {
         self.peers.iter_mut().for_each(|peer| peer.answered(server.now));
         self.announce(server)
     }
 
-    /// Begins a heartbeat interval with a heartbeat to everybody.
+    /// Starts a heartbeat interval by sending a heartbeat to every peer.
     pub(crate) fn announce(&mut self, server: &mut Server) -> Tenure {
         let tenure = self.tick(server);
         if tenure == Tenure::Continues {

@@ -1,12 +1,12 @@
-//! The log in memory (paper, figure 2 and section 5.3). It knows neither the disk, which is the concern of `writes`,
-//! nor who leads.
+//! The in-memory log (paper, figure 2 and section 5.3). It knows nothing about leadership or the disk, which `writes`
+//! tracks.
 
 use crate::bugs::Planted;
 use crate::types::{Content, Entry, EntryId, Index, Term};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-/// The entries after `start` up to `last_index`, without gaps and with terms that never decrease. Those before were
+/// The entries after `start` up to `last_index`, without gaps and with non-decreasing terms. Earlier entries have been
 /// compacted.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Log {
@@ -17,7 +17,7 @@ pub struct Log {
     planted: Planted,
 }
 
-/// What [`Log::merge`] has changed.
+/// The changes made by [`Log::merge`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Merged {
     /// The first entry that was removed because it conflicted.
@@ -60,8 +60,8 @@ impl Log {
         self.start.index + self.entries.len() as Index
     }
 
-    /// The term of the entry at `index`, which may be the start. `None` for entries that are compacted or not there
-    /// yet.
+    /// Returns the term of the entry at `index`, which may be the start. Returns `None` if it is compacted or past the
+    /// end.
     #[must_use]
     pub fn term(&self, index: Index) -> Option<Term> {
         if index == self.start.index {
@@ -83,7 +83,7 @@ impl Log {
     /// The entries from index `from` to the end.
     ///
     /// # Panics
-    /// When the entry at `from` was compacted.
+    /// If the entry at `from` was compacted.
     pub fn from(&self, from: Index) -> impl ExactSizeIterator<Item = &Entry> {
         let at = self
             .position(from)
@@ -91,8 +91,8 @@ impl Log {
         self.entries.range(at.min(self.entries.len())..)
     }
 
-    /// The entries from `from` on that fit into one message, and how many bytes they have: at most `max_entries`
-    /// entries and `max_bytes` bytes, but always the first entry, however large it is.
+    /// Returns the entries starting at `from` that fit into one message, and their size in bytes. The batch has at most
+    /// `max_entries` entries and `max_bytes` bytes, but always includes the first entry, however large.
     pub(crate) fn batch(&self, from: Index, max_entries: usize, max_bytes: usize) -> (Vec<Entry>, usize) {
         let entries = self.from(from);
         let mut batch = Vec::with_capacity(entries.len().min(max_entries));
@@ -108,13 +108,13 @@ impl Log {
         (batch, bytes)
     }
 
-    /// Index and term of the entry at `index`, which is there.
+    /// Returns the id of the entry at `index`, which must exist.
     pub(crate) fn id(&self, index: Index) -> EntryId {
         let term = self.term(index).expect("the entry is in the log");
         EntryId { term, index }
     }
 
-    /// Index and term of the last entry, by which voters compare logs (paper, section 5.4.1).
+    /// Returns the id of the last entry, which voters use to compare logs (paper, section 5.4.1).
     #[must_use]
     pub fn last(&self) -> EntryId {
         self.id(self.last_index())
@@ -134,9 +134,9 @@ impl Log {
         self.entries.push_back(entry);
     }
 
-    /// Takes over a leader's `entries`, which follow the entry at `prev_index`, up to which the logs agree. Entries
-    /// that are there already stay as they are. A conflicting entry is removed with all that follow it (paper, section
-    /// 5.3; figure 2, AppendEntries 3 and 4).
+    /// Merges a leader's `entries`, which follow `prev_index`; the logs must agree up to there. Entries already present
+    /// are left alone. A conflicting entry is removed along with all that follow it (paper, section 5.3; figure 2,
+    /// AppendEntries 3 and 4).
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
         debug_assert!(
             entries.first().is_none_or(|first| first.index == prev_index + 1),
@@ -171,7 +171,7 @@ impl Log {
         self.entries.truncate(at);
     }
 
-    /// The planted bug `AppendWithoutTruncate`: the entries behind the conflicting one stay.
+    /// The planted bug `AppendWithoutTruncate`: keeps the entries after the conflicting one.
     #[cfg(feature = "bugs")]
     fn replace(&mut self, entry: Entry) {
         let at = self.position(entry.index).expect("the conflicting entry is there");
@@ -194,9 +194,9 @@ impl Log {
         self.start = start;
     }
 
-    /// The last entry, at or before `index`, whose term is at most `term`. Behind it this log cannot agree with a log
-    /// that has an entry of `term` at `index`. Both sides of a refused `AppendEntries` use this, so that each round
-    /// trip skips whole terms (paper, end of section 5.3). Never an entry before the start.
+    /// Returns the last entry at or before `index` whose term is at most `term`, but never one before the start. Past
+    /// that entry, this log cannot agree with a log that has an entry of `term` at `index`. Both sides of a rejected
+    /// `AppendEntries` use this, so that each round trip skips whole terms (paper, end of section 5.3).
     #[must_use]
     pub fn agreement_bound(&self, EntryId { term, index }: EntryId) -> EntryId {
         let end = index.min(self.last_index()).saturating_sub(self.start.index) as usize;

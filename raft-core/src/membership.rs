@@ -1,5 +1,5 @@
-//! Membership changes (thesis, chapter 4): by joint consensus, or in one step where one voter is added or removed. A
-//! configuration is in force as soon as it is in the log.
+//! Membership changes (thesis, chapter 4): by joint consensus, or in one step if a single voter is added or removed. A
+//! configuration takes effect as soon as it is in the log.
 
 use crate::configuration::Members;
 use crate::io::{Outcome, Refusal};
@@ -37,8 +37,8 @@ impl Leader {
         }
     }
 
-    /// The active configuration may be committed now. If it is joint, the leader goes on to the next one. If not, the
-    /// change is complete, and a leader that is no longer a voter steps down (section 4.2.2).
+    /// Acts on the active configuration if it is now committed. If it is joint, the leader appends the next one.
+    /// Otherwise the change is complete, and a leader that is no longer a voter steps down (section 4.2.2).
     pub(crate) fn configuration_committed(&mut self, server: &mut Server) -> Tenure {
         let (index, active) = (server.storage.configuration_index(), server.storage.configuration());
         if index > server.committed.index {
@@ -59,20 +59,20 @@ impl Leader {
         if is_voter {
             return Tenure::Continues;
         }
-        // The others learn at once what is committed, and then elect one of them.
+        // Send the others the commit index right away. They then elect a new leader.
         self.broadcast_heartbeat(server);
         Tenure::Over
     }
 
-    /// Begins to replicate to the members that the leader does not know yet.
+    /// Starts replicating to members that the leader does not track yet.
     pub(crate) fn follow_new_members(&mut self, server: &mut Server) {
         let is_new = |id: &NodeId| *id != server.config.id && self.peer(*id).is_none();
         let new: alloc::vec::Vec<NodeId> = server.storage.configuration().members().filter(is_new).collect();
         self.peers.extend(new.into_iter().map(|id| server.new_session(id)));
     }
 
-    /// Forgets the nodes that are no longer members, once they have the entry that says so: a node that never hears of
-    /// its removal stands for election again and again. (A later leader does not know them.)
+    /// Stops tracking removed nodes once they have the entry that removes them. A node that never learns of its removal
+    /// would campaign forever. (A later leader does not track them.)
     pub(crate) fn forget_former_members(&mut self, server: &Server) {
         let (index, active) = (server.storage.configuration_index(), server.storage.configuration());
         if index <= server.committed.index {
@@ -88,8 +88,8 @@ impl Server {
         self.storage.configuration_index() <= self.committed.index && !self.storage.configuration().is_joint()
     }
 
-    /// Begins a replication session with a follower. The first probe holds the leader's last entry, which is there from
-    /// the start of its term.
+    /// Starts a replication session with a follower. The first probe carries the leader's last entry; a leader has one
+    /// from the start of its term.
     pub(crate) fn new_session(&mut self, follower: NodeId) -> Progress {
         self.stamp.session += 1;
         let next_index = self.storage.log().last_index();

@@ -26,7 +26,7 @@ pub struct Message {
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(tag = "kind", rename_all = "kebab-case"))]
 pub enum Body {
-    /// Asks for the promise of a vote, which changes nothing at the receiver (thesis, section 9.6).
+    /// Asks whether the receiver would grant a vote, without changing its state (thesis, section 9.6).
     PreVote {
         /// The last entry of the sender's log.
         last: EntryId,
@@ -40,13 +40,13 @@ pub enum Body {
     RequestVote {
         /// The last entry of the sender's log.
         last: EntryId,
-        /// Whether the leader itself has asked for this election. Then voters need not wait until they miss it (thesis,
+        /// Whether the leader itself requested this election, so that voters need not wait for it to time out (thesis,
         /// section 4.2.3).
         transfer: bool,
     },
     /// The answer to [`Body::RequestVote`].
     VoteReply {
-        /// Whether the receiver has given its vote.
+        /// Whether the vote was granted.
         granted: bool,
     },
     /// `AppendEntries` (paper, section 5.3).
@@ -57,9 +57,9 @@ pub enum Body {
         entries: Vec<Entry>,
         /// The leader's commit index.
         commit: Index,
-        /// Whether the group goes quiet, without heartbeats until something happens.
+        /// Whether the group quiesces, pausing heartbeats until something happens.
         quiesce: bool,
-        /// The receiver puts the same stamp on its reply.
+        /// The stamp that the receiver echoes in its reply.
         stamp: RequestStamp,
     },
     /// The receiver has the entries, or the whole snapshot.
@@ -71,11 +71,11 @@ pub enum Body {
         /// The stamp of the request.
         stamp: RequestStamp,
     },
-    /// The receiver has no such entry as `prev`, or the request was of an old term.
+    /// The receiver's log does not contain `prev`, or the request was from an old term.
     AppendRejected {
         /// The index of `prev` in the request.
         prev_index: Index,
-        /// The receiver's log cannot agree with the leader's behind this entry.
+        /// The receiver's log cannot agree with the leader's after this entry.
         hint: EntryId,
         /// Whether the receiver has lost entries that it had acknowledged.
         lost: bool,
@@ -84,7 +84,7 @@ pub enum Body {
     },
     /// `InstallSnapshot` (paper, section 7), with one chunk of the snapshot.
     InstallSnapshot {
-        /// The last entry that the snapshot stands for.
+        /// The last entry that the snapshot covers.
         last: EntryId,
         /// The members as of that entry.
         configuration: Box<Configuration>,
@@ -95,15 +95,15 @@ pub enum Body {
         /// The bytes from `offset` on.
         #[cfg_attr(feature = "serde", serde(with = "crate::bytes"))]
         chunk: Payload,
-        /// The receiver puts the same stamp on its reply.
+        /// The stamp that the receiver echoes in its reply.
         stamp: RequestStamp,
     },
     /// The answer to [`Body::InstallSnapshot`] while parts of the snapshot are missing. [`Body::AppendAccepted`]
     /// answers the last chunk.
     SnapshotProgress {
-        /// The last entry that the snapshot stands for.
+        /// The last entry that the snapshot covers.
         last: EntryId,
-        /// How many bytes the receiver has, from the beginning on.
+        /// The length of the prefix received so far, in bytes.
         received: u64,
         /// The stamp of the request.
         stamp: RequestStamp,
@@ -112,24 +112,24 @@ pub enum Body {
     TimeoutNow,
     /// A follower asks the leader for a read index (thesis, section 6.4).
     ReadIndex {
-        /// The follower's number for the read.
+        /// The follower's id for the read.
         read: u64,
     },
     /// The answer to [`Body::ReadIndex`].
     ReadIndexReply {
-        /// The follower's number for the read.
+        /// The follower's id for the read.
         read: u64,
         /// The entry that the follower must have applied before it reads. `None` if the receiver does not lead.
         index: Option<Index>,
     },
 }
 
-/// Two numbers on a leader's request, by which it recognises the reply.
+/// Two numbers that a leader puts on a request in order to recognise the reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct RequestStamp {
-    /// The latest round of heartbeats. A quorum that has answered a round confirms that the leader still led when it
-    /// began (thesis, section 6.4).
+    /// The latest heartbeat round. A quorum that acknowledges a round confirms that the sender was still leader when
+    /// the round began (thesis, section 6.4).
     pub round: u64,
     /// The replication session with this follower. See [`Progress::session`](crate::Progress::session).
     pub session: u64,

@@ -1,5 +1,5 @@
-//! What a leader knows of one follower (paper, figure 2: `nextIndex` and `matchIndex`), how fast it may send to it, and
-//! how often it must.
+//! A leader's state for one follower (paper, figure 2: `nextIndex` and `matchIndex`), including flow control and
+//! heartbeat timing.
 
 use crate::bugs::Planted;
 use crate::config::Config;
@@ -16,7 +16,7 @@ use core::hash::{Hash, Hasher};
 pub enum ProgressState {
     /// The leader does not know where the logs agree. It sends one message with entries at a time.
     Probe {
-        /// Whether the message was sent and has no answer yet.
+        /// Whether a probe is awaiting its reply.
         sent: bool,
     },
     /// The logs agree up to `next_index - 1`, or will once the messages in flight arrive. The leader sends without
@@ -24,16 +24,16 @@ pub enum ProgressState {
     Replicate,
     /// The leader has compacted entries that the follower needs, and sends a snapshot.
     Snapshot {
-        /// The last entry that the snapshot stands for.
+        /// The last entry that the snapshot covers.
         last: EntryId,
-        /// How many bytes the follower has confirmed, from the beginning on.
+        /// The length of the prefix that the follower has acknowledged, in bytes.
         received: u64,
-        /// How many bytes were sent, from the beginning on.
+        /// The length of the prefix sent so far, in bytes.
         sent: u64,
     },
 }
 
-/// How much may be in flight to one follower.
+/// The limits on in-flight data for one follower.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
     pub(crate) messages: usize,
@@ -44,7 +44,7 @@ pub(crate) struct Window {
 /// [`ProgressState::Replicate`].
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// The follower.
+    /// The id of the follower.
     pub id: NodeId,
     session: u64,
     match_index: Index,
@@ -52,19 +52,19 @@ pub struct Progress {
     state: ProgressState,
     /// The snapshot that the follower is receiving.
     snapshot: Option<Arc<Snapshot>>,
-    /// The follower may have forgotten what it promised, so its acknowledgements count for nothing. This holds for the
-    /// rest of the session, since acknowledgements from before may still arrive.
+    /// The follower may have forgotten its promises, so its acknowledgements do not count. This lasts for the rest of
+    /// the session, since older acknowledgements may still arrive.
     pub(crate) amnesia: bool,
-    /// The last index and the bytes of each message with entries that has no answer yet, oldest first.
+    /// The last index and size in bytes of each unacknowledged message with entries, oldest first.
     inflight: VecDeque<(Index, usize)>,
     inflight_bytes: usize,
     /// The latest round of heartbeats that the follower has answered.
     pub(crate) round: u64,
-    /// When the follower answered last, or else when the session began.
+    /// When the follower last answered, or else when the session began.
     pub(crate) heard: Time,
     /// When the leader sent its last message to the follower.
     pub(crate) sent_at: Time,
-    /// How many heartbeats were sent since the follower answered last.
+    /// The number of heartbeats sent since the follower last answered.
     unanswered: u32,
     /// How many heartbeat intervals have passed without progress while something was in flight.
     stalled: u8,
@@ -72,11 +72,10 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// After how many heartbeat intervals without progress the messages in flight are considered lost.
+    /// The number of heartbeat intervals without progress after which in-flight messages are considered lost.
     const MAX_STALLED: u8 = 3;
 
-    /// The view of a leader that has just begun to replicate to the follower, with the entry at `next_index` (paper,
-    /// section 5.3).
+    /// Creates the state for a new session, which starts by probing at `next_index` (paper, section 5.3).
     pub(crate) fn new(id: NodeId, session: u64, next_index: Index, now: Time, planted: Planted) -> Self {
         assert!(next_index > 0, "the first entry has index 1");
         Self {
@@ -98,9 +97,9 @@ impl Progress {
         }
     }
 
-    /// The number of the replication session. A leader begins a new one with a node that joins, also if it was a member
-    /// before, and with a node that has lost its disk. Answers name the session that they belong to, and those of
-    /// earlier ones do not count.
+    /// Returns the number of the replication session. A leader starts a new session when a node joins, even if it was a
+    /// member before, and when a node has lost its disk. Replies carry their session, and replies from earlier sessions
+    /// are ignored.
     #[must_use]
     pub fn session(&self) -> u64 {
         self.session
@@ -113,7 +112,7 @@ impl Progress {
         self.match_index
     }
 
-    /// As [`match_index`](Self::match_index), but 0 for a follower whose acknowledgements do not count.
+    /// Like [`match_index`](Self::match_index), but 0 for a follower whose acknowledgements do not count.
     pub(crate) fn vouched_for(&self) -> Index {
         if self.amnesia { 0 } else { self.match_index }
     }
@@ -124,13 +123,13 @@ impl Progress {
         self.next_index
     }
 
-    /// How the leader brings the follower up to date at present.
+    /// Returns the current replication mode.
     #[must_use]
     pub fn state(&self) -> ProgressState {
         self.state
     }
 
-    /// How many messages with entries are in flight, and how many bytes of entries they hold.
+    /// Returns the number of in-flight messages with entries, and the size of those entries in bytes.
     #[must_use]
     pub fn in_flight(&self) -> (usize, usize) {
         (self.inflight.len(), self.inflight_bytes)
@@ -149,7 +148,7 @@ impl Progress {
         is_open && self.next_index <= last_index
     }
 
-    /// A message with entries up to `last_sent`, which have so many `bytes`, was sent.
+    /// Records that a message was sent with `bytes` bytes of entries, up to `last_sent`.
     pub(crate) fn sent(&mut self, last_sent: Index, bytes: usize) {
         match &mut self.state {
             ProgressState::Probe { sent } => *sent = true,
@@ -162,19 +161,19 @@ impl Progress {
         }
     }
 
-    /// The follower has answered a request of this session.
+    /// Records that the follower has answered a request of this session.
     pub(crate) fn answered(&mut self, now: Time) {
         self.heard = now;
         mutate!(self, BackoffNotCleared, self.unanswered = 0 => ());
     }
 
-    /// The follower has the leader's log up to `match_index`. Returns whether that is news.
+    /// Records that the follower has the leader's log up to `match_index`. Returns whether the match index advanced.
     pub(crate) fn accepted(&mut self, match_index: Index) -> bool {
         let progressed = match_index > self.match_index;
         self.match_index = mutate!(self, MatchRegress, self.match_index.max(match_index) => match_index);
         match &mut self.state {
-            // An answer to a heartbeat, which starts from `match_index`, says nothing about the entries before
-            // `next_index`. But the follower is there, so the leader probes again.
+            // A reply to a heartbeat, which starts from `match_index`, says nothing about the entries before
+            // `next_index`. But it shows that the follower is alive, so probe again.
             ProgressState::Probe { sent } if match_index + 1 < self.next_index => *sent = false,
             ProgressState::Probe { .. } => self.enter(ProgressState::Replicate),
             ProgressState::Replicate => {
@@ -196,9 +195,9 @@ impl Progress {
         progressed
     }
 
-    /// The follower has refused the entries after `prev_index`, and the logs can agree up to `bound` at most. A refusal
-    /// is out of date, and changes nothing, if the entries were acknowledged meanwhile or the leader already probes
-    /// further back.
+    /// Records that the follower rejected the entries after `prev_index`, and that the logs agree at most up to
+    /// `bound`. A rejection is stale, and ignored, if the entries have since been acknowledged or the leader is already
+    /// probing further back.
     pub(crate) fn rejected(&mut self, prev_index: Index, bound: Index) {
         let is_stale = match self.state {
             ProgressState::Probe { .. } => prev_index <= self.match_index || prev_index >= self.next_index,
@@ -212,7 +211,7 @@ impl Progress {
         }
     }
 
-    /// The follower needs a snapshot. It gets this one, unless it is receiving one already.
+    /// Starts sending `snapshot`, unless the follower is already receiving one.
     pub(crate) fn start_snapshot(&mut self, snapshot: &Arc<Snapshot>) {
         if self.snapshot.is_none() {
             self.enter(ProgressState::Snapshot {
@@ -224,7 +223,7 @@ impl Progress {
         }
     }
 
-    /// The follower needs no snapshot. If it is receiving one, it gets entries again instead.
+    /// Abandons any snapshot transfer, which the follower no longer needs, and goes back to sending entries.
     pub(crate) fn leave_snapshot(&mut self) {
         if matches!(self.state, ProgressState::Snapshot { .. }) {
             mutate!(self, SnapshotAckLost, self.probe_from(self.match_index + 1) => ());
@@ -236,15 +235,15 @@ impl Progress {
         self.snapshot.as_ref()
     }
 
-    /// The bytes of the snapshot up to `bytes` were sent.
+    /// Records that the first `bytes` bytes of the snapshot were sent.
     pub(crate) fn snapshot_sent(&mut self, bytes: u64) {
         if let ProgressState::Snapshot { sent, .. } = &mut self.state {
             *sent = bytes;
         }
     }
 
-    /// The follower has all bytes of the snapshot that ends with `of`, up to `bytes`. If that is less than before, it
-    /// has crashed meanwhile or the answer is late; the leader sends the rest again in either case.
+    /// Records that the follower has the first `bytes` bytes of the snapshot that ends at `of`. If that is less than
+    /// before, the follower has crashed or the reply is late. Either way, the leader resends the rest.
     pub(crate) fn snapshot_received(&mut self, of: EntryId, bytes: u64) {
         if let ProgressState::Snapshot { last, received, sent } = &mut self.state
             && *last == of
@@ -256,12 +255,12 @@ impl Progress {
         }
     }
 
-    /// A heartbeat was sent.
+    /// Records that a heartbeat was sent.
     pub(crate) fn heartbeat_sent(&mut self) {
         self.unanswered = self.unanswered.saturating_add(1);
     }
 
-    /// A heartbeat interval has passed. What has been in flight for too long is sent again.
+    /// Handles the end of a heartbeat interval. Anything that has been in flight for too long will be resent.
     pub(crate) fn tick(&mut self) {
         let is_waiting = !self.inflight.is_empty() || matches!(self.state, ProgressState::Snapshot { .. });
         self.stalled = if is_waiting { self.stalled + 1 } else { 0 };
@@ -285,8 +284,8 @@ impl Progress {
             .after(mutate!(self, HeartbeatBackoffUncapped, bounded => pause))
     }
 
-    /// See `same`. Rounds matter where the leader `confirms` reads or a lease by them, unanswered heartbeats where they
-    /// become rarer.
+    /// See `same`. Rounds matter only if the leader `confirms` reads or a lease with them, and unanswered heartbeats
+    /// only if heartbeats back off.
     pub(crate) fn distinguish<H: Hasher>(&self, config: &Config, now: Time, confirms: bool, state: &mut H) {
         let Self {
             id,
@@ -323,7 +322,7 @@ impl Progress {
         self.next_index = mutate!(self, StaleNackRewinds, next_index.max(self.match_index + 1) => next_index);
     }
 
-    /// Every change of state forgets what is in flight.
+    /// Changes state, which always clears the record of in-flight messages.
     fn enter(&mut self, state: ProgressState) {
         self.state = state;
         self.snapshot = None;

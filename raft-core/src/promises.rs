@@ -1,32 +1,34 @@
-//! What a server may have forgotten of its promises, because its storage has failed. One rule holds for all cases: a
-//! node that cannot be sure of what it promised makes no promises, and says so in its [`Status`](crate::Status).
+//! Promises that a server may have forgotten because its storage failed. One rule covers all cases: a node that cannot
+//! be sure of what it promised makes no promises, and reports this in its [`Status`](crate::Status).
 //!
-//! *A failed write* ([`Input::WriteFailed`](crate::Input::WriteFailed)). Until the driver has made it durable after
-//! all, the node behaves as if it were cut off: it ignores messages, its timers are stopped, and a leader steps down.
-//! Being cut off is always safe, and so is coming back: no message that waited for the write has left, and all that is
-//! in memory is still to be written, in order.
+//! *A failed write* ([`Input::WriteFailed`](crate::Input::WriteFailed)). Until the driver manages to make it durable,
+//! the node behaves as if partitioned: it ignores messages, its timers stop, and a leader steps down. Being partitioned
+//! is always safe, and so is coming back: no message that depended on the write has been sent, and everything in memory
+//! will still be written, in order.
 //!
-//! *Lost entries* ([`DurableState::fence`](crate::DurableState::fence)), while term and vote are intact. The node
-//! refuses every vote until its log agrees with a leader's up to the fence and is durable that far; the fence lies at
-//! or behind everything that the node has ever acknowledged. What is left of the log does not count before a leader has
-//! confirmed it, however long it is: it may be an older version, whose entries were replaced by those that are lost.
-//! Why this is enough: without the vote of this node, whoever is elected has a majority of others, and each such
-//! majority shares a node other than this one with every majority that has committed an entry. So every leader of a
-//! later term has every committed entry, as in section 5.4.3 of the paper, and leaders of earlier terms are refused,
-//! because the term is intact. What the node takes over up to the fence is therefore all that its acknowledgements may
-//! have committed, and from then on its vote protects that as well as before. Meanwhile it acknowledges what it
-//! receives, since that is durable. It tells the leader of the loss (`lost`), and the leader then forgets what the node
-//! had acknowledged. The distinction between entries that a crash has torn and entries that were lost after they had
-//! been durable is also the heart of Alagappan and others, *Protocol-Aware Recovery for Consensus-Based Storage* (FAST
-//! 2018).
+//! *Lost entries* ([`DurableState::fence`](crate::DurableState::fence)), with term and vote intact. The fence is at or
+//! after every index that the node has ever acknowledged. The node refuses to vote until its log agrees with a leader's
+//! up to the fence and is durable that far. The surviving log, however long, does not count until a leader has
+//! confirmed it: it may be an older version, whose entries the lost ones had replaced.
 //!
-//! *Amnesia* ([`DurableState::amnesia`](crate::DurableState::amnesia)). A node that may have forgotten its term or its
-//! vote cannot be made safe again by copying a log. It may have voted in a term that no reachable node has heard of,
-//! and that vote may still be on its way; or it may have left the term of the leader that it hears now. (Viewstamped
-//! Replication's recovery without disks fails for this reason: Michael and others, *Recovering Shared Objects Without
-//! Stable Storage*, DISC 2017.) So it never votes again, and its acknowledgements are marked, so that they count
-//! neither for commitment nor as a confirmation of the leader. It receives the log like a learner, and can serve
-//! follower reads, until it is replaced under a new id.
+//! This is sufficient because any leader elected without this node's vote has a majority of other nodes, and that
+//! majority intersects every majority that committed an entry in some node other than this one. So every leader of a
+//! later term has every committed entry, as in section 5.4.3 of the paper, and leaders of earlier terms are rejected
+//! because the term is intact. The entries that the node receives up to the fence therefore include everything its
+//! acknowledgements may have committed, and from then on its vote protects them as before.
+//!
+//! Meanwhile the node acknowledges the entries it receives, since they are durable. It reports the loss (`lost`), and
+//! the leader then discards its earlier acknowledgements. The distinction between entries torn by a crash and entries
+//! lost after they were durable is also central to Alagappan et al., *Protocol-Aware Recovery for Consensus-Based
+//! Storage* (FAST 2018).
+//!
+//! *Amnesia* ([`DurableState::amnesia`](crate::DurableState::amnesia)). A node that may have forgotten its term or vote
+//! cannot be made safe again by copying a log. It may have voted in a term that no reachable node has heard of, and
+//! that vote may still be in flight; or it may already have left the term of the leader it now hears from. (Viewstamped
+//! Replication's diskless recovery fails for this reason: Michael et al., *Recovering Shared Objects Without Stable
+//! Storage*, DISC 2017.) So it never votes again, and its acknowledgements are marked so that they neither commit
+//! entries nor confirm leadership. It receives the log like a learner, and can serve follower reads, until it is
+//! replaced under a new id.
 
 use crate::message::RequestStamp;
 use crate::types::Index;
@@ -43,7 +45,7 @@ pub(crate) struct Promises {
 }
 
 impl Promises {
-    /// Those of a node that starts with everything up to `snapshot`, which is committed.
+    /// Creates the state of a node that starts with the committed entries up to `snapshot`.
     pub(crate) fn restore(fence: Option<Index>, amnesia: bool, snapshot: Index) -> Self {
         Self {
             fence,
@@ -52,7 +54,7 @@ impl Promises {
         }
     }
 
-    /// Whether the node still knows everything that it has promised. If not, it neither votes nor stands for election.
+    /// Returns whether the node remembers all its promises. If not, it neither votes nor campaigns.
     pub(crate) fn are_known(&self) -> bool {
         self.fence.is_none() && !self.amnesia
     }
@@ -65,19 +67,19 @@ impl Promises {
         self.amnesia
     }
 
-    /// The stamp to put on the reply to a request. A node with amnesia confirms nobody's leadership, so it names no
+    /// Returns the stamp for the reply to a request. A node with amnesia must not confirm leadership, so it clears the
     /// round.
     pub(crate) fn echo(&self, stamp: RequestStamp) -> RequestStamp {
         let round = if self.amnesia { 0 } else { stamp.round };
         RequestStamp { round, ..stamp }
     }
 
-    /// The log agrees with a leader's up to `index`.
+    /// Records that the log agrees with a leader's up to `index`.
     pub(crate) fn confirm(&mut self, index: Index) {
         self.confirmed = self.confirmed.max(index);
     }
 
-    /// The entries behind `last` were removed from the log.
+    /// Records that the entries after `last` were removed from the log.
     pub(crate) fn truncated(&mut self, last: Index) {
         self.confirmed = self.confirmed.min(last);
     }

@@ -1,8 +1,8 @@
-//! Majorities, as pure functions that know no messages (paper, sections 5.2 and 5.3).
+//! Majority arithmetic, as pure functions (paper, sections 5.2 and 5.3).
 
 use crate::types::Index;
 
-/// How many of `voters` make a majority.
+/// Returns the size of a majority of `voters`.
 #[must_use]
 pub fn majority(voters: usize) -> usize {
     voters / 2 + 1
@@ -28,14 +28,14 @@ pub fn reached(acknowledged: &mut [Index], quorum: usize) -> Index {
 pub enum Vote {
     /// A majority has granted its votes.
     Won,
-    /// So many voters have refused that no majority is left.
+    /// Too many voters have refused for a majority to be possible.
     Lost,
-    /// The votes that are still to come decide.
+    /// The result depends on the outstanding votes.
     Pending,
 }
 
 impl Vote {
-    /// The state of an election that needs both sets of voters: won in both, lost in either.
+    /// Combines the results for two sets of voters: the election is won if won in both, and lost if lost in either.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         match (self, other) {
@@ -46,8 +46,8 @@ impl Vote {
     }
 }
 
-/// Counts an election among `voters`, of whom `granted` voted for the candidate and `refused` did not. `quorum` of them
-/// decide.
+/// Tallies an election among `voters`, of whom `granted` voted for the candidate and `refused` did not. Winning takes
+/// `quorum` votes.
 #[must_use]
 pub fn tally(voters: usize, quorum: usize, granted: usize, refused: usize) -> Vote {
     if granted >= quorum {

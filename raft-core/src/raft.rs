@@ -1,5 +1,5 @@
-//! The way in and the way out of the core, and the rules for all servers (paper, figure 2). The rules for each kind of
-//! message are in the modules of their names.
+//! The entry points of the core, and the rules for all servers (paper, figure 2). The rules for each kind of message
+//! are in their own modules.
 
 #[cfg(feature = "bugs")]
 use crate::bugs::Memory;
@@ -29,11 +29,11 @@ pub enum Role {
     Leader,
 }
 
-/// A role with the state that exists only in it.
+/// A role and its role-specific state.
 #[derive(Clone, Debug)]
 pub(crate) enum RoleState {
     Follower {
-        /// Who leads the current term, if that is known.
+        /// The leader of the current term, if known.
         leader: Option<NodeId>,
     },
     PreCandidate(Votes),
@@ -43,11 +43,11 @@ pub(crate) enum RoleState {
 
 /// A Raft server as a pure state machine.
 ///
-/// Its methods are of four kinds. **Input**: [`handle`](Self::handle) takes what has happened, and the reading of the
-/// node's clock. If that clock goes back, time stands still for the core. **Output**: after each input, or after
-/// several at the same moment, call [`poll_output`](Self::poll_output) until it returns `None`. Proposals that were
-/// handled together share messages and a write. **Time**: when the clock reaches
-/// [`next_deadline`](Self::next_deadline), give [`Input::Timeout`]. All other methods only read.
+/// It has four kinds of methods. **Input**: [`handle`](Self::handle) takes an event and the time on the node's clock.
+/// If that clock goes backwards, time stands still for the core. **Output**: after each input, or after several
+/// simultaneous ones, call [`poll_output`](Self::poll_output) until it returns `None`. Proposals that were handled
+/// together share messages and a write. **Time**: when the clock reaches [`next_deadline`](Self::next_deadline), pass
+/// [`Input::Timeout`]. All other methods are accessors, apart from [`reseed`](Self::reseed).
 #[derive(Clone, Debug)]
 pub struct Raft {
     pub(crate) role: RoleState,
@@ -57,15 +57,15 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Starts from what the disk kept. A server that has never run starts from [`DurableState::default`]. Whatever its
-    /// role was before, it is a follower now, and knows only the entries of its snapshot to be committed. The driver's
-    /// state machine starts from the same snapshot.
+    /// Starts a server from its durable state, or from [`DurableState::default`] if it has never run. It always starts
+    /// as a follower, and knows only the entries in its snapshot to be committed. The driver's state machine starts
+    /// from the same snapshot.
     ///
     /// # Errors
-    /// When `config` is not valid (see [`Config::validate`]).
+    /// If `config` is invalid (see [`Config::validate`]).
     ///
     /// # Panics
-    /// When `durable` breaks its own rules: indexes with gaps, or terms that decrease or exceed the current term.
+    /// If `durable` violates its invariants: indexes with gaps, or terms that decrease or exceed the current term.
     pub fn restore(config: Config, durable: DurableState, now: Time) -> Result<Self, ConfigError> {
         Self::restore_planted(config, durable, now, Planted::default())
     }
@@ -85,7 +85,7 @@ impl Raft {
         })
     }
 
-    /// Takes in one input at `now` on the node's clock. Then fetch what it leads to with
+    /// Processes one input at `now` on the node's clock. Fetch the resulting outputs with
     /// [`poll_output`](Self::poll_output).
     pub fn handle(&mut self, now: Time, input: Input) {
         self.server.now = self.server.now.max(now);
@@ -118,8 +118,7 @@ impl Raft {
         self.check_timers();
     }
 
-    /// The next thing for the driver to do, or `None` when there is nothing left. Call it until then after each
-    /// [`handle`](Self::handle).
+    /// Returns the next action for the driver. After each [`handle`](Self::handle), call this until it returns `None`.
     pub fn poll_output(&mut self) -> Option<Output> {
         let server = &mut self.server;
         if let Some(output) = server.outbox.pop_front() {
@@ -207,8 +206,7 @@ impl Raft {
         }
     }
 
-    /// Becomes a follower in `term`, which is the current one or later. What the server had in its former role ends
-    /// here.
+    /// Becomes a follower in `term`, which is the current term or a later one. Drops the state of the previous role.
     pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
         let is_deposed = term > self.term();
         self.server.storage.adopt_term(term);
@@ -220,7 +218,7 @@ impl Raft {
         }
     }
 
-    /// Lets the leader act, if this server is one, and has it step down if that has ended its tenure.
+    /// Runs `act` if this server is the leader, and steps down if that ends its tenure.
     pub(crate) fn lead<T: Into<Tenure>>(&mut self, act: impl FnOnce(&mut Leader, &mut Server) -> T) {
         if let RoleState::Leader(leader) = &mut self.role
             && act(leader, &mut self.server).into() == Tenure::Over
@@ -229,7 +227,7 @@ impl Raft {
         }
     }
 
-    /// Passes the request `id` to the leader that this server is, or refuses it.
+    /// Runs `request` if this server is the leader, and refuses `id` otherwise.
     fn ask_leader(&mut self, id: RequestId, request: impl FnOnce(&mut Leader, &mut Server)) {
         if let RoleState::Leader(leader) = &mut self.role {
             return request(leader, &mut self.server);
@@ -238,10 +236,10 @@ impl Raft {
         self.server.refuse(id, Refusal::NotLeader { leader });
     }
 
-    /// The write `id` is durable, with all before it.
+    /// Handles the completion of write `id` and all earlier writes.
     fn persisted(&mut self, id: WriteId) {
         if self.server.storage.written(id) {
-            // The node was cut off by a failed write. Its leader gets time to be heard.
+            // The node was cut off by a failed write. Give it time to hear from its leader.
             self.server.reset_election_timer();
         }
         self.count_own_vote_if_durable();
@@ -249,8 +247,8 @@ impl Raft {
         mutate!(self.server, SingleVoterNeverCommits, self.lead(Leader::advance_commit) => ());
     }
 
-    /// The write `id` has failed. From here on the node is as if it were cut off (see `promises`): the messages that it
-    /// was about to send are dropped, and what is to be written and applied stays.
+    /// Handles the failure of write `id`. The node now behaves as if partitioned (see `promises`): queued messages are
+    /// dropped, while pending writes and entries to apply are kept.
     fn write_failed(&mut self, id: WriteId) {
         self.server.storage.write_failed(id);
         self.become_follower(self.term(), None);
@@ -259,7 +257,7 @@ impl Raft {
         self.server.refuse_reads(Refusal::StorageFailed);
     }
 
-    /// The state machine has applied all entries up to `index`.
+    /// Records that the state machine has applied all entries up to `index`.
     fn applied(&mut self, index: Index) {
         let bytes = self.server.applied(index);
         self.lead(|leader, _| leader.no_longer_uncommitted(bytes));
@@ -267,8 +265,8 @@ impl Raft {
 }
 
 impl Server {
-    /// While a write has failed, refuses requests and ignores everything else but the disk and the state machine.
-    /// Returns whether the `input` is dealt with.
+    /// After a failed write, refuses requests and ignores all other inputs except those from the disk and the state
+    /// machine. Returns whether `input` was consumed.
     fn is_cut_off_from(&mut self, input: &Input) -> bool {
         if !self.storage.has_failed() {
             return false;
@@ -286,11 +284,10 @@ impl Server {
         true
     }
 
-    /// Tells the sender of a request from an earlier term the current term. A reply from an earlier term needs no
-    /// answer.
+    /// Answers a request from an earlier term with the current term. A reply from an earlier term needs no answer.
     ///
-    /// The sender may lead the current term by now, with rounds and sessions of the same numbers. So that it does not
-    /// take this for an answer to one of those, the refusal of entries carries no stamp.
+    /// The sender may be leading the current term by now, with the same round and session numbers. The rejection
+    /// carries no stamp, so that it cannot be mistaken for a reply to one of those.
     fn answer_stale(&mut self, from: NodeId, request: &Body) {
         let rejection = |prev_index| Body::AppendRejected {
             prev_index,

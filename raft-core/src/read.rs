@@ -12,30 +12,30 @@ use crate::types::{Index, NodeId, RequestId, Time};
 use alloc::collections::VecDeque;
 use core::hash::{Hash, Hasher};
 
-/// The reads of this node's clients that do not depend on whether it leads.
+/// Pending reads from this node's clients that outlive a change of role.
 #[derive(Clone, Debug)]
 pub(crate) struct Reads {
     /// Confirmed reads, each with the index that must be applied first. Indexes never decrease.
     confirmed: VecDeque<(Index, RequestId)>,
-    /// Reads that were passed on to a leader, oldest first.
+    /// Reads forwarded to a leader, oldest first.
     forwarded: VecDeque<Forwarded>,
-    /// The number of the latest read that was passed on.
+    /// The number of the latest forwarded read.
     last_forwarded: u64,
 }
 
-/// A read that was passed on to a leader.
+/// A read that was forwarded to a leader.
 #[derive(Clone, Copy, Debug)]
 struct Forwarded {
-    /// The number by which the leader's answer names it.
+    /// The number that identifies the read in the leader's reply.
     read: u64,
     id: RequestId,
-    /// When it is refused if no answer has come.
+    /// When the read is refused if no reply has arrived.
     deadline: Time,
 }
 
 impl Reads {
-    /// No reads. Those that are passed on are numbered from after `number`, which is drawn at each start, so that a
-    /// late answer to an earlier incarnation is not mistaken for one to this.
+    /// Creates an empty queue. Forwarded reads are numbered starting after `number`, which is random at each start, so
+    /// that a late reply to an earlier incarnation is not mistaken for a current one.
     pub(crate) fn named_after(number: u64) -> Self {
         Self {
             confirmed: VecDeque::new(),
@@ -44,28 +44,28 @@ impl Reads {
         }
     }
 
-    /// How many reads have no answer yet.
+    /// Returns the number of unanswered reads.
     pub(crate) fn pending(&self) -> usize {
         self.confirmed.len() + self.forwarded.len()
     }
 
-    /// The read `id` may be answered once `index` is applied.
+    /// Records that read `id` may be answered once `index` is applied.
     pub(crate) fn confirm(&mut self, index: Index, id: RequestId) {
         let at = self.confirmed.partition_point(|(earlier, _)| *earlier <= index);
         self.confirmed.insert(at, (index, id));
     }
 
-    /// The next read that can be answered when `applied` is, with the index that it needs.
+    /// Returns the next read whose read index is at most `applied`, along with that index.
     fn next_readable(&mut self, applied: Index) -> Option<(Index, RequestId)> {
         self.confirmed.pop_front_if(|(index, _)| *index <= applied)
     }
 
-    /// When the oldest read that was passed on is to be given up.
+    /// Returns when the oldest forwarded read times out.
     pub(crate) fn deadline(&self) -> Option<Time> {
         self.forwarded.front().map(|forwarded| forwarded.deadline)
     }
 
-    /// Notes that a read is passed on, and returns its number.
+    /// Records a forwarded read and returns its number.
     fn forward(&mut self, id: RequestId, deadline: Time) -> u64 {
         self.last_forwarded = self.last_forwarded.wrapping_add(1);
         self.forwarded.push_back(Forwarded {
@@ -76,7 +76,7 @@ impl Reads {
         self.last_forwarded
     }
 
-    /// The request behind a read that the leader has answered, if it still waits.
+    /// Removes a forwarded read and returns its request id, if it is still pending.
     fn take_forwarded(&mut self, read: u64) -> Option<RequestId> {
         let at = self.forwarded.iter().position(|forwarded| forwarded.read == read)?;
         self.forwarded.remove(at).map(|forwarded| forwarded.id)
@@ -99,7 +99,7 @@ impl Reads {
 }
 
 impl Raft {
-    /// A client of this node wants to read.
+    /// Handles a read from one of this node's clients.
     pub(crate) fn read(&mut self, id: RequestId) {
         if let RoleState::Leader(leader) = &mut self.role {
             return leader.read(&mut self.server, id);
@@ -115,7 +115,7 @@ impl Raft {
         }
     }
 
-    /// Another node asks for a client of its own.
+    /// Handles a read forwarded by another node.
     pub(crate) fn on_read_index(&mut self, from: NodeId, read: u64) {
         match &mut self.role {
             RoleState::Leader(leader) => leader.confirm_read(&mut self.server, Reader::Node { id: from, read }),
@@ -126,7 +126,7 @@ impl Raft {
         }
     }
 
-    /// Until when this node, as a leader, may answer reads without asking anybody. `None` if it has no lease.
+    /// Returns the time until which this leader may serve reads locally, or `None` if it has no lease.
     #[must_use]
     pub fn lease_until(&self) -> Option<Time> {
         match &self.role {
@@ -158,7 +158,7 @@ impl Leader {
         mutate!(server, ReadIndexWithoutTermCommit, server.has_committed_in_term() => true)
     }
 
-    /// Begins a round for the reads that wait for one.
+    /// Starts a round if reads are waiting for one.
     pub(crate) fn start_round_if_due(&mut self, server: &mut Server) {
         if self.rounds.is_due() && Self::may_confirm_reads(server) {
             self.begin_round(server);
@@ -173,7 +173,7 @@ impl Leader {
         self.rounds.begin(server.stamp.round, server.now);
     }
 
-    /// A follower has answered a request that carried the number `round`, whatever its answer was.
+    /// Records that a follower has replied, positively or not, to a request stamped with `round`.
     pub(crate) fn round_answered(&mut self, server: &mut Server, from: NodeId, round: u64) {
         let peer = self.peers.iter_mut().find(|peer| peer.id == from);
         if let Some(peer) = peer.filter(|peer| peer.round < round) {
@@ -201,8 +201,8 @@ impl Leader {
         self.start_round_if_due(server);
     }
 
-    /// The end of the lease (section 6.4.1). It counts from when the latest round *began* that a quorum has answered:
-    /// the members of that quorum promised to elect nobody for a while from when they answered, which was later.
+    /// Returns the end of the lease (section 6.4.1). It is measured from the *start* of the latest round that a quorum
+    /// has acknowledged. Each member's promise not to elect another leader runs from its reply, which came later.
     fn lease_until(&self, server: &Server) -> Option<Time> {
         let config = &server.config;
         let duration = mutate!(server, LeaseIgnoresDrift,
@@ -213,7 +213,7 @@ impl Leader {
 }
 
 impl Server {
-    /// The leader has answered a read that this node had passed on. `index` is `None` if it does not lead any more.
+    /// Handles the reply to a forwarded read. `index` is `None` if the sender is no longer the leader.
     pub(crate) fn on_read_index_reply(&mut self, read: u64, index: Option<Index>) {
         let Some(id) = self.reads.take_forwarded(read) else {
             return;
@@ -227,7 +227,7 @@ impl Server {
         }
     }
 
-    /// Answers the confirmed reads for which the state machine has applied enough.
+    /// Answers the confirmed reads whose read index has been applied.
     pub(crate) fn answer_reads(&mut self) {
         let applied = mutate!(self, ReadBeforeApplied, self.committed.applied => self.committed.index);
         while let Some((index, id)) = self.reads.next_readable(applied) {
@@ -235,7 +235,7 @@ impl Server {
         }
     }
 
-    /// Refuses the reads that were passed on to a leader who does not answer.
+    /// Refuses forwarded reads that have timed out.
     pub(crate) fn give_up_forwarded_reads(&mut self) {
         let now = self.now;
         while let Some(read) = self.reads.forwarded.pop_front_if(|read| read.deadline <= now) {
@@ -243,7 +243,7 @@ impl Server {
         }
     }
 
-    /// Refuses every read that has no answer.
+    /// Refuses every pending read.
     pub(crate) fn refuse_reads(&mut self, refusal: Refusal) {
         while let Some(read) = self.reads.forwarded.pop_front() {
             self.refuse(read.id, refusal);

@@ -39,8 +39,8 @@ impl Leader {
         server.storage.append(content)
     }
 
-    /// Sends each follower the entries that it may get now. This is done when the driver has fetched all other outputs,
-    /// so that everything proposed until then shares messages.
+    /// Sends each follower as many entries as flow control allows. This runs after the driver has fetched all other
+    /// outputs, so that everything proposed until then is batched.
     pub(crate) fn send_appends(&mut self, server: &mut Server) {
         let last_index = server.storage.log().last_index();
         let window = Window {
@@ -95,14 +95,15 @@ impl Leader {
         let Some(peer) = self.answering_peer(server.now, from, stamp) else {
             return;
         };
-        // The follower's entry at the hint may be of another term. Then it has lost the leader's entry there, too.
+        // The follower's entry at the hint may be from a different term, in which case it has lost the leader's entry
+        // there too.
         if lost && peer.match_index() > hint.index.min(bound) {
             *peer = server.new_session(from);
         } else {
             mutate!(server, NackAdvancesMatch, () => _ = peer.accepted(hint.index));
             peer.rejected(prev_index, mutate!(server, NackHintLastIndex, bound => hint.index));
         }
-        // A refusal of the entries still confirms that this node leads.
+        // A rejection still confirms this node's leadership.
         self.round_answered(server, from, stamp.round);
     }
 }
@@ -169,8 +170,8 @@ impl Server {
         mutate!(self, SkipPrevTermCheck, term == Some(prev.term) => term.is_some())
     }
 
-    /// Takes over `entries`, which follow the one at `prev_index`, up to which the logs agree. Returns up to where they
-    /// agree now.
+    /// Merges `entries`, which follow `prev_index`; the logs must agree up to there. Returns the index up to which they
+    /// now agree.
     pub(crate) fn take_over(&mut self, prev_index: Index, entries: Vec<Entry>) -> Index {
         let verified = prev_index + entries.len() as Index;
         if let Some(from) = self.storage.merge(prev_index, entries).truncated {
@@ -186,7 +187,7 @@ impl Server {
         self.commit(leader_commit.min(verified));
     }
 
-    /// Refuses entries whose predecessor `prev` is not in the log.
+    /// Rejects entries whose predecessor `prev` is not in the log.
     pub(crate) fn reject_entries(&mut self, from: NodeId, prev: EntryId, stamp: RequestStamp) {
         let log = self.storage.log();
         let body = Body::AppendRejected {

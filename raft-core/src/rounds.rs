@@ -1,7 +1,6 @@
-//! Rounds of heartbeats by which a leader learns that it still leads (thesis, section 6.4): a quorum that answers a
-//! round has elected nobody else until then. A read is confirmed by a round that began after the read had arrived. The
-//! same rounds carry the lease, because for a while after a round began, those who answered it elect nobody else
-//! (section 6.4.1).
+//! Heartbeat rounds that confirm leadership (thesis, section 6.4): a quorum that acknowledges a round has not yet
+//! elected another leader. A read is confirmed by a round that began after the read arrived. The same rounds extend the
+//! lease, because nodes that acknowledge a round elect no other leader for a while after it began (section 6.4.1).
 
 use crate::config::Config;
 use crate::same::ago;
@@ -10,12 +9,12 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-/// Who has asked a leader for a read.
+/// The origin of a read request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub(crate) enum Reader {
     /// A client of the leader.
     Client(RequestId),
-    /// Another node, on behalf of a client of its own.
+    /// Another node, on behalf of one of its clients.
     Node { id: NodeId, read: u64 },
 }
 
@@ -25,9 +24,9 @@ pub(crate) enum Reader {
 pub(crate) struct Rounds {
     /// The rounds that no quorum has answered yet, oldest first, and when each began.
     begun: VecDeque<(u64, Time)>,
-    /// When the latest round began that a quorum has answered.
+    /// The start time of the latest round that a quorum has acknowledged.
     pub(crate) confirmed_at: Option<Time>,
-    /// The reads that are in no round yet.
+    /// The reads not yet assigned to a round.
     waiting: Vec<Reader>,
     /// The reads in the round `confirming_round`.
     confirming: Vec<Reader>,
@@ -37,19 +36,19 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    /// How many rounds are remembered that no quorum has answered. Older ones could no longer extend the lease.
+    /// The maximum number of unacknowledged rounds to remember. Older ones could no longer extend the lease.
     const MAX_BEGUN: usize = 64;
 
     pub(crate) fn arrived(&mut self, reader: Reader) {
         self.waiting.push(reader);
     }
 
-    /// Whether there are reads that need a new round, and none is confirming reads.
+    /// Returns whether reads are waiting for a new round and no round is currently confirming reads.
     pub(crate) fn is_due(&self) -> bool {
         self.confirming.is_empty() && !self.waiting.is_empty()
     }
 
-    /// A round begins; from now on every request of the leader carries its number.
+    /// Starts a round. From now on, every request from the leader carries its number.
     pub(crate) fn begin(&mut self, round: u64, now: Time) {
         if self.begun.len() == Self::MAX_BEGUN {
             self.begun.pop_front();
@@ -57,7 +56,7 @@ impl Rounds {
         self.begun.push_back((round, now));
     }
 
-    /// The reads that wait are to be confirmed by `round`, which has just begun, when the commit index is `commit`.
+    /// Assigns the waiting reads to `round`, which has just begun with commit index `commit`.
     pub(crate) fn join(&mut self, round: u64, commit: Index) {
         debug_assert!(self.is_due(), "one round at a time");
         self.confirming_round = round;
@@ -65,8 +64,8 @@ impl Rounds {
         core::mem::swap(&mut self.confirming, &mut self.waiting);
     }
 
-    /// A quorum has answered `round` or a later one. Returns the reads that this confirms, and the index that the state
-    /// machine must have applied before it is read for them.
+    /// Records that a quorum has acknowledged `round` or a later one. Returns the reads that this confirms, and the
+    /// index that must be applied before they are served.
     pub(crate) fn answered(&mut self, round: u64) -> (Vec<Reader>, Index) {
         while let Some((_, began)) = self.begun.pop_front_if(|(number, _)| *number <= round) {
             self.confirmed_at = Some(began);
@@ -100,12 +99,12 @@ impl Rounds {
         }
     }
 
-    /// How many reads are not confirmed.
+    /// Returns the number of unconfirmed reads.
     pub(crate) fn pending(&self) -> usize {
         self.waiting.len() + self.confirming.len()
     }
 
-    /// The reads that are not confirmed, oldest first.
+    /// Returns the unconfirmed reads, oldest first.
     pub(crate) fn into_unconfirmed(self) -> impl Iterator<Item = Reader> {
         self.confirming.into_iter().chain(self.waiting)
     }

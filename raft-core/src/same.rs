@@ -1,14 +1,13 @@
-//! When two servers are the same: for a search through all that may happen to a cluster, which goes on from each state
-//! once.
+//! State equivalence, for an exhaustive search that expands each state of a cluster only once.
 //!
-//! `Hash` of a [`Raft`] covers what the server may ever act on, and nothing else. Left out are
-//! - the time: only how long ago something was counts, and only where a setting makes the server look at that;
-//! - the draws of election timeouts, since a timer may end at any moment of such a search;
-//! - the names of writes: they are told apart by their order;
-//! - in which order votes came.
+//! The `Hash` of a [`Raft`] covers exactly the state that can affect the server's behaviour. It omits:
+//! - absolute time: only elapsed time counts, and only if a setting makes the server use it;
+//! - the random election timeouts, since a timer may fire at any moment in such a search;
+//! - write ids, since writes are distinguished by their order;
+//! - the order in which votes arrived.
 //!
-//! Each `distinguish` takes its structure apart field by field, so a new field does not compile before somebody has
-//! decided whether it matters.
+//! Each `distinguish` destructures its type exhaustively, so a new field does not compile until someone decides whether
+//! it matters.
 
 use crate::config::Config;
 use crate::leader::Leader;
@@ -18,8 +17,8 @@ use crate::server::Server;
 use crate::types::Time;
 use core::hash::{Hash, Hasher};
 
-/// Of servers with equal settings and a drained outbox, those with equal hashes deal alike with all inputs to come, if
-/// the clock of a server stands still between its deadlines, or goes on by the shortest election timeout at least.
+/// Servers with equal settings, drained outboxes and equal hashes react identically to all future inputs, provided that
+/// between deadlines a server's clock either stands still or advances by at least the minimum election timeout.
 impl Hash for Raft {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.server.distinguish(state);
@@ -107,7 +106,7 @@ impl Leader {
     }
 }
 
-/// How long ago something was.
+/// Returns the nanoseconds elapsed since `then`, saturating at zero.
 pub(crate) fn ago(now: Time, then: Time) -> u64 {
     now.0.saturating_sub(then.0)
 }
@@ -140,7 +139,7 @@ mod tests {
         state.finish()
     }
 
-    /// One of five nodes that started then and stands for election in this term.
+    /// Returns one of five nodes, started at time `started` and campaigning in `term`.
     fn candidate(started: u64, term: u64) -> Raft {
         let mut config = Config::new(NodeId(1), (1..=5).map(NodeId).collect(), 7);
         config.pre_vote = false;
@@ -152,7 +151,7 @@ mod tests {
         raft
     }
 
-    /// Gives an input, at the deadline if it is a timeout, and has all writes done.
+    /// Handles an input, at the deadline if it is a timeout, and completes all writes.
     fn handle(raft: &mut Raft, input: Input) {
         let now = match input {
             Input::Timeout => raft.next_deadline().expect("a voter has a timer"),

@@ -1,5 +1,4 @@
-//! What a server has in every role (paper, figure 2), and how it speaks: to other servers, to its clients and to its
-//! disk.
+//! The state that all roles share (paper, figure 2), and a server's output to other servers, clients and its disk.
 
 use crate::bugs::Planted;
 use crate::commit::Committed;
@@ -27,17 +26,17 @@ pub(crate) struct Server {
     pub(crate) timer: ElectionTimer,
     /// Reads of this node's own clients.
     pub(crate) reads: Reads,
-    /// The highest round and session so far. Both are counted on from one leadership of this node to the next.
+    /// The highest round and session so far. Both keep increasing across this node's terms as leader.
     pub(crate) stamp: RequestStamp,
-    /// What the driver has not fetched yet.
+    /// Outputs that the driver has not fetched yet.
     pub(crate) outbox: VecDeque<Output>,
     pub(crate) planted: Planted,
 }
 
 impl Server {
-    /// Starts from what the disk kept.
+    /// Creates a server from its durable state.
     pub(crate) fn restore(config: Config, durable: DurableState, now: Time, planted: Planted) -> Self {
-        // A voter that has run before may have heard of a leader just before it stopped, and promised to wait for it.
+        // A voter that has run before may have heard from a leader just before it stopped, and promised to wait for it.
         let leader_heard = (config.check_quorum && durable.hard_state.term > 0).then_some(now);
         let mut jitter = Jitter::new(config.seed);
         let reads = Reads::named_after(jitter.between(0, u64::MAX));
@@ -73,19 +72,19 @@ impl Server {
         self.send_in_term(self.term(), to, body);
     }
 
-    /// Sends a message that names another term than the current one, as pre-votes do.
+    /// Sends a message with an explicit term. Pre-votes use a different term from the current one.
     pub(crate) fn send_in_term(&mut self, term: Term, to: NodeId, body: Body) {
         let from = self.config.id;
         self.outbox.push_back(Output::Send(Message { from, to, term, body }));
     }
 
-    /// Replies once term and vote are durable: now, if they are.
+    /// Replies as soon as term and vote are durable, which may be immediately.
     pub(crate) fn reply_after_hard_state(&mut self, to: NodeId, body: Body) {
         let is_durable = mutate!(self, TermVoteNotPersisted, self.storage.is_hard_state_durable() => true);
         self.send_once(is_durable, to, body);
     }
 
-    /// Acknowledges the leader's log up to `match_index` once that is durable, and the term in which it is said.
+    /// Acknowledges the leader's log up to `match_index`, once those entries and the current term are durable.
     pub(crate) fn acknowledge(&mut self, to: NodeId, match_index: Index, stamp: RequestStamp) {
         let match_index = mutate!(self, AckLastIndex, match_index => self.storage.log().last_index());
         let is_durable = mutate!(self, AckBeforePersist,
@@ -99,7 +98,7 @@ impl Server {
         self.send_once(is_durable, to, body);
     }
 
-    /// Sends now if what the message says `is_durable`. Otherwise the message waits for the next write.
+    /// Sends the message now if the state it reports `is_durable`, and after the next write otherwise.
     fn send_once(&mut self, is_durable: bool, to: NodeId, body: Body) {
         if is_durable {
             return self.send(to, body);
@@ -108,13 +107,13 @@ impl Server {
         self.storage.send_after_write(Message { from, to, term, body });
     }
 
-    /// Sends to a follower, and notes when, since any message serves as a heartbeat.
+    /// Sends to a follower and records the time, since any message serves as a heartbeat.
     pub(crate) fn send_to_peer(&mut self, peer: &mut Progress, body: Body) {
         peer.sent_at = self.now;
         self.send(peer.id, body);
     }
 
-    /// What a leader puts on a request to this follower, to recognise the answer by.
+    /// Returns the stamp for a request to this follower, which identifies the reply.
     pub(crate) fn stamp_for(&self, peer: &Progress) -> RequestStamp {
         RequestStamp {
             round: self.stamp.round,

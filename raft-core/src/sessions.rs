@@ -1,5 +1,5 @@
-//! Client sessions, by which a command takes effect exactly once (thesis, section 6.3). The table belongs to the state
-//! machine and not to the core: it changes only when entries are applied, and every snapshot must contain it.
+//! Client sessions, which make a command take effect exactly once (thesis, section 6.3). The table belongs to the state
+//! machine, not the core: it changes only when entries are applied, and every snapshot must contain it.
 //!
 //! A client numbers its operations. The table keeps the response to the latest one, so that a command that was proposed
 //! twice takes effect once and gets the same response both times.
@@ -28,7 +28,7 @@ pub type SessionId = u64;
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Sessions<R> {
     sessions: BTreeMap<SessionId, Session<R>>,
-    /// A session is forgotten when more entries than this have not used it.
+    /// A session expires once it has been unused for more than this many entries.
     lifetime: Option<u64>,
 }
 
@@ -49,16 +49,16 @@ pub enum Admission<'a, R> {
     New,
     /// The command was applied before. Change nothing, and answer with this response.
     Repeated(&'a R),
-    /// The client has gone on to a later operation. Change nothing; nobody waits for an answer.
+    /// The client has moved on to a later operation. Change nothing; no answer is expected.
     Stale,
-    /// The session was never opened, or it is forgotten. Refuse the command and change nothing, since it may have been
+    /// The session was never opened, or has expired. Refuse the command and change nothing, since it may have been
     /// applied before.
     Unknown,
 }
 
 impl<R> Sessions<R> {
-    /// An empty table. [`expire`](Self::expire) forgets sessions that `lifetime` entries have not used; `None` keeps
-    /// them for ever.
+    /// Creates an empty table. [`expire`](Self::expire) removes sessions unused for more than `lifetime` entries;
+    /// `None` keeps them forever.
     #[must_use]
     pub fn new(lifetime: Option<u64>) -> Self {
         Self {
@@ -67,7 +67,7 @@ impl<R> Sessions<R> {
         }
     }
 
-    /// Opens a session at the entry at `index`, unless it is open already.
+    /// Opens a session at log position `index`, unless it is already open.
     pub fn open(&mut self, id: SessionId, index: Index) {
         self.sessions.entry(id).or_insert(Session {
             used: index,
@@ -76,7 +76,7 @@ impl<R> Sessions<R> {
         });
     }
 
-    /// What to do with the operation number `sequence`, at least 1, which the entry at `index` holds.
+    /// Decides how to handle operation number `sequence` (at least 1), from the entry at `index`.
     pub fn admit(&mut self, id: SessionId, sequence: u64, index: Index) -> Admission<'_, R> {
         let Some(session) = self.sessions.get_mut(&id) else {
             return Admission::Unknown;
@@ -89,7 +89,7 @@ impl<R> Sessions<R> {
         }
     }
 
-    /// Keeps the response to an operation that was applied. Returns the response that it replaces.
+    /// Records the response to an applied operation. Returns the response that it replaces.
     pub fn record(&mut self, id: SessionId, sequence: u64, response: R, index: Index) -> Option<R> {
         let session = self.sessions.get_mut(&id)?;
         debug_assert!(sequence > session.sequence, "an operation is applied once");
@@ -97,8 +97,7 @@ impl<R> Sessions<R> {
         session.response.replace(response)
     }
 
-    /// Forgets the sessions whose lifetime is over at the entry at `index`. Every replica must call this at the same
-    /// entries.
+    /// Removes the sessions that have expired as of `index`. Every replica must call this at the same entries.
     pub fn expire(&mut self, index: Index) {
         if let Some(lifetime) = self.lifetime {
             self.sessions

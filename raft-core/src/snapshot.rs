@@ -12,7 +12,7 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// A snapshot that is being received, as far as it has arrived.
+/// A partially received snapshot.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Incoming {
     last: EntryId,
@@ -22,7 +22,7 @@ pub(crate) struct Incoming {
 }
 
 impl Incoming {
-    /// A snapshot of `total` bytes of which nothing has arrived yet.
+    /// Prepares to receive a snapshot of `total` bytes.
     pub(crate) fn expected(last: EntryId, configuration: Configuration, total: u64) -> Self {
         Self {
             last,
@@ -32,17 +32,17 @@ impl Incoming {
         }
     }
 
-    /// How many bytes have arrived, from the beginning on.
+    /// Returns the length of the prefix received so far, in bytes.
     pub(crate) fn received(&self) -> u64 {
         self.bytes.len() as u64
     }
 
-    /// The index of the last entry that the snapshot stands for.
+    /// Returns the index of the last entry that the snapshot covers.
     pub(crate) fn last_index(&self) -> Index {
         self.last.index
     }
 
-    /// Adds a chunk if it continues what has arrived.
+    /// Appends a chunk if it starts where the received data ends.
     fn add(&mut self, offset: u64, chunk: &[u8]) {
         if offset == self.received() && self.received() + chunk.len() as u64 <= self.total {
             self.bytes.extend_from_slice(chunk);
@@ -66,7 +66,7 @@ impl Server {
         }
     }
 
-    /// The driver has taken a snapshot of the state machine as of `index`.
+    /// Handles a snapshot that the driver has taken of the state machine as of `index`.
     pub(crate) fn snapshot_taken(&mut self, index: Index, data: Payload) {
         let applied = self.committed.applied;
         assert!(
@@ -97,11 +97,11 @@ impl Server {
 
 /// Sending a snapshot.
 impl Server {
-    /// Sends the next chunks to a follower that needs entries which are compacted.
+    /// Sends the next chunks to a follower that needs compacted entries.
     pub(crate) fn send_snapshot_if_needed(&mut self, peer: &mut Progress) {
         let (next, start) = (peer.next_index(), self.storage.log().start().index);
         if mutate!(self, SnapshotBoundaryOffByOne, next > start => next >= start) {
-            // A late acknowledgement may have shown that the follower has more than it seemed to have.
+            // A late acknowledgement may have shown that the follower is further along than it seemed.
             return peer.leave_snapshot();
         }
         // A snapshot that is being sent is finished even if there is a newer one; otherwise a slow follower might never
@@ -120,7 +120,7 @@ impl Server {
             }
             let end = (sent + size).min(total);
             self.send_chunk(peer, &snapshot, sent as usize..end as usize);
-            // One byte more than there is stands for the empty chunk.
+            // The empty chunk is recorded as one byte, to mark it as sent.
             peer.snapshot_sent(if total == 0 { 1 } else { end });
         }
     }

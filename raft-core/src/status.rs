@@ -1,4 +1,4 @@
-//! What can be seen of a node from outside, for operators and for checkers.
+//! The externally visible state of a node, for operators and checkers.
 
 use crate::config::Config;
 use crate::configuration::Configuration;
@@ -31,7 +31,7 @@ impl Raft {
         }
     }
 
-    /// Who leads the current term, if this node knows it.
+    /// Returns the leader of the current term, if known.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         match &self.role {
             RoleState::Follower { leader } => *leader,
@@ -47,13 +47,13 @@ impl Raft {
         self.server.term()
     }
 
-    /// Term and vote.
+    /// The current term and vote.
     #[must_use]
     pub fn hard_state(&self) -> HardState {
         self.server.storage.hard_state()
     }
 
-    /// The log in memory, of which the disk may have less.
+    /// The in-memory log, which may be ahead of the disk.
     #[must_use]
     pub fn log(&self) -> &Log {
         self.server.storage.log()
@@ -78,14 +78,14 @@ impl Raft {
         Some((incoming.last_index(), incoming.received()))
     }
 
-    /// The members in force, and the index of the entry that holds them.
+    /// The active configuration, and the index of the entry that holds it.
     #[must_use]
     pub fn configuration(&self) -> (Index, &Configuration) {
         let storage = &self.server.storage;
         (storage.configuration_index(), storage.configuration())
     }
 
-    /// What a leader knows of each other member. Empty on any other node.
+    /// A leader's replication progress for each other member. Empty on any other node.
     #[must_use]
     pub fn peers(&self) -> &[Progress] {
         match &self.role {
@@ -109,13 +109,13 @@ impl Raft {
         self.server.timer.quiet
     }
 
-    /// Whether a write has failed and is not durable yet. Until it is, the node takes no part.
+    /// Whether a write has failed and is not durable yet. Until it is, the node does not participate.
     #[must_use]
     pub fn has_failed(&self) -> bool {
         self.server.storage.has_failed()
     }
 
-    /// The state of this node at a glance. What drivers ask for at every input has a getter of its own.
+    /// Returns a summary of this node's state. Values that drivers need after every input also have their own getters.
     #[must_use]
     pub fn status(&self) -> Status {
         let (storage, committed) = (&self.server.storage, &self.server.committed);
@@ -151,19 +151,19 @@ impl Raft {
     }
 }
 
-/// The state of a node at a glance. It is cheap to take.
+/// A summary of a node's state. It is cheap to compute.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Status {
     /// The id of the node.
     pub id: NodeId,
-    /// Its role.
+    /// The node's current role.
     pub role: Role,
     /// The latest term that it has seen.
     pub term: Term,
     /// The candidate that got its vote in that term.
     pub voted_for: Option<NodeId>,
-    /// Who leads that term, if the node knows it.
+    /// The leader of that term, if known.
     pub leader: Option<NodeId>,
     /// The last entry that it knows to be committed.
     pub commit: Index,
@@ -175,27 +175,26 @@ pub struct Status {
     pub last_index: Index,
     /// The last entry that its disk is known to have.
     pub durable_index: Index,
-    /// The last entry that its latest snapshot stands for; 0 without a snapshot.
+    /// The last entry that its latest snapshot covers; 0 without a snapshot.
     pub snapshot_index: Index,
-    /// The entry that holds the members in force; 0 if they are those that the node was started with.
+    /// The index of the entry with the active configuration; 0 for the members that the node was started with.
     pub configuration_index: Index,
-    /// Whether two sets of voters decide.
+    /// Whether the active configuration is joint.
     pub joint: bool,
-    /// Whether the node votes.
+    /// Whether the node is a voter in the active configuration.
     pub voter: bool,
-    /// Until when, on its own clock, it may serve reads without asking anybody; only leaders have a lease.
+    /// The time, on its own clock, until which it may serve reads locally. Only leaders have a lease.
     pub lease_until: Option<Time>,
     /// Whether the group is quiet, as far as the node knows.
     pub quiet: bool,
-    /// Whether it has lost entries that it had acknowledged. Until it has them again, it neither votes nor stands for
-    /// election.
+    /// Whether it has lost entries that it had acknowledged. Until it has them again, it neither votes nor campaigns.
     pub fenced: bool,
     /// Whether it may have forgotten its term or its vote. It will never vote again; replace it under a new id.
     pub amnesia: bool,
-    /// Whether a write has failed and is not durable yet, so that the node takes no part.
+    /// Whether a write has failed and is not durable yet, so that the node does not participate.
     pub failed: bool,
-    /// How many reads have no answer yet.
+    /// The number of unanswered reads.
     pub reads_pending: usize,
-    /// How many proposals have no answer yet.
+    /// The number of unanswered proposals.
     pub proposals_pending: usize,
 }

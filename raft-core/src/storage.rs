@@ -1,6 +1,6 @@
-//! Persistent state (paper, figure 2): term, vote, log and snapshot, as the server has them in memory, and how much of
-//! them the disk has. Every change is made here, because it concerns several parts at once: the log, the configurations
-//! in it, and the writes that are to make it durable.
+//! Persistent state (paper, figure 2): the in-memory term, vote, log and snapshot, and how much of them is durable.
+//! Every change goes through this module, because it affects several parts at once: the log, the configurations in it,
+//! and the pending writes.
 
 use crate::bugs::Planted;
 use crate::configuration::{Configuration, Configurations, Members};
@@ -25,17 +25,17 @@ pub(crate) struct Storage {
     snapshot: Option<Arc<Snapshot>>,
     /// The snapshot that a leader is sending.
     pub(crate) incoming: Option<Incoming>,
-    /// The driver was asked for a snapshot and has not given it yet.
+    /// The driver was asked for a snapshot and has not delivered it yet.
     pub(crate) snapshot_requested: bool,
     writes: Writes,
-    /// The write that holds the latest snapshot, until the log was compacted after it.
+    /// The write that holds the latest snapshot. Cleared once the log has been compacted.
     compact_after: Option<WriteId>,
     promises: Promises,
     planted: Planted,
 }
 
 impl Storage {
-    /// What a disk kept. A log and a snapshot that name no members belong to a cluster of `founders`.
+    /// Restores the durable state. If neither log nor snapshot has a configuration, the members are `founders`.
     pub(crate) fn restore(founders: &Members, durable: DurableState, planted: Planted) -> Self {
         let DurableState {
             hard_state,
@@ -122,7 +122,7 @@ impl Storage {
         self.writes.is_hard_state_durable()
     }
 
-    /// The one place where the term changes and the vote is forgotten (figure 2: "if term > currentTerm").
+    /// The only place where the term changes and the vote is cleared (figure 2: "if term > currentTerm").
     pub(crate) fn adopt_term(&mut self, term: Term) {
         assert!(term >= self.term(), "the term never decreases");
         if mutate!(self, VoteClearedSameTerm, term > self.term() => true) {
@@ -136,7 +136,7 @@ impl Storage {
         self.hard_state.voted_for.is_none_or(|voted_for| voted_for == candidate)
     }
 
-    /// The one place where a vote is given.
+    /// The only place where a vote is cast.
     pub(crate) fn vote_for(&mut self, candidate: NodeId) {
         assert!(self.may_vote_for(candidate), "one vote in a term");
         if self.hard_state.voted_for.is_none() {
@@ -146,18 +146,18 @@ impl Storage {
     }
 }
 
-/// The log and the members that it names.
+/// The log and its configurations.
 impl Storage {
     pub(crate) fn log(&self) -> &Log {
         &self.log
     }
 
-    /// The configuration in force: the last one in the log, committed or not (thesis, section 4.1).
+    /// Returns the active configuration: the last one in the log, committed or not (thesis, section 4.1).
     pub(crate) fn configuration(&self) -> &Configuration {
         self.configurations.active()
     }
 
-    /// The index of the entry that holds it.
+    /// Returns the index of the entry that holds the active configuration.
     pub(crate) fn configuration_index(&self) -> Index {
         self.configurations.active_index()
     }
@@ -167,14 +167,14 @@ impl Storage {
         self.configurations.may_be_voter(id, commit)
     }
 
-    /// Appends a leader's new entry, in the current term. A configuration is in force from here on.
+    /// Appends a leader's new entry in the current term. A configuration takes effect immediately.
     pub(crate) fn append(&mut self, content: Content) -> Index {
         let index = self.log.append(self.hard_state.term, content);
         self.configurations.append_all(self.log.from(index));
         index
     }
 
-    /// Takes over a leader's `entries`, as [`Log::merge`] says. The result names the first entry that was removed.
+    /// Merges a leader's `entries`; see [`Log::merge`]. The result includes the index of the first removed entry.
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
         let merged = self.log.merge(prev_index, entries);
         if let Some(from) = merged.truncated {
@@ -196,7 +196,7 @@ impl Storage {
         start
     }
 
-    /// The entries from `from` on are no longer in the log, nor are the configurations in them.
+    /// Records that the entries from `from` on, and any configurations in them, were removed from the log.
     fn truncated(&mut self, from: Index) {
         self.writes.truncated(from);
         self.configurations.truncated(from);
@@ -210,7 +210,7 @@ impl Storage {
         self.snapshot.as_ref()
     }
 
-    /// The last entry that the snapshot stands for; 0 without one.
+    /// Returns the last index that the snapshot covers; 0 without one.
     pub(crate) fn snapshot_index(&self) -> Index {
         self.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index)
     }
@@ -227,9 +227,9 @@ impl Storage {
         self.snapshot = Some(snapshot);
     }
 
-    /// Takes over a leader's snapshot, when entries up to `commit` are committed. Entries that follow the snapshot's
-    /// last one stay if the log has that one; otherwise the snapshot replaces the whole log. Returns the first entry
-    /// that was removed.
+    /// Installs a leader's snapshot, given the commit index `commit`. If the log contains the snapshot's last entry,
+    /// the entries after it are kept; otherwise the snapshot replaces the whole log. Returns the index of the first
+    /// removed entry.
     pub(crate) fn install(&mut self, snapshot: &Snapshot, commit: Index) -> Option<Index> {
         let last = snapshot.last;
         let has_last = self.log.term(last.index) == Some(last.term);
@@ -249,8 +249,8 @@ impl Storage {
         removed
     }
 
-    /// Removes the entries that the latest snapshot stands for, once `written`, the write that has just become durable,
-    /// or an earlier one holds the snapshot. A `tail` of them stays for followers that are a little behind.
+    /// Removes the entries covered by the latest snapshot, if that snapshot is in the newly durable write `written` or
+    /// an earlier one. Keeps `tail` entries for followers that are slightly behind.
     pub(crate) fn compact_if_due(&mut self, written: WriteId, tail: u64) {
         if self.compact_after.is_none_or(|due| written < due) {
             return;
@@ -266,13 +266,13 @@ impl Storage {
 
 /// The disk.
 impl Storage {
-    /// Entries up to here are durable.
+    /// Returns the index up to which entries are durable.
     pub(crate) fn durable_index(&self) -> Index {
         self.writes.durable()
     }
 
-    /// The last entry of the log, as far as the disk can vouch for it. While a snapshot is being written, the disk may
-    /// vouch for nothing that is still in the log.
+    /// Returns the last durable entry of the log. While a snapshot is being written, it may be that no entry still in
+    /// the log is durable.
     pub(crate) fn last_durable(&self) -> EntryId {
         let index = self.writes.durable();
         let term = self.log.term(index);
@@ -289,14 +289,14 @@ impl Storage {
         self.writes.send_after(message);
     }
 
-    /// The write `id` is durable, with all before it. Returns whether that has ended a failure.
+    /// Records that write `id` and all earlier writes are durable. Returns whether this recovers from a failed write.
     pub(crate) fn written(&mut self, id: WriteId) -> bool {
         let recovered = self.writes.completed(id);
         self.lift_fence();
         recovered
     }
 
-    /// The write `id` has failed.
+    /// Records that write `id` has failed.
     pub(crate) fn write_failed(&mut self, id: WriteId) {
         self.writes.failed(id);
     }
@@ -310,7 +310,7 @@ impl Storage {
         &self.promises
     }
 
-    /// The log agrees with a leader's up to `index`.
+    /// Records that the log agrees with a leader's up to `index`.
     pub(crate) fn confirm(&mut self, index: Index) {
         self.promises.confirm(index);
         self.lift_fence();

@@ -8,14 +8,14 @@ use crate::server::Server;
 use crate::types::{NodeId, RequestId, Time};
 use core::hash::{Hash, Hasher};
 
-/// The transfer that a leader has begun.
+/// A leadership transfer in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Transfer {
     pub(crate) id: RequestId,
     target: NodeId,
-    /// When the leader gives the transfer up and takes proposals again.
+    /// When the leader abandons the transfer and accepts proposals again.
     pub(crate) deadline: Time,
-    /// Whether the target was told to stand for election.
+    /// Whether the target was told to campaign.
     told: bool,
 }
 
@@ -33,7 +33,7 @@ impl Transfer {
 }
 
 impl Leader {
-    /// Stops taking proposals, brings the target up to date, and tells it to stand for election.
+    /// Stops accepting proposals, brings the target up to date, and tells it to campaign.
     pub(crate) fn transfer_leadership(&mut self, server: &mut Server, id: RequestId, target: NodeId) {
         if self.transfer.is_some() {
             return server.refuse(id, Refusal::Transferring);
@@ -50,8 +50,8 @@ impl Leader {
         self.hand_over_if_ready(server, target);
     }
 
-    /// Tells the target of a transfer to stand for election, if `follower` is the target and has the whole log. From
-    /// then on it may win an election at any time, in spite of the promises that a lease relies on.
+    /// Tells `follower` to campaign if it is the transfer target and has the whole log. From then on it may win an
+    /// election at any time, despite the promises that a lease relies on.
     pub(crate) fn hand_over_if_ready(&mut self, server: &mut Server, follower: NodeId) {
         let last_index = server.storage.log().last_index();
         let has_all = self.peer(follower).is_some_and(|peer| peer.vouched_for() == last_index);
@@ -64,7 +64,7 @@ impl Leader {
         }
     }
 
-    /// Gives the transfer up if it has taken longer than an election timeout.
+    /// Abandons the transfer if it has taken longer than an election timeout.
     pub(crate) fn give_up_transfer_if_due(&mut self, server: &mut Server) {
         if let Some(transfer) = self.transfer.take_if(|transfer| transfer.deadline <= server.now) {
             server.answer(transfer.id, Outcome::Refused(Refusal::TransferTimedOut));

@@ -1,4 +1,4 @@
-//! The basic terms: nodes, terms, indexes, entries, and what survives a crash.
+//! Basic types: nodes, terms, indexes, entries and durable state.
 
 use crate::configuration::Configuration;
 use alloc::boxed::Box;
@@ -29,7 +29,7 @@ pub type Index = u64;
 pub struct Time(pub u64);
 
 impl Time {
-    /// The moment `nanoseconds` later. The latest moment that there is has none after it.
+    /// Returns the time `nanoseconds` later, saturating at the maximum.
     #[must_use]
     pub fn after(self, nanoseconds: u64) -> Self {
         Self(self.0.saturating_add(nanoseconds))
@@ -44,17 +44,17 @@ pub type Payload = Arc<[u8]>;
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "kebab-case"))]
 pub enum Content {
-    /// Nothing. A leader appends such an entry at the start of its term, to commit by it what earlier terms have left
+    /// An empty entry. A leader appends one at the start of its term, in order to commit entries from earlier terms
     /// (paper, section 8).
     Noop,
     /// A command for the state machine.
     Command(#[cfg_attr(feature = "serde", serde(with = "crate::bytes"))] Payload),
-    /// The members from here on (thesis, chapter 4). They are in force as soon as the entry is in the log.
+    /// A new configuration (thesis, chapter 4). It takes effect as soon as the entry is in the log.
     Configuration(Box<Configuration>),
 }
 
 impl Content {
-    /// How many bytes count against the limits: those of a command, or 8 for each member.
+    /// Returns the size in bytes that counts against the limits: a command's length, or 8 per member.
     #[must_use]
     pub fn size(&self) -> usize {
         match self {
@@ -73,7 +73,7 @@ pub struct Entry {
     pub index: Index,
     /// The term of the leader that created it.
     pub term: Term,
-    /// What the entry holds.
+    /// The command, configuration or no-op.
     pub content: Content,
 }
 
@@ -104,7 +104,7 @@ pub struct EntryId {
 #[derive(Clone, PartialEq, Eq, Debug, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {
-    /// The last entry that the snapshot stands for.
+    /// The last entry that the snapshot covers.
     pub last: EntryId,
     /// The configuration that was in force as of that entry.
     pub configuration: Configuration,
@@ -113,7 +113,7 @@ pub struct Snapshot {
     pub data: Payload,
 }
 
-/// What the disk of a node has kept, for [`crate::Raft::restore`].
+/// The state recovered from a node's disk, for [`crate::Raft::restore`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DurableState {
     /// The last term and vote that were durable.
@@ -125,22 +125,22 @@ pub struct DurableState {
     /// The log after `start`. It has no gaps, nor is there one between it and the snapshot. Terms never decrease, and
     /// none is later than `hard_state.term`.
     pub entries: Vec<Entry>,
-    /// Set when entries were lost after they had been durable: at least the last index that the node has ever
-    /// acknowledged. The node neither votes nor stands for election until a leader has confirmed its log up to here and
-    /// that is durable. If this index or the last durable `hard_state` is not known, set `amnesia` instead. Give the
-    /// fence again at each restart until the status is no longer `fenced`.
+    /// Set this if entries were lost after they had been durable, to at least the highest index that the node has ever
+    /// acknowledged. The node neither votes nor campaigns until a leader has confirmed its log up to here and it is
+    /// durable. If this index or the last durable `hard_state` is unknown, set `amnesia` instead. Pass the fence again
+    /// at each restart until the status is no longer `fenced`.
     pub fence: Option<Index>,
-    /// Whether `hard_state` may be older than what the node has promised, because its disk was wiped or has lied. The
-    /// node never votes again and counts in no quorum; replace it under a new id. Give this again at each restart.
-    /// `hard_state.term` must still be at least that of the last entry.
+    /// Whether `hard_state` may be older than the node's promises, because its disk was wiped or lied. The node never
+    /// votes again and counts in no quorum; replace it under a new id. Pass this again at each restart.
+    /// `hard_state.term` must still be at least the term of the last entry.
     pub amnesia: bool,
 }
 
-/// The id of a write. Ids grow by one and are never reused between two restarts, so that the completion of a write that
-/// was overwritten is not mistaken for that of its successor.
+/// The id of a write. Ids increase by one and are never reused between restarts, so that the completion of an
+/// overwritten write is not mistaken for that of its successor.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct WriteId(pub u64);
 
-/// The id of a request. The driver chooses it and finds it in the [`crate::Answer`].
+/// The id of a request. The driver chooses it, and the [`crate::Answer`] echoes it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u64);

@@ -1,5 +1,5 @@
-//! What was given to the disk, and what the disk has confirmed. Here stands the rule that nothing is said before it is
-//! durable: a message either leaves now, or is put into the [`Persist`] that it waits for.
+//! Tracks which writes were submitted to the disk and which it has confirmed. This enforces the rule that nothing is
+//! promised before it is durable: a message is either sent now, or attached to the [`Persist`] that it waits for.
 
 use crate::bugs::Planted;
 use crate::io::Persist;
@@ -18,7 +18,7 @@ pub(crate) struct Writes {
     in_flight: VecDeque<InFlight>,
     /// Entries up to here are durable.
     durable: Index,
-    /// Entries up to here were given to the disk.
+    /// Entries up to here were submitted to the disk.
     written: Index,
     /// The next write removes the entries from here on, which the disk may have.
     truncate: Option<Index>,
@@ -30,9 +30,9 @@ pub(crate) struct Writes {
     hard_state_changed: bool,
     /// How many of the writes in flight hold a term and a vote.
     hard_states_in_flight: usize,
-    /// The messages that leave after the next write.
+    /// The messages to send after the next write.
     then: Vec<Message>,
-    /// The latest write that has failed, until it is durable after all.
+    /// The latest failed write, until a retry makes it durable.
     failed: Option<WriteId>,
     planted: Planted,
 }
@@ -46,7 +46,7 @@ struct InFlight {
 }
 
 impl Writes {
-    /// The writes of a node that starts with a log up to `last_index` on its disk.
+    /// Creates the state of a node whose disk has the log up to `last_index`.
     pub(crate) fn restore(last_index: Index, planted: Planted) -> Self {
         Self {
             durable: last_index,
@@ -56,7 +56,7 @@ impl Writes {
         }
     }
 
-    /// Entries up to here are durable.
+    /// Returns the index up to which entries are durable.
     pub(crate) fn durable(&self) -> Index {
         self.durable
     }
@@ -66,20 +66,20 @@ impl Writes {
         !self.hard_state_changed && self.hard_states_in_flight == 0
     }
 
-    /// Term or vote changed: the next write holds them.
+    /// Records that term or vote changed, so that the next write includes them.
     pub(crate) fn hard_state_changed(&mut self) {
         self.hard_state_changed = true;
     }
 
-    /// The next write holds this snapshot.
+    /// Adds a snapshot to the next write.
     pub(crate) fn snapshot_taken(&mut self, snapshot: Arc<Snapshot>) {
         self.snapshot = Some(snapshot);
     }
 
-    /// The log in memory begins after `start` now.
+    /// Records that the in-memory log now begins after `start`.
     pub(crate) fn compacted(&mut self, start: EntryId) {
         self.start = Some(start);
-        // A snapshot may stand for entries that were never written.
+        // A snapshot may cover entries that were never written.
         self.written = self.written.max(start.index);
     }
 
@@ -88,7 +88,7 @@ impl Writes {
         WriteId(self.last_id.0 + 1)
     }
 
-    /// The entries from `from` on were removed from the log in memory.
+    /// Records that the entries from `from` on were removed from the in-memory log.
     pub(crate) fn truncated(&mut self, from: Index) {
         let kept = from - 1;
         if self.written > kept {
@@ -106,7 +106,8 @@ impl Writes {
         self.then.push(message);
     }
 
-    /// See `same`. The writes in flight are named by their place, and so is `awaited`, one of them or one to come.
+    /// See `same`. In-flight writes are identified by relative position, as is `awaited`, which is in flight or yet to
+    /// come.
     pub(crate) fn distinguish<H: Hasher>(&self, awaited: Option<WriteId>, state: &mut H) {
         let Self {
             last_id,
@@ -169,8 +170,8 @@ impl Writes {
         Some(persist)
     }
 
-    /// The write `id` is durable, with all before it. A completion that is unknown or repeated changes nothing. Returns
-    /// whether a write that had failed is durable now.
+    /// Records that write `id` and all earlier writes are durable. An unknown or duplicate completion changes nothing.
+    /// Returns whether a failed write is now durable.
     pub(crate) fn completed(&mut self, id: WriteId) -> bool {
         while let Some(write) = self.in_flight.pop_front_if(|write| write.id <= id) {
             self.durable = self.durable.max(write.last_index);

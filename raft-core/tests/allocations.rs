@@ -1,4 +1,4 @@
-//! An idle cluster allocates nothing: its heartbeats, their answers and its timers live in what it has.
+//! An idle cluster allocates nothing: heartbeats, replies and timers reuse existing memory.
 
 use raft_core::{Body, Config, DurableState, Input, Message, NodeId, Output, Persist, Raft, Role, Time};
 
@@ -47,7 +47,7 @@ impl Cluster {
         }
     }
 
-    /// Time passes in steps of a millisecond.
+    /// Advances time in steps of a millisecond.
     fn run(&mut self, milliseconds: u64) {
         for _ in 0..milliseconds {
             self.now = self.now.after(MILLISECOND);

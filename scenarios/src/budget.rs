@@ -1,5 +1,5 @@
-//! The damage budget: which nodes' disks a run may destroy. A protocol that replicates survives the loss of a
-//! minority's data and no more, so a plan names the nodes that may lose something before it strikes any.
+//! The damage budget: the nodes whose disks a run may destroy. A replication protocol only survives data loss on a
+//! minority, so a plan picks the nodes that may lose data before it injects any fault.
 
 use crate::scenario::{Damage, Scenario};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -10,9 +10,10 @@ use simulator::{NodeId, Stream};
 pub struct Damageable(u16);
 
 impl Damageable {
-    /// Draws them, out of `all` nodes of which `nodes` found the cluster: a minority of the smallest number of voters
-    /// that the run can have, so that every configuration keeps a majority whose disks do what they say; or all of
-    /// them, if the scenario lifts the budget.
+    /// Draws the set from `all` nodes, of which `nodes` are initial members.
+    ///
+    /// The set is a minority of the smallest voter count the run can reach, so every configuration keeps a majority
+    /// with reliable disks. If the scenario lifts the budget, it contains every node.
     pub fn draw(scenario: &Scenario, nodes: u16, all: u16, seed: u64) -> Self {
         let mut order: Vec<u16> = (0..all).collect();
         if scenario.budget.damage == Damage::Minority {
@@ -23,12 +24,12 @@ impl Damageable {
         Self(order.into_iter().fold(0, |mask, node| mask | 1 << node))
     }
 
-    /// Whether a node is one of them.
+    /// Returns whether `node` is in the set.
     pub fn contains(self, node: u16) -> bool {
         node < 16 && self.0 >> node & 1 == 1
     }
 
-    /// They, in order.
+    /// Iterates over the nodes in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         (0..16).filter(move |node| self.contains(*node)).map(NodeId)
     }
@@ -45,7 +46,7 @@ impl<'de> Deserialize<'de> for Damageable {
         let nodes = Vec::<NodeId>::deserialize(deserializer)?;
         match nodes.iter().find(|node| node.0 >= 16) {
             Some(node) => Err(de::Error::custom(format!(
-                "{node} is no node: a cluster has at most 10"
+                "{node} is not a node: a cluster has at most 10"
             ))),
             None => Ok(nodes.into_iter().collect()),
         }
@@ -53,7 +54,7 @@ impl<'de> Deserialize<'de> for Damageable {
 }
 
 impl FromIterator<NodeId> for Damageable {
-    /// Of nodes below 16.
+    /// Every node ID must be below 16.
     fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> Self {
         Self(nodes.into_iter().fold(0, |mask, node| mask | 1 << node.0))
     }

@@ -1,7 +1,7 @@
-//! Scenarios as property tests of a crate: seeds come from `proptest`, a failure is shrunk by [`crate::shrink`] and
-//! kept as a capsule, and every kept capsule is run first from then on.
+//! Runs scenarios as property tests. Seeds come from `proptest`. A failure is shrunk by [`crate::shrink`] and saved as
+//! a capsule, and later test runs replay the saved capsules first.
 //!
-//! The crate that tests has `squall` and `proptest` among its dev-dependencies, a scenario file of its own, and
+//! Add `squall` and `proptest` to your dev-dependencies, write a scenario file, and declare the test:
 //!
 //! ```ignore
 //! squall::check! {
@@ -10,21 +10,20 @@
 //! }
 //! ```
 //!
-//! where `MyRegister` is its [system](crate::system::System): the test runs the crate's own code. Without a name,
-//! `squall::check!(MyRegister, "tests/partitions.toml", cases = 32);` makes one test called `squall_check`.
+//! `MyRegister` is your [system](crate::system::System), so the test runs your crate's code. If you omit the name,
+//! `squall::check!(MyRegister, "tests/partitions.toml", cases = 32);` defines a test called `squall_check`.
 //!
-//! A capsule whose failure is gone stays in its folder, `capsules` beside `Cargo.toml`, and must pass: commit it, it is
-//! a regression test. How many seeds are tried can be overridden by `PROPTEST_CASES`, and the choice of seeds by
-//! `PROPTEST_RNG_SEED`, as ever.
+//! Capsules are saved in `capsules`, next to `Cargo.toml`. Once the bug is fixed, its capsule stays there and must
+//! pass: commit it as a regression test. As usual, `PROPTEST_CASES` overrides the number of seeds and
+//! `PROPTEST_RNG_SEED` the choice of seeds.
 
 use crate::Registered;
 use crate::capsule::Capsule;
 use crate::expectation;
 use crate::program;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, guarded};
 use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, shrink};
-use crate::sweep::attempt;
 use crate::system::{self, PlantedBug};
 use crate::whole;
 use std::fs;
@@ -32,10 +31,10 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// How long a failure is made smaller before the test ends.
+/// The time limit for shrinking a failure.
 const SHRINK_TIME: Duration = Duration::from_secs(20);
 
-/// A scenario that is tested, and where its capsules are kept. Made by [`check!`](crate::check!).
+/// A scenario under test and its capsule directory. Created by [`check!`](crate::check!).
 #[derive(Clone, Debug)]
 pub struct Check {
     name: String,
@@ -45,17 +44,17 @@ pub struct Check {
 }
 
 impl Check {
-    /// A scenario in a file, of the crate in `root`, for this system.
+    /// Loads a scenario for `system` from `file`, which is relative to the crate directory `root`.
     ///
     /// # Panics
     ///
-    /// When the file cannot be read or is no scenario: with its place and the remedy.
+    /// Panics if the file cannot be read or is not a valid scenario. The message gives the location and a fix.
     pub fn new(system: impl Into<Registered>, root: &str, file: &str) -> Self {
         let system = system.into().info();
         let path = Path::new(root).join(file);
         let text = fs::read_to_string(&path).unwrap_or_else(|error| {
             panic!(
-                "{}: cannot be read: {error}; paths count from the crate's Cargo.toml",
+                "{}: cannot be read: {error}; paths are relative to the crate's Cargo.toml",
                 path.display()
             )
         });
@@ -68,11 +67,11 @@ impl Check {
         }
     }
 
-    /// The same with a planted bug: to see a test fail.
+    /// Enables a planted bug, to confirm that the test can fail.
     ///
     /// # Panics
     ///
-    /// When this build has no bug of that name.
+    /// Panics if this build has no bug with that name.
     #[must_use]
     pub fn with_bug(mut self, name: &str) -> Self {
         self.bug = Some(
@@ -83,17 +82,17 @@ impl Check {
         self
     }
 
-    /// The same with its capsules in another folder.
+    /// Sets the directory in which capsules are saved.
     #[must_use]
     pub fn keeping_in(mut self, folder: impl Into<PathBuf>) -> Self {
         self.folder = folder.into();
         self
     }
 
-    /// Runs the capsules that are kept of this scenario: none may fail.
+    /// Replays the saved capsules of this scenario, all of which must pass.
     ///
     /// # Errors
-    /// The first failure, for a person, with the line that replays it.
+    /// Returns a description of the first failure, with the command that replays it.
     pub fn kept(&self) -> Result<(), String> {
         let Ok(folder) = fs::read_dir(&self.folder) else {
             return Ok(());
@@ -117,19 +116,19 @@ impl Check {
         Ok(())
     }
 
-    /// Whether a seed ends as the scenario expects.
+    /// Runs one seed and checks that it ends as the scenario expects.
     ///
     /// # Errors
-    /// Its failure, for a person.
+    /// Returns a description of the failure.
     pub fn seed(&self, seed: u64) -> Result<(), String> {
-        let report = attempt(&self.scenario, seed, self.options());
+        let report = guarded(&self.scenario, seed, self.options());
         match expectation::judged(&self.scenario, report.failure) {
             None => Ok(()),
             Some(failure) => Err(format!("{failure}\n{}", failure.message)),
         }
     }
 
-    /// Makes a failing seed as small as time allows and keeps it; says what to look at.
+    /// Shrinks a failing seed within the time limit and saves the capsule. Returns a summary with the replay command.
     pub fn keep(&self, seed: u64) -> String {
         let keep = || -> Result<String, Box<dyn std::error::Error>> {
             let capsule = Capsule::of_seed(&self.name, &self.scenario, seed, self.bug)?;
@@ -169,10 +168,10 @@ impl Check {
     }
 }
 
-/// A test that tries seeds of a scenario: see [`mod@crate::check`].
+/// Defines a test that runs random seeds of a scenario. See [`mod@crate::check`].
 ///
-/// `check! { name(System, "path.toml", cases = 32) }`: the path counts from the crate's `Cargo.toml`. The crate needs
-/// `proptest` among its dev-dependencies.
+/// In `check! { name(System, "path.toml", cases = 32) }`, the path is relative to the crate's `Cargo.toml`. The crate
+/// needs `proptest` as a dev-dependency.
 #[macro_export]
 macro_rules! check {
     ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
@@ -190,8 +189,8 @@ macro_rules! check {
     };
 }
 
-/// Tries the kept capsules of a [`Check`](crate::check::Check), then so many seeds that `proptest` draws; gives the
-/// first failure as text. What [`check!`] is made of, for a test of one's own.
+/// Replays the saved capsules of a [`Check`](crate::check::Check), then runs `$cases` seeds drawn by `proptest`.
+/// Returns the first failure as text. [`check!`] is built on this macro; use it directly in a handwritten test.
 #[macro_export]
 macro_rules! check_seeds {
     ($check:expr, $cases:expr) => {{
@@ -199,7 +198,7 @@ macro_rules! check_seeds {
         check.kept().and_then(|()| {
             use ::proptest::strategy::Strategy;
             use ::proptest::test_runner::{Config, TestCaseError, TestError, TestRunner};
-            // A seed is not shrunk, as a smaller number is no smaller run; the capsule is.
+            // Shrink the capsule rather than the seed: a smaller seed does not give a smaller run.
             let seeds = ::proptest::arbitrary::any::<u64>().no_shrink();
             let config = Config {
                 failure_persistence: None,

@@ -1,10 +1,9 @@
-//! The machine's own time: how long a command took, how much processor it used, and one number that differs from call
-//! to call.
+//! Real time on the host: elapsed time, CPU time and fresh seeds.
 //!
-//! The only place of the workspace that reads a wall clock. Nothing that a run decides may come from here: a fresh seed
-//! is printed before it is used, and every other figure is only ever shown.
+//! This is the only module in the workspace that reads a wall clock. No decision in a run may depend on it: a fresh
+//! seed is printed before it is used, and all other values are only displayed.
 
-// The ban keeps real time out of runs; what is measured here never reaches one.
+// The lints keep real time out of runs. These measurements never reach a run.
 #![expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
@@ -15,10 +14,10 @@ use chrono::{DateTime, Local, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat
 use simulator::Stream;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Ticks per second of the processor times in `/proc`: fixed at 100 for user space on Linux.
+/// Ticks per second of the CPU times in `/proc`. Linux fixes this at 100 for user space.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// Measures from its making on.
+/// Measures wall time and process CPU time since its creation.
 #[derive(Clone, Copy, Debug)]
 pub struct Stopwatch {
     started: Instant,
@@ -39,13 +38,14 @@ impl Stopwatch {
         self.started.elapsed()
     }
 
-    /// Processor time of all threads of the process since the start, to 10 ms; `None` where the system does not tell.
+    /// Returns the CPU time used by all threads since the start, with 10 ms resolution, or `None` if the OS does not
+    /// report it.
     pub fn cpu(&self) -> Option<Duration> {
         cpu_time()?.checked_sub(self.cpu_at_start?)
     }
 }
 
-/// Measures one thread: the processor time that it uses from here on, or wall time where the system does not tell.
+/// Measures the CPU time of one thread. Falls back to wall time if the OS does not report CPU time.
 #[derive(Clone, Copy, Debug)]
 pub struct ThreadStopwatch {
     started: Instant,
@@ -61,34 +61,32 @@ impl ThreadStopwatch {
         }
     }
 
-    /// Processor time of the calling thread since the start, which must be the thread that started it.
+    /// Returns the thread's CPU time since the start. Must be called on the thread that started the stopwatch.
     pub fn cpu(&self) -> Duration {
         let measured = || thread_cpu_time()?.checked_sub(self.cpu_at_start?);
         measured().unwrap_or_else(|| self.started.elapsed())
     }
 }
 
-/// Processor time that this thread has used so far, from `/proc/thread-self/schedstat`: the first number, in
-/// nanoseconds.
+/// Returns this thread's CPU time: the first field of `/proc/thread-self/schedstat`, in nanoseconds.
 fn thread_cpu_time() -> Option<Duration> {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     let nanoseconds: u64 = text.split(' ').next()?.parse().ok()?;
     Some(Duration::from_nanos(nanoseconds))
 }
 
-/// Processor time that the process has used so far, user and system, from `/proc/self/stat`; with that of its processes
-/// that have ended.
+/// Returns the user and system CPU time of this process and its exited children, from `/proc/self/stat`.
 fn cpu_time() -> Option<Duration> {
     ticks(&std::fs::read_to_string("/proc/self/stat").ok()?, 4)
 }
 
-/// Processor time that a process has used so far; `None` where the system does not tell.
+/// Returns the CPU time used by the process with this ID, or `None` if the OS does not report it.
 pub fn cpu_time_of(process: u32) -> Option<Duration> {
     ticks(&std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?, 2)
 }
 
-/// Fields of `stat` (proc(5)) from the 14th on: its own time in user and system mode, and that of the children it has
-/// waited for. They are counted after the command's name, which may hold spaces and parentheses.
+/// Sums `fields` fields of `stat` (proc(5)), starting at the 14th: user time, system time, and the same for reaped
+/// children. Fields are counted from the end of the command name, which may contain spaces and parentheses.
 fn ticks(stat: &str, fields: usize) -> Option<Duration> {
     let after_name = stat.rsplit_once(") ")?.1;
     let counted = after_name.split(' ').skip(11).take(fields).map(str::parse);
@@ -97,18 +95,18 @@ fn ticks(stat: &str, fields: usize) -> Option<Duration> {
     (counted.len() == fields).then_some(Duration::from_millis(all * (1000 / TICKS_PER_SECOND)))
 }
 
-/// A seed that nobody chose: the nanoseconds since 1970 and the process's number, mixed so that all 64 bits vary.
+/// Returns an arbitrary seed: the nanoseconds since 1970 and the process ID, mixed so that all 64 bits vary.
 pub fn fresh_seed() -> u64 {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Stream::new(since_1970.as_nanos() as u64, "fresh-seed", std::process::id().into()).next_u64()
 }
 
-/// The time of day and the date, in UTC, as RFC 3339 writes them.
+/// Returns the current UTC date and time in RFC 3339 format.
 pub fn now() -> String {
     DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Secs, true)
 }
 
-/// How long it is until the local clock next shows `time`.
+/// Returns the duration until the local clock next shows `time`.
 pub fn until(time: NaiveTime) -> Duration {
     between(&Local::now(), time)
 }

@@ -1,8 +1,8 @@
-//! What every replicated log promises, Raft or not: what is decided at a place is decided there on every node, and
-//! never undone.
+//! The agreement property of any replicated log, Raft or not: all nodes decide the same entry at each index, and a
+//! decision is never undone.
 //!
-//! A node keeps a [`Decided`] and tells it each entry that it takes for decided; [`DecidedAgrees`] holds the nodes
-//! against each other, as a property of a system's own:
+//! Each node keeps a [`Decided`] and pushes every entry that it considers decided. Register [`DecidedAgrees`] as a
+//! custom property to check the nodes against each other:
 //!
 //! ```ignore
 //! OwnProperty::new::<DecidedAgrees>(DecidedAgrees::NAME, DecidedAgrees::ABOUT)
@@ -13,32 +13,32 @@ use crate::system::{Broken, Moment, Property};
 use simulator::{NodeId, Process};
 use std::collections::BTreeMap;
 
-/// The log that a node takes for decided, as a chain of digests.
+/// A node's decided log prefix, stored as a hash chain.
 #[derive(Clone, Debug, Default)]
 pub struct Decided {
-    /// How many entries came with a snapshot, of which only the last digest is known.
+    /// The number of entries covered by a snapshot. Only their final digest is known.
     start: u64,
-    /// The digest of the log up to each entry, the first for what came with the snapshot.
+    /// The digest of the log up to each entry. The first element is the snapshot's digest.
     chain: Vec<u64>,
 }
 
 impl Decided {
-    /// How many entries are decided.
+    /// Returns the number of decided entries.
     pub fn len(&self) -> u64 {
         self.start + (self.chain.len() as u64).saturating_sub(1)
     }
 
-    /// Whether nothing is decided.
+    /// Returns whether no entry has been decided.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The digest of all that is decided: what a snapshot takes along.
+    /// Returns the digest of all decided entries. Include it in snapshots.
     pub fn hash(&self) -> u64 {
         self.chain.last().copied().unwrap_or_default()
     }
 
-    /// The next entry is decided, and this is its content.
+    /// Records the content of the next decided entry.
     pub fn push(&mut self, content: &[u8]) {
         if self.chain.is_empty() {
             self.chain.push(0);
@@ -46,25 +46,25 @@ impl Decided {
         self.chain.push(digest(content, self.hash()));
     }
 
-    /// A snapshot of so many entries, with the digest of them all, takes the place of what there was.
+    /// Replaces the log with a snapshot that covers `len` entries whose digest is `hash`.
     pub fn install(&mut self, len: u64, hash: u64) {
         (self.start, self.chain) = (len, vec![hash]);
     }
 }
 
-/// The property: the digest of the log at each length, by whoever was the first to have it decided.
+/// The agreement property. For each log length, it remembers the digest from the first node that decided that far.
 #[derive(Clone, Debug, Default)]
 pub struct DecidedAgrees {
     first: BTreeMap<u64, u64>,
-    /// How far each node has been compared.
+    /// The log length up to which each node has been checked.
     compared: BTreeMap<NodeId, u64>,
 }
 
 impl DecidedAgrees {
-    /// What it is called.
+    /// The property's name in scenarios and reports.
     pub const NAME: &'static str = "decided-agrees";
-    /// What it says.
-    pub const ABOUT: &'static str = "what is decided at an index is decided there on every node, and never undone";
+    /// The property's one-line description.
+    pub const ABOUT: &'static str = "all nodes decide the same entry at each index, and no decision is undone";
 }
 
 impl<P: Process + AsRef<Decided>> Property<P> for DecidedAgrees {

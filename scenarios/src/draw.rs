@@ -1,34 +1,34 @@
-//! What a seed draws from a scenario's choices, once, before anything else.
+//! The parameters that a seed draws from a scenario's choices, once, at the start of a run.
 
 use crate::budget::Damageable;
 use crate::scenario::{Choice, Scenario};
 use serde::Serialize;
 use simulator::Stream;
 
-/// What a seed has drawn from the scenario's choices.
+/// The values that a seed drew from the scenario's choices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-pub struct Draw {
-    /// Nodes of the cluster.
+pub struct Parameters {
+    /// The initial cluster size.
     pub nodes: u16,
-    /// Clients.
+    /// The number of clients.
     pub clients: u16,
-    /// Keys that they contend for.
+    /// The number of keys that the clients contend for.
     pub keys: u16,
-    /// Most operations of one client.
+    /// The maximum number of operations per client.
     pub operations: u32,
-    /// Bytes of a written value.
+    /// The size of a written value, in bytes.
     pub value_bytes: u64,
     /// Whether clients stay with their node.
     pub sticky: bool,
-    /// Nodes beyond `nodes` that can be added.
+    /// The number of spare nodes that can join, in addition to `nodes`.
     pub spares: u16,
     /// The nodes whose durable data may be destroyed; drawn from the stream `budget`.
     pub damageable: Damageable,
 }
 
-impl Draw {
-    /// Draws from the stream `setup`, in the order of the fields; a choice of one draws too, so that making it a list
-    /// shifts nothing else.
+impl Parameters {
+    /// Draws from the `setup` stream in field order. A single-valued choice also consumes a draw, so turning it into a
+    /// list does not shift the other values.
     pub fn new(scenario: &Scenario, seed: u64) -> Self {
         let mut stream = Stream::new(seed, "setup", 0);
         let (cluster, workload) = (&scenario.cluster, &scenario.workload);
@@ -40,7 +40,7 @@ impl Draw {
             value_bytes: pick(&mut stream, &workload.value_bytes),
             sticky: pick(&mut stream, &workload.sticky),
             spares: {
-                // The draws in between choose from lists of settings: `scenario::log`.
+                // Skip the draws that select from lists of settings; see `scenario::log`.
                 (0..4).for_each(|_| _ = stream.next_u64());
                 small(pick(&mut stream, &cluster.spares))
             },
@@ -51,8 +51,8 @@ impl Draw {
     }
 }
 
-impl Draw {
-    /// Fixes what was drawn: from now on every seed draws this from the scenario.
+impl Parameters {
+    /// Pins these values in `scenario`, so that every seed draws them.
     pub fn fix(&self, scenario: &mut Scenario) {
         let (cluster, workload) = (&mut scenario.cluster, &mut scenario.workload);
         cluster.nodes = Choice::one(self.nodes.into());
@@ -64,7 +64,7 @@ impl Draw {
         workload.sticky = Choice::one(self.sticky);
     }
 
-    /// All nodes that exist, members or not.
+    /// Returns the total number of nodes, including spares.
     pub fn all_nodes(&self) -> u16 {
         self.nodes + self.spares
     }

@@ -1,28 +1,30 @@
-//! What a scenario expects, held against how its runs ended.
+//! Checks the results of runs against a scenario's expectations.
 //!
-//! Owns the step from how a run ended to whether that counts as a failure: a scenario may expect a violation. And the
-//! one from what all runs of it did to whether something is missing: each thing that a sweep must show has a rate, and
-//! that it stayed away is a finding where so many runs make that less likely than one in a million ([`ACCIDENT`]); in
-//! fewer runs the coverage is thin, and it is said how many would be enough. What a scenario switches on and can have
-//! no effect is always a finding.
+//! For a single run, this module decides whether the outcome counts as a failure, since a scenario may expect a
+//! violation.
+//!
+//! For a sweep, it decides whether coverage is missing. Each coverage goal has an expected rate. A missed goal is a
+//! finding once there are enough runs that the odds of missing it are below one in a million ([`ACCIDENT`]). With fewer
+//! runs, coverage is reported as thin, along with the number of runs needed. Anything that a scenario enables but that
+//! cannot have an effect is always a finding.
 
 mod chance;
 mod due;
 mod tags;
 
-pub use chance::{ACCIDENT, runs_to_tell};
-pub use due::{Due, What, due};
+pub use chance::{ACCIDENT, runs_needed};
+pub use due::{Goal, RatedGoal, due};
 pub use tags::tags;
 
-use crate::scenario::{self, Idle, Rate, Scenario, Verdict};
+use crate::scenario::{self, Ineffective, Rate, Scenario, Verdict};
 use crate::situations::Situation;
 use crate::tally::Tally;
 use crate::verdict::{Failure, FailureKind};
 
-/// What counts: the failure of a run that did not end as `[expect] verdict` says.
+/// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
 ///
-/// A run that ends as expected passes, also when that is a violation; one that passes where a violation is expected is
-/// inconclusive, with the signature `expectation/no-…`. A panic is never what was expected.
+/// A run that ends as expected passes, even if it ends in a violation. A run that passes when a violation is expected
+/// is inconclusive, with the signature `expectation/no-…`. A panic is never expected.
 pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
     let (expected, name) = match scenario.expect.verdict {
         Verdict::Pass => return ended,
@@ -45,27 +47,27 @@ pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
     }
 }
 
-/// What all runs of a scenario show of what they are due to show.
+/// The coverage goals that a scenario's runs missed.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
-    /// What never came about, and not by accident.
+    /// Misses that bad luck cannot explain.
     pub findings: Vec<Failure>,
-    /// What has not come about, in so few runs that this says nothing.
-    pub thin: Vec<Thin>,
+    /// Misses with too few runs to draw a conclusion.
+    pub thin: Vec<MissedGoal>,
 }
 
-/// Something that has not come about yet.
+/// A coverage goal that has not been met yet.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Thin {
+pub struct MissedGoal {
     /// A fault class, a situation, or the number of a `[[fault]]`.
     pub what: String,
-    /// In how many of the runs it is expected.
+    /// The fraction of runs expected to meet the goal.
     pub rate: Rate,
-    /// So many runs would tell.
+    /// The number of runs after which a miss becomes a finding.
     pub enough: u64,
 }
 
-/// Holds what is due against the runs of a scenario.
+/// Checks a scenario's runs against its coverage goals.
 pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     let mut coverage = Coverage::default();
     if tally.runs == 0 {
@@ -73,7 +75,7 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     }
     let idle = scenario::idle(scenario);
     for idle in &idle {
-        let Idle { subject, remedy, .. } = idle;
+        let Ineffective { subject, remedy, .. } = idle;
         let message = format!("scenario `{}`: {idle}; {remedy}", scenario.name);
         let kind = if Situation::from_name(subject).is_some() {
             UNREACHED
@@ -90,14 +92,14 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
             coverage.findings.push(failure);
         }
     }
-    for Due { what, rate } in due(scenario) {
+    for RatedGoal { what, rate } in due(scenario) {
         let name = what.name();
-        if came_about(what, tally) || idle.iter().any(|idle| idle.subject == name) {
+        if occurred(what, tally) || idle.iter().any(|idle| idle.subject == name) {
             continue;
         }
-        let enough = runs_to_tell(rate);
+        let enough = runs_needed(rate);
         if tally.runs < enough {
-            coverage.thin.push(Thin {
+            coverage.thin.push(MissedGoal {
                 what: name,
                 rate,
                 enough,
@@ -109,21 +111,21 @@ pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
     coverage
 }
 
-fn came_about(what: What, tally: &Tally) -> bool {
+fn occurred(what: Goal, tally: &Tally) -> bool {
     match what {
-        What::Class(class) => tally.exposure.count(class) > 0,
-        What::Situation(situation) => tally.situations.count(situation) > 0,
-        What::Fault(number) => tally.runs_with_effect.get(number).is_some_and(|runs| *runs > 0),
+        Goal::Class(class) => tally.exposure.count(class) > 0,
+        Goal::Situation(situation) => tally.situations.count(situation) > 0,
+        Goal::Fault(number) => tally.runs_with_effect.get(number).is_some_and(|runs| *runs > 0),
     }
 }
 
 const UNFIRED: &str = "fault-never-fired";
 const UNREACHED: &str = "situation-never-reached";
 
-fn silent(scenario: &Scenario, what: What, rate: Rate, runs: u64) -> Failure {
+fn silent(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
     let name = &scenario.name;
     let (kind, place, never) = match what {
-        What::Class(class) => {
+        Goal::Class(class) => {
             let never = format!(
                 "faults of class `{}` ({}) and in {runs} runs none fired",
                 class.name(),
@@ -131,7 +133,7 @@ fn silent(scenario: &Scenario, what: What, rate: Rate, runs: u64) -> Failure {
             );
             (UNFIRED, class.name().to_owned(), never)
         }
-        What::Situation(situation) => {
+        Goal::Situation(situation) => {
             let never = format!(
                 "`{}` ({}) and in {runs} runs it was never reached",
                 situation.name(),
@@ -139,7 +141,7 @@ fn silent(scenario: &Scenario, what: What, rate: Rate, runs: u64) -> Failure {
             );
             (UNREACHED, situation.name().to_owned(), never)
         }
-        What::Fault(number) => {
+        Goal::Fault(number) => {
             let kind = scenario.faults[number].kind.name();
             let never =
                 format!("[[fault]] {number} (kind = \"{kind}\") to have an effect, and in {runs} runs it had none");

@@ -1,10 +1,10 @@
-//! What in a scenario sets a class of faults off: the keys, with their units and defaults, for `squall list faults`.
+//! The scenario keys that enable each fault class, with their units and defaults, for `squall list faults`.
 
 use simulator::FaultClass;
 
-/// The keys that set faults of this class off.
+/// Returns the keys that enable faults of this class.
 ///
-/// `kind: …` names a `[[fault]]`; what stands in brackets after it are its keys beyond `at` or `every`.
+/// `kind: …` names a `[[fault]]`. The brackets after it list its keys other than `at` or `every`.
 pub const fn knobs(class: FaultClass) -> &'static str {
     match class {
         FaultClass::Loss => "network.loss (ratio, 0%); kind: impair with `loss`",
@@ -56,7 +56,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         FaultClass::MisdirectedWrite => "kind: disk-misdirect; disk.rot_age (duration, 1s); budget.damage",
         FaultClass::LostWrite => "with crashes: disk.lost (ratio, 50%)",
         FaultClass::TornWrite => "with crashes: disk.torn (ratio, 0%)",
-        FaultClass::KeptWrite => "with crashes: what disk.lost and disk.torn leave of 100%",
+        FaultClass::KeptWrite => "with crashes: 100% minus disk.lost and disk.torn",
         FaultClass::SlowSync => "disk.slow (ratio, 0%), disk.slow_max (duration up to 1m, ten times sync)",
         FaultClass::ClockOffset => "clock.offset (duration up to 1h, 0ms)",
         FaultClass::ClockDrift => "clock.drift (ratio up to 10%, 0%); kind: clock-drift [for, target = \"any\", drift]",

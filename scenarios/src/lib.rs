@@ -1,13 +1,13 @@
-//! Squall: deterministic simulation testing, for any sans-IO system.
+//! Squall: deterministic simulation testing for any sans-IO system.
 //!
-//! A [system](system::System) runs as processes of the `simulator`'s world under faults drawn from a scenario
-//! ([`scenario`], [`setup`], [`nemesis`]), with clients and operators ([`workloads`]), while the `checker` looks on
-//! ([`mod@run`]). Many runs are a [`sweep`]; a failing one is a [`capsule`], made smaller by [`mod@shrink`], told by
-//! [`mod@explain`] and shown by [`view`]; how long it takes to find a planted bug is measured by [`bugs`]. [`main`] is
-//! the whole command line, and [`check!`] a property test.
+//! A [system](system::System) runs as a set of processes in the `simulator`'s world. A [`mod@run`] injects faults drawn
+//! from a scenario ([`scenario`], [`setup`], [`nemesis`]), drives clients and operators ([`workloads`]), and has the
+//! `checker` verify the result. A [`sweep`] executes many runs. A failing run is saved as a [`capsule`], which you can
+//! [`mod@shrink`], [`mod@explain`] and [`view`]. [`bugs`] measures how long it takes to find a planted bug. [`main`]
+//! provides the complete command line, and [`check!`] defines a property test.
 //!
-//! A system of one's own, complete: every node answers for itself, which is no register at all, and a sweep finds that
-//! out.
+//! Here is a complete custom system. Each node answers from its local state, so the cluster is not a linearizable
+//! register, and Squall detects that.
 //!
 //! ```
 //! use serde::Serialize;
@@ -15,23 +15,23 @@
 //! use squall::run::{RunOptions, run};
 //! use std::collections::BTreeMap;
 //!
-//! /// What clients ask, and what they are told: the number of the operation, the key, and the value.
+//! /// The sequence number, the key, and the value to write (`None` for a read).
 //! #[derive(Clone, Debug, Serialize)]
-//! struct Ask(u64, Key, Option<Value>);
+//! struct Request(u64, Key, Option<Value>);
 //!
 //! #[derive(Clone, Debug, Serialize)]
-//! struct Told(u64, Option<Value>);
+//! struct Response(u64, Option<Value>);
 //!
-//! impl Payload for Ask {}
-//! impl Payload for Told {}
+//! impl Payload for Request {}
+//! impl Payload for Response {}
 //!
-//! struct Alone(BTreeMap<Key, Value>);
+//! struct Replica(BTreeMap<Key, Value>);
 //!
-//! impl Process for Alone {
+//! impl Process for Replica {
 //!     type Config = ();
 //!     type Message = Never;
-//!     type Request = Ask;
-//!     type Response = Told;
+//!     type Request = Request;
+//!     type Response = Response;
 //!
 //!     fn boot(_: &(), _: &DiskImage<'_>, _: &mut Context<'_, Self>) -> Self {
 //!         Self(BTreeMap::new())
@@ -41,17 +41,17 @@
 //!         match message {}
 //!     }
 //!
-//!     fn on_request(&mut self, client: ClientId, Ask(number, key, write): Ask, ctx: &mut Context<'_, Self>) {
+//!     fn on_request(&mut self, client: ClientId, Request(number, key, write): Request, ctx: &mut Context<'_, Self>) {
 //!         let read = write.is_none().then(|| self.0.get(&key).cloned().unwrap_or_default());
 //!         self.0.extend(write.map(|value| (key, value)));
-//!         ctx.respond(client, Told(number, read));
+//!         ctx.respond(client, Response(number, read));
 //!     }
 //! }
 //!
 //! struct NoRegister;
 //!
 //! impl System for NoRegister {
-//!     type Process = Alone;
+//!     type Process = Replica;
 //!
 //!     fn name(&self) -> &'static str {
 //!         "no-register"
@@ -63,15 +63,15 @@
 //!
 //!     fn boot(&self, _: &Cluster<'_>, _: NodeId) {}
 //!
-//!     fn request(&self, operation: Operation, attempt: Attempt) -> Option<Ask> {
+//!     fn request(&self, operation: Operation, attempt: Attempt) -> Option<Request> {
 //!         match operation {
-//!             Operation::Read { key } => Some(Ask(attempt.sequence, key, None)),
-//!             Operation::Write { key, value } => Some(Ask(attempt.sequence, key, Some(value))),
+//!             Operation::Read { key } => Some(Request(attempt.sequence, key, None)),
+//!             Operation::Write { key, value } => Some(Request(attempt.sequence, key, Some(value))),
 //!             _ => None,
 //!         }
 //!     }
 //!
-//!     fn answer(&self, Told(number, read): Told) -> Answer {
+//!     fn answer(&self, Response(number, read): Response) -> Answer {
 //!         Answer::new(number, read.map_or(Reply::Done, |value| Reply::Value { value }))
 //!     }
 //! }
@@ -82,7 +82,7 @@
 //! let report = run(&partitions, 7, RunOptions::default());
 //! assert_eq!(report.failure.expect("clients see that nodes disagree").signature, "linearizable/register");
 //! let again = run(&partitions, 7, RunOptions::default());
-//! assert_eq!(report.digest, again.digest, "one seed is one run");
+//! assert_eq!(report.digest, again.digest, "the same seed gives the same run");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
@@ -93,7 +93,6 @@ pub mod capsule;
 pub mod check;
 mod cli;
 pub mod clock;
-pub mod course;
 pub mod decided;
 pub mod draw;
 pub mod expectation;
@@ -112,6 +111,7 @@ pub mod program;
 pub mod records;
 pub mod recovery;
 pub mod run;
+pub mod run_plan;
 pub mod scenario;
 pub mod setup;
 pub mod shrink;
@@ -130,8 +130,8 @@ pub mod workloads;
 #[cfg(test)]
 extern crate self as squall;
 
-/// The engine's own tests run it under a system: that of `systems/raft-kv`, compiled into the test build, as tests of a
-/// crate cannot depend on a crate that depends on theirs.
+/// The engine's unit tests need a system to run. They include `systems/raft-kv` by path, because a crate's unit tests
+/// cannot use a crate that depends on it.
 #[cfg(test)]
 #[allow(dead_code, unused_imports, reason = "the tests use a part of it")]
 #[path = "../../systems/raft-kv/src/lib.rs"]
@@ -142,12 +142,12 @@ pub use clap;
 pub use cli::own as command;
 pub use simulator;
 
-/// The tool's name and version, as it stands in traces.
+/// The tool's name and version, as written to traces.
 pub const TOOL: &str = concat!("squall ", env!("CARGO_PKG_VERSION"));
 
 pub use run::register;
 
-/// A system that was made known to this program: what [`main`] takes.
+/// A handle to a registered system, for passing to [`main`].
 #[derive(Clone, Copy, Debug)]
 pub struct Registered(&'static system::Info);
 
@@ -158,28 +158,28 @@ impl<S: system::System> From<S> for Registered {
 }
 
 impl Registered {
-    /// What is known of it.
+    /// Returns the system's metadata.
     pub fn info(self) -> &'static system::Info {
         self.0
     }
 }
 
-/// The whole command line for these systems, of which the first is the one that is meant where none is named: what a
-/// program's `main` is made of. See [`system::System`] for an example.
+/// Runs the complete command line for these systems. The first one is the default. Call this from your program's
+/// `main`, after implementing [`system::System`].
 ///
 /// # Panics
-/// When there is no system.
+/// Panics if `systems` is empty.
 pub fn main(systems: impl IntoIterator<Item = Registered>) -> std::process::ExitCode {
     main_with(systems, [])
 }
 
-/// As [`main`], with commands of the program's own.
+/// Like [`main`], with additional custom subcommands.
 ///
 /// # Panics
-/// When there is no system.
+/// Panics if `systems` is empty.
 pub fn main_with(
     systems: impl IntoIterator<Item = Registered>,
-    commands: impl IntoIterator<Item = command::OwnCommand>,
+    commands: impl IntoIterator<Item = command::CustomCommand>,
 ) -> std::process::ExitCode {
     let first = systems.into_iter().fold(None, |first, system| first.or(Some(system)));
     assert!(first.is_some(), "a program has at least one system");

@@ -1,21 +1,20 @@
-//! What a node of a replicated log does, told once: for the properties and the situations, which go by
-//! [`Observation`]s, and for the trace, by which stories and pages go.
+//! Instrumentation for a node of a replicated log. One call produces both the [`Observation`]s that properties and
+//! situations use, and the trace events that stories and the viewer use.
 //!
-//! A node of somebody else's library says here what it does as it does it, in the order of the algorithm, and passes
-//! everything on from [`System::observe`](crate::system::System::observe) with [`tell`](Logbook::tell). What needs
-//! knowledge of the library (what its messages mean) it notes itself, with [`note`](Logbook::note).
+//! An adapter for a third-party library records each action as it happens, in the algorithm's order, and calls
+//! [`tell`](Logbook::tell) from [`System::observe`](crate::system::System::observe) to pass them on. Observations that
+//! require knowledge of the library, such as the meaning of its messages, are added with [`note`](Logbook::note).
 
-use crate::system::Tell;
+use crate::system::Reporter;
 use checker::properties::{EntryMark, Observation, Role};
 use simulator::trace::events::{
-    Append, Apply, Commit, Configured, Install, LogHeld, LogMark, Part, Recovered, Snapshot, Stand, Truncate, Vote,
-    spans,
+    Append, Apply, Commit, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot, TracedRole,
+    Truncate, Vote, spans,
 };
 use simulator::{Context, Process};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// What a node of a replicated log has done and not told yet, and the part of its state by which changes are
-/// recognised.
+/// A node's unreported observations, plus enough of its state to detect changes.
 #[derive(Clone, Debug)]
 pub struct Logbook {
     notes: Vec<Note>,
@@ -23,50 +22,50 @@ pub struct Logbook {
     term: u64,
     vote: Option<u32>,
     commit: u64,
-    /// The log in memory, and the end of the one on the disk.
-    log: Log,
+    /// The in-memory log. `durable_last` is the last index on disk.
+    log: TermLog,
     durable_last: u64,
 }
 
-/// What a node found on its disk.
+/// The state that a node recovered from its disk.
 #[derive(Clone, Debug, Default)]
-pub struct Found {
-    /// Its term.
+pub struct RecoveredState {
+    /// The persisted term.
     pub term: u64,
-    /// Whom it voted for in that term.
+    /// The candidate that the node voted for in that term.
     pub vote: Option<u32>,
-    /// Index and term of the last entry that its snapshot stands for; zeros without one.
+    /// The index and term of the last entry covered by the snapshot, or zeros if there is no snapshot.
     pub snapshot: LogMark,
-    /// The entries behind it.
+    /// The entries after the snapshot.
     pub entries: Vec<EntryMark>,
-    /// How far it is known to be committed.
+    /// The highest index known to be committed.
     pub commit: u64,
 }
 
-/// What a write holds: told with [`Logbook::durable`] when a sync has covered it.
+/// The contents of a write. Pass it to [`Logbook::durable`] once a sync covers it.
 #[derive(Clone, Debug, Default)]
-pub struct Written {
-    /// Term and vote.
+pub struct LogWrite {
+    /// The term and vote, if the write includes them.
     pub hard: Option<(u64, Option<u32>)>,
-    /// The last entry for which a leader's snapshot stands that takes the place of the log.
+    /// The last entry covered by a leader's snapshot that replaces the log.
     pub installed: Option<LogMark>,
-    /// Entries, in the place of whatever was there and behind them.
+    /// The entries written. They replace any existing entries at or after their indexes.
     pub entries: Vec<EntryMark>,
 }
 
-/// A configuration, by the numbers of its nodes.
+/// A cluster configuration, as lists of node IDs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
-    /// The voters; while joint, the incoming ones.
+    /// The voters, or the incoming voters of a joint configuration.
     pub voters: Vec<u32>,
-    /// While joint, the outgoing voters.
+    /// The outgoing voters of a joint configuration.
     pub outgoing: Vec<u32>,
-    /// Those that get the log and do not vote.
+    /// The nodes that replicate the log without voting.
     pub learners: Vec<u32>,
 }
 
-/// A digest of an entry's content, for [`EntryMark`]: of its bytes, and of a number for what sort of entry it is. Also
-/// good for chaining the hash of a state machine over what it has applied.
+/// Hashes an entry's `content` for [`EntryMark`]; `sort` identifies the kind of entry. This is also suitable for
+/// chaining a state machine's hash over the applied entries.
 pub fn digest(content: &[u8], sort: u64) -> u64 {
     xxh3_64_with_seed(content, sort)
 }
@@ -74,34 +73,34 @@ pub fn digest(content: &[u8], sort: u64) -> u64 {
 #[derive(Clone, Debug)]
 enum Note {
     Plain(Observation<'static>),
-    Booted(Found),
+    Booted(RecoveredState),
     Configuration(u64, Members),
 }
 
 #[derive(Clone, Debug, Default)]
-struct Log {
+struct TermLog {
     start: LogMark,
     terms: Vec<u64>,
 }
 
-impl Log {
+impl TermLog {
     fn last(&self) -> u64 {
         self.start.index + self.terms.len() as u64
     }
 
-    fn held(&self) -> LogHeld {
-        LogHeld::new(self.start, self.terms.iter().copied())
+    fn held(&self) -> RetainedLog {
+        RetainedLog::new(self.start, self.terms.iter().copied())
     }
 }
 
 impl Logbook {
-    /// A node has started, and this is what its disk had.
-    pub fn new<P: Process>(found: Found, ctx: &mut Context<'_, P>) -> Self {
-        let log = Log {
+    /// Creates the logbook of a node that has just booted with the given recovered state.
+    pub fn new<P: Process>(found: RecoveredState, ctx: &mut Context<'_, P>) -> Self {
+        let log = TermLog {
             start: found.snapshot,
             terms: found.entries.iter().map(|entry| entry.term).collect(),
         };
-        let Found {
+        let RecoveredState {
             term,
             vote,
             snapshot,
@@ -127,23 +126,23 @@ impl Logbook {
         }
     }
 
-    /// The part that the node plays.
+    /// Returns the node's current role.
     pub fn role(&self) -> Role {
         self.role
     }
 
-    /// The term in which it does.
+    /// Returns the node's current term.
     pub fn term(&self) -> u64 {
         self.term
     }
 
-    /// An observation of which this knows nothing: a read, a vote that leaves, a command of a session.
+    /// Records an observation that the logbook cannot derive, such as a read, an outgoing vote or a session command.
     pub fn note(&mut self, observation: Observation<'static>) {
         self.notes.push(Note::Plain(observation));
     }
 
-    /// The node plays this part in this term, and has voted for `vote` in it.
-    pub fn stands<P: Process>(&mut self, role: Role, term: u64, vote: Option<u32>, ctx: &mut Context<'_, P>) {
+    /// Records the node's current role and term, and its vote in that term.
+    pub fn set_role<P: Process>(&mut self, role: Role, term: u64, vote: Option<u32>, ctx: &mut Context<'_, P>) {
         let is_entered = term != self.term;
         if is_entered {
             self.note(Observation::Term { term });
@@ -151,12 +150,12 @@ impl Logbook {
         if is_entered || role != self.role {
             self.note(Observation::Role { role, term });
             let role = match role {
-                Role::Follower | Role::Learner => Part::Follower,
-                Role::PreCandidate => Part::PreCandidate,
-                Role::Candidate => Part::Candidate,
-                Role::Leader => Part::Leader,
+                Role::Follower | Role::Learner => TracedRole::Follower,
+                Role::PreCandidate => TracedRole::PreCandidate,
+                Role::Candidate => TracedRole::Candidate,
+                Role::Leader => TracedRole::Leader,
             };
-            ctx.tell(|| Stand { role, term });
+            ctx.tell(|| RoleChanged { role, term });
         }
         if vote != self.vote && vote.is_some() || is_entered && vote.is_some() {
             let candidate = vote.map(u64::from);
@@ -165,7 +164,7 @@ impl Logbook {
         (self.role, self.term, self.vote) = (role, term, vote);
     }
 
-    /// The log in memory ends at `last` now, if it was longer.
+    /// Records that the in-memory log was truncated to end at `last`. Does nothing if it was not longer.
     pub fn truncated<P: Process>(&mut self, last: u64, ctx: &mut Context<'_, P>) {
         let was = self.log.last();
         if last < was {
@@ -175,7 +174,7 @@ impl Logbook {
         }
     }
 
-    /// The log in memory holds these entries now, which follow each other, and nothing behind them.
+    /// Records that the in-memory log now ends with these consecutive entries.
     pub fn appended<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
         let Some(first) = entries.first().map(|entry| entry.index) else {
             return;
@@ -192,11 +191,11 @@ impl Logbook {
         });
     }
 
-    /// A leader's snapshot takes the place of state and log, of which nothing stays.
+    /// Records that a leader's snapshot replaced the state and the entire log.
     pub fn installed<P: Process>(&mut self, last: LogMark, ctx: &mut Context<'_, P>) {
         let LogMark { index, term } = last;
         self.note(Observation::Installed { term, index });
-        self.log = Log {
+        self.log = TermLog {
             start: last,
             terms: Vec::new(),
         };
@@ -205,13 +204,13 @@ impl Logbook {
         ctx.tell(|| Install { index, term, log });
     }
 
-    /// The node has made a snapshot of its own state, of so many bytes.
+    /// Records that the node took a snapshot of its own state, `bytes` in size.
     pub fn snapshot<P: Process>(&mut self, last: LogMark, bytes: u64, ctx: &mut Context<'_, P>) {
         let LogMark { index, term } = last;
         ctx.tell(|| Snapshot { index, term, bytes });
     }
 
-    /// The node's commit index is this now.
+    /// Records the node's current commit index.
     pub fn committed<P: Process>(&mut self, index: u64, ctx: &mut Context<'_, P>) {
         if index != self.commit {
             let was = std::mem::replace(&mut self.commit, index);
@@ -220,20 +219,20 @@ impl Logbook {
         }
     }
 
-    /// The state machine has applied an entry, and this is the hash of its state.
+    /// Records that the state machine applied `entry`, with the hash of the resulting state.
     pub fn applied<P: Process>(&mut self, entry: EntryMark, state_hash: u64, ctx: &mut Context<'_, P>) {
         self.note(Observation::Applied { entry, state_hash });
         let EntryMark { index, term, .. } = entry;
         ctx.tell(|| Apply { index, term });
     }
 
-    /// The entry at `index` of the log in memory, or the snapshot that it begins with, holds a configuration: told
-    /// right behind the entry or the snapshot.
+    /// Records that the in-memory entry at `index`, or the snapshot at the start of the log, contains a configuration.
+    /// Call this right after recording that entry or snapshot.
     pub fn holds(&mut self, index: u64, members: &Members) {
         self.notes.push(Note::Configuration(index, members.clone()));
     }
 
-    /// The node acts under the configuration of the entry or the snapshot at `index` from here on.
+    /// Records that the configuration in the entry or snapshot at `index` is now active.
     pub fn acts_under<P: Process>(&mut self, index: u64, members: &Members, ctx: &mut Context<'_, P>) {
         self.note(Observation::ConfigurationActive { index });
         let ids = |nodes: &[u32]| nodes.iter().copied().map(u64::from).collect();
@@ -245,8 +244,8 @@ impl Logbook {
         });
     }
 
-    /// A sync has covered this write, and all before it.
-    pub fn durable(&mut self, written: Written) {
+    /// Records that a sync has covered this write and all earlier ones.
+    pub fn durable(&mut self, written: LogWrite) {
         if let Some((term, voted_for)) = written.hard {
             self.note(Observation::DurableHardState { term, voted_for });
         }
@@ -263,11 +262,11 @@ impl Logbook {
         }
     }
 
-    /// Tells everything that was noted, in order, and forgets it.
+    /// Reports all pending observations in order and clears them.
     ///
     /// # Errors
-    /// The first error of `tell`; the rest is then forgotten too.
-    pub fn tell<T: Tell>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+    /// Returns the reporter's first error. The remaining observations are discarded.
+    pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
         self.notes.drain(..).try_for_each(|note| match &note {
             Note::Plain(observation) => tell.observation(observation),
             Note::Booted(found) => tell.observation(&Observation::Booted {

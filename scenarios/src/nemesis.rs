@@ -1,8 +1,8 @@
-//! From a scenario's faults and a seed to a plan: an explicit list of timed actions, which is data from then on.
+//! Turns a scenario's faults and a seed into a plan: an explicit list of timed actions, as plain data.
 //!
-//! Each `[[fault]]` draws from a stream of its own, so that one more fault at the end of a file shifts none of the
-//! others. Owns when faults strike by the clock; `trigger` owns those that wait for a situation. What a strike is made
-//! of is in the modules below, one for each domain.
+//! Each `[[fault]]` draws from its own stream, so appending a fault to a file does not shift the others. This module
+//! schedules timed faults, and `trigger` schedules faults that wait for a situation. The submodules, one per domain,
+//! expand each injection into actions.
 
 mod clock;
 mod clog;
@@ -17,25 +17,25 @@ mod tests;
 mod trigger;
 mod until;
 
-pub use effects::{Effects, Origin, Shows};
-pub use trigger::{Strike, Triggers};
+pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
+pub use trigger::{PendingAction, Triggers};
 
 use crate::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
-use crate::setup::Draw;
-use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Target as Aim, Time};
+use crate::setup::Parameters;
+use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 
-/// Draws the plan of one run: sorted by time, and within the time of the faults except for what ends them.
-pub fn plan(scenario: &Scenario, draw: &Draw, seed: u64) -> Vec<PlannedFault> {
+/// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
+pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFault> {
     attributed(scenario, draw, seed)
         .into_iter()
         .map(|(planned, _)| planned)
         .collect()
 }
 
-/// The same plan, each action with the `[[fault]]` whose strike it is.
-pub fn attributed(scenario: &Scenario, draw: &Draw, seed: u64) -> Vec<(PlannedFault, Option<Origin>)> {
+/// Like [`plan`], but pairs each action with the `[[fault]]` that injects it.
+pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(PlannedFault, Option<FaultOrigin>)> {
     let mut planner = Planner::new(scenario, draw, seed);
-    // When those end that last until a situation is reached is not known before the run: see `trigger`.
+    // The end of a fault with `until` is only known at run time; see `trigger`.
     for (number, fault) in scenario
         .faults
         .iter()
@@ -50,21 +50,21 @@ pub fn attributed(scenario: &Scenario, draw: &Draw, seed: u64) -> Vec<(PlannedFa
 
 #[derive(Clone)]
 struct Planner<'a> {
-    draw: &'a Draw,
+    draw: &'a Parameters,
     stream: Stream,
-    plan: Vec<(PlannedFault, Option<Origin>)>,
-    /// The `[[fault]]` that is planned now.
+    plan: Vec<(PlannedFault, Option<FaultOrigin>)>,
+    /// The index of the `[[fault]]` being planned.
     origin: Option<usize>,
     next_cut: u32,
-    /// The rate at which each node's clock drifts from the start, in parts per million.
+    /// The baseline drift of each node's clock, in parts per million.
     rates: Vec<i32>,
     /// The version of the latest upgrade.
     version: u32,
 }
 
 impl<'a> Planner<'a> {
-    /// With the clocks' own drift as its only plan.
-    fn new(scenario: &Scenario, draw: &'a Draw, seed: u64) -> Self {
+    /// Creates a planner whose plan contains only the baseline clock drift.
+    fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64) -> Self {
         let mut planner = Self {
             draw,
             stream: Stream::new(seed, "drift", 0),
@@ -80,19 +80,19 @@ impl<'a> Planner<'a> {
 }
 
 impl Planner<'_> {
-    /// Plans a strike of the present fault.
+    /// Schedules an action that injects the current fault.
     fn add(&mut self, at: Time, action: FaultAction) {
-        let shows_as = Shows::of(&action);
-        let origin = self.origin.map(|fault| Origin { fault, shows_as });
+        let shows_as = EffectEvidence::of(&action);
+        let origin = self.origin.map(|fault| FaultOrigin { fault, shows_as });
         self.plan.push((PlannedFault { at, action }, origin));
     }
 
-    /// Plans what ends a strike.
+    /// Schedules an action that ends a fault.
     fn add_end(&mut self, at: Time, action: FaultAction) {
         self.plan.push((PlannedFault { at, action }, None));
     }
 
-    /// A uniform number from `min` to `max`.
+    /// Draws a number uniformly from `min..=max`.
     fn offset(&mut self, min: i64, max: i64) -> i64 {
         min.wrapping_add_unsigned(self.stream.range(0, max.abs_diff(min)))
     }
@@ -101,14 +101,14 @@ impl Planner<'_> {
         Duration(self.stream.range(range.min_ns, range.max_ns))
     }
 
-    /// The strikes of the fault of this number, from its own stream.
+    /// Plans the fault at index `number`, using that fault's own stream.
     fn numbered(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
         self.stream = Stream::new(seed, "nemesis", number as u64);
         self.origin = Some(number);
         self.fault(fault, end);
     }
 
-    /// The strikes of one fault.
+    /// Plans every injection of one fault.
     fn fault(&mut self, fault: &Fault, end: Time) {
         match fault.when {
             When::At { ns } => self.strike(Time(ns), &fault.kind, end),
@@ -119,7 +119,7 @@ impl Planner<'_> {
                     at += self.span(pause);
                 }
             }
-            // When that will be is not known before the run: see `trigger`.
+            // The time is only known during the run; see `trigger`.
             When::Reached(_) => {}
         }
     }
@@ -155,12 +155,14 @@ impl Planner<'_> {
     }
 }
 
-fn aim(target: Target) -> Aim {
+fn aim(target: Target) -> simulator::Target {
     match target {
-        Target::Leader => Aim::Primary,
-        Target::Backup => Aim::RandomBackup,
-        // What was observed on no node in particular may strike any.
-        Target::Any | Target::Observed => Aim::Random,
-        Target::Node(node) => Aim::Node(NodeId(u16::try_from(node).expect("bounded by the scenario format"))),
+        Target::Leader => simulator::Target::Primary,
+        Target::Backup => simulator::Target::RandomBackup,
+        // If the situation was not observed on a particular node, the fault may hit any node.
+        Target::Any | Target::Observed => simulator::Target::Random,
+        Target::Node(node) => {
+            simulator::Target::Node(NodeId(u16::try_from(node).expect("bounded by the scenario format")))
+        }
     }
 }

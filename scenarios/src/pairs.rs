@@ -1,4 +1,4 @@
-//! Which features met in the same runs, and which faults they met.
+//! Pairwise coverage: which features ran together, and under which faults.
 //!
 //! A feature is a setting of the system that a run has changed from its default for the whole cluster. Many bugs need
 //! two at once, so a pair that no run had is a gap in what a sweep has tested. Settings of single nodes, and those that
@@ -10,19 +10,19 @@ use serde::{Deserialize, Serialize};
 use simulator::Exposure;
 use std::collections::BTreeMap;
 
-/// The runs of each feature, by names such as `pre_vote off`, `codec lz4` and `max_inflight lowered`.
+/// Run counts per feature, keyed by names such as `pre_vote off`, `codec lz4` and `max_inflight lowered`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Pairs(BTreeMap<String, Feature>);
 
 /// The runs that had one feature.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Feature {
-    /// How many there were.
+    /// The number of runs with this feature.
     pub runs: u64,
     /// How many of them had each feature whose name sorts after this one's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     features: BTreeMap<String, u64>,
-    /// In how many of them each class of faults fired.
+    /// The number of these runs in which each fault class fired.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<String, u64>,
 }
@@ -79,13 +79,13 @@ impl Pairs {
         (one.split(' ').next() != other.split(' ').next()).then(|| runs.copied().unwrap_or(0))
     }
 
-    /// How many pairs of features met in some run.
+    /// Returns the number of feature pairs that occurred together in some run.
     pub fn reached(&self) -> usize {
         self.0.values().map(|feature| feature.features.len()).sum()
     }
 }
 
-/// The feature that a value of a setting is; `None` for the default.
+/// Returns the feature name for a setting's value, or `None` for the default value.
 fn name(setting: &Setting, value: SettingValue) -> Option<String> {
     let how = match (value, setting.default()) {
         (value, default) if value == default => return None,

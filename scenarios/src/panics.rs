@@ -1,8 +1,8 @@
-//! Panics of the code under test, caught and told in a failure's words.
+//! Catches panics in the code under test and converts them to failures.
 //!
-//! Owns the hook that keeps message and place instead of printing them, the signature of a panic, and whose it is: one
-//! whose place is in the harness is no finding about the code under test. A panic outside of [`caught`] is nobody's
-//! finding: it is printed as usual.
+//! The panic hook captures the message and location instead of printing them. The location determines the signature and
+//! the blame: a panic in the harness says nothing about the code under test. A panic outside [`caught`] is printed as
+//! usual.
 
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
@@ -11,12 +11,12 @@ use std::sync::Once;
 
 /// The property that the code under test does not panic.
 pub const PANIC: &str = "panic";
-/// What a panic of the harness is filed under.
+/// The property name under which harness panics are reported.
 pub const HARNESS: &str = "harness-panic";
 
-/// What is judged, not who judges, although it is compiled into this crate's own tests.
+/// The path prefix of code under test that is compiled into this crate's unit tests.
 const UNDER_TEST: &str = "scenarios/src/../../systems/";
-/// The crates that are the harness.
+/// The path prefixes of the harness crates.
 const JUDGES: [&str; 3] = ["scenarios/src/", "simulator/src/", "checker/src/"];
 
 thread_local! {
@@ -24,12 +24,13 @@ thread_local! {
     static LAST: RefCell<Option<(String, String)>> = const { RefCell::new(None) };
 }
 
-/// Calls `code`; a panic in it is a [`Failure`] with the signature `panic/FILE:LINE`.
+/// Calls `code` and converts a panic into a [`Failure`] with the signature `panic/FILE:LINE`.
 ///
-/// What `code` was working on is left as it was when it panicked: look at it, but do not go on with it.
+/// After a panic, the state that `code` was modifying may be inconsistent. You can inspect it, but do not continue to
+/// run with it.
 ///
 /// # Errors
-/// When `code` panics.
+/// Returns the failure if `code` panics.
 pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -59,7 +60,7 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
 fn failure_at(place: &str, message: &str) -> Failure {
     if is_ours(place) {
         let message = format!(
-            "the harness itself panicked at {place}: {message}; that is a fault of Squall, and no word about the code under test"
+            "the harness itself panicked at {place}: {message}; this is a bug in Squall and says nothing about the code under test"
         );
         return Failure::new(FailureKind::Harness, HARNESS, place, message);
     }
@@ -67,8 +68,8 @@ fn failure_at(place: &str, message: &str) -> Failure {
     Failure::new(FailureKind::Panic, PANIC, place, message)
 }
 
-/// Whether a place is in the harness: in the folder that this very file is in, so that a project under test may have
-/// folders of the same names.
+/// Returns whether a location is in the harness. Paths are anchored at this file's workspace, so a project under test
+/// may use the same directory names.
 fn is_ours(place: &str) -> bool {
     let root = file!().strip_suffix("scenarios/src/panics.rs").unwrap_or_default();
     let Some(place) = place.strip_prefix(root) else {
@@ -78,10 +79,10 @@ fn is_ours(place: &str) -> bool {
 }
 
 fn message(info: &PanicHookInfo<'_>) -> String {
-    info.payload_as_str().unwrap_or("a payload that is no text").to_owned()
+    info.payload_as_str().unwrap_or("a non-string payload").to_owned()
 }
 
-/// File and line, without what differs from machine to machine: the folders of registries and of the standard library.
+/// Formats the file and line without machine-specific prefixes (the registry and standard library directories).
 fn place(location: &Location<'_>) -> String {
     format!("{}:{}", portable(location.file()), location.line())
 }
@@ -107,7 +108,7 @@ mod tests {
         assert!(
             failure
                 .message
-                .contains("index 7 out of bounds; that is a fault of Squall"),
+                .contains("index 7 out of bounds; this is a bug in Squall"),
             "{}",
             failure.message
         );

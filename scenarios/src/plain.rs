@@ -1,13 +1,12 @@
-//! Text that came from a file, made safe to be shown: names and messages of capsules, traces and scenarios may hold
-//! anything.
+//! Sanitizes untrusted text for display. Names and messages in capsules, traces and scenarios may contain anything.
 //!
-//! Owns what counts as harmless. Control characters move the cursor or end a line that another program reads; marks of
-//! direction make a text look like another one; both are shown as escapes. A line that begins like a workflow command
-//! of GitHub would be carried out by its runner, and is broken up.
+//! Control characters can move the cursor or end a line that another program parses, and bidirectional marks can
+//! disguise text, so both are escaped. So is the start of a GitHub workflow command, which the Actions runner would
+//! execute.
 
 use std::borrow::Cow;
 
-/// Whether a character changes how those around it are shown: marks of direction, and other invisible ones.
+/// Returns whether `c` is a bidirectional mark or another invisible character that affects how text is displayed.
 fn is_deceptive(c: char) -> bool {
     matches!(c,
         '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}'
@@ -33,17 +32,17 @@ fn escaped(text: &str, is_harmful: impl Fn(char) -> bool) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// A text of one line.
+/// Sanitizes a single line. Newlines are escaped.
 pub fn line(text: &str) -> Cow<'_, str> {
     escaped(text, is_harmful)
 }
 
-/// A text of several lines.
+/// Sanitizes multi-line text, preserving newlines and tabs.
 pub fn block(text: &str) -> Cow<'_, str> {
     escaped(text, |c| is_harmful(c) && c != '\n' && c != '\t')
 }
 
-/// All that a program is about to print, with colours of its own: the last gate, for what nobody thought of before.
+/// Sanitizes the program's final output, preserving colour sequences. This catches text that was not sanitized earlier.
 pub fn output(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for (number, line) in text.split('\n').enumerate() {
@@ -57,7 +56,7 @@ pub fn output(text: &str) -> String {
 
 fn one_line(line: &str, out: &mut String) {
     let mut rest = line;
-    // Whether all so far is blank, so that what comes is the first that a runner looks at.
+    // Whether the line is blank so far. The runner looks for a command at the first non-blank character.
     let mut is_start = true;
     while let Some(c) = rest.chars().next() {
         if let Some(length) = colour(rest) {
@@ -78,7 +77,7 @@ fn one_line(line: &str, out: &mut String) {
     }
 }
 
-/// The length of a sequence that sets colours, if the text begins with one.
+/// Returns the length of the colour escape sequence at the start of `text`, if any.
 fn colour(text: &str) -> Option<usize> {
     let parameters = text.strip_prefix("\u{1b}[")?;
     let end = parameters.find(|c: char| !(c.is_ascii_digit() || c == ';' || c == ':'))?;

@@ -1,13 +1,13 @@
-//! What a system of one's own usually needs, under one name: `use squall::prelude::*`.
+//! The items most often needed to implement a system: `use squall::prelude::*`.
 
 pub use crate::operation::objects;
 pub use crate::operation::{Command, Key, Operation, Reply, Store, Value};
 pub use crate::records::Records;
 pub use crate::scenario::{Model, Setting, SettingValue};
-pub use crate::situations::{Sign, Situation, Sometimes};
+pub use crate::situations::{ServiceSignal, Situation, Sometimes};
 pub use crate::system::{
-    Advance, Answer, Attempt, Broken, Cluster, Moment, Obstacle, OwnProperty, PlantedBug, Property, Stand, Survivors,
-    System, Tell,
+    Answer, Attempt, Broken, Cluster, Moment, NodeProgress, NodeStatus, Obstacle, OwnProperty, PlantedBug, Property,
+    Reporter, Survivors, System,
 };
 pub use crate::timers::Timers;
 pub use checker::properties::{EntryMark, Observation};

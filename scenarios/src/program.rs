@@ -1,16 +1,16 @@
-//! What this program is called: in the lines that it prints to be carried out again, in its hints and its help.
+//! The program's name, as used in replay commands, hints and help.
 //!
-//! A program of one's own has the whole command line ([`crate::main`]), under its own name. Owns that name.
+//! A custom program provides the complete command line ([`crate::main`]) under its own name.
 
 use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::OnceLock;
 
-/// The name where nobody says another.
+/// The default program name.
 const OURS: &str = "squall";
 
-/// The commands, as texts of this crate name them.
+/// The subcommands that this crate's messages mention.
 const COMMANDS: [&str; 17] = [
     "run",
     "sweep",
@@ -33,14 +33,14 @@ const COMMANDS: [&str; 17] = [
 
 static NAME: OnceLock<String> = OnceLock::new();
 
-/// Takes the name from the path by which this program was started; the first one stays.
+/// Sets the name from the path used to start the program. The first name set wins.
 pub(crate) fn started_as(path: Option<&OsStr>) {
     if let Some(name) = path.and_then(name_in) {
         let _ = NAME.set(name);
     }
 }
 
-/// The name in a path, if it is one that can stand in a line for a shell as it is.
+/// Extracts the program name from a path, if it needs no shell quoting.
 fn name_in(path: &OsStr) -> Option<String> {
     let name = Path::new(path).file_stem()?.to_str()?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
@@ -48,17 +48,17 @@ fn name_in(path: &OsStr) -> Option<String> {
     (is_name && name.len() <= 64).then(|| name.to_owned())
 }
 
-/// What this program is called.
+/// Returns the program's name.
 pub fn name() -> &'static str {
     NAME.get().map_or(OURS, String::as_str)
 }
 
-/// The name for a file that tells of this program; `None` for the usual one.
+/// Returns the name to record in output files, or `None` if it is the default.
 pub(crate) fn told() -> Option<String> {
     (name() != OURS).then(|| name().to_owned())
 }
 
-/// A text of ours with this program's name in the commands that it speaks of.
+/// Substitutes the program's name into the commands mentioned in `text`.
 pub(crate) fn named(text: &str) -> Cow<'_, str> {
     renamed(text, name())
 }
@@ -72,7 +72,7 @@ fn renamed<'t>(text: &'t str, name: &str) -> Cow<'t, str> {
     while let Some(at) = rest.find(OURS) {
         let (before, after) = (&rest[..at], &rest[at + OURS.len()..]);
         out.push_str(before);
-        // A folder, a file or a variable of that name keeps it, and so does the tool where it is spoken of.
+        // Do not rename directories, files, variables or mentions of the tool itself.
         let begins = !before.ends_with(|c: char| c.is_alphanumeric() || "/-_.".contains(c));
         let command = after
             .strip_prefix(' ')
@@ -85,7 +85,7 @@ fn renamed<'t>(text: &'t str, name: &str) -> Cow<'t, str> {
     Cow::Owned(out)
 }
 
-/// The name of the machine that this program runs on; `None` where the system does not tell.
+/// Returns the host name, or `None` if the OS does not report it.
 pub fn host() -> Option<String> {
     #[cfg(unix)]
     return Some(rustix::system::uname().nodename().to_string_lossy().into_owned());

@@ -1,9 +1,8 @@
-//! A file of records: what many a process keeps on its disk. Each record is written behind the last, with its length
-//! and a checksum that continues that of the record before it, so that a record which a crash has torn, and whatever
-//! lies behind one, is never taken for one.
+//! An append-only record file for a process's persistent state. Each record has a length and a checksum chained to the
+//! previous record's, so recovery never accepts a torn record or anything after it.
 //!
-//! It survives crashes: what was durable is found again. It does not find out that what was durable has rotted, or was
-//! given up by a disk that lied: then the records end early. A process that must know keeps its own account.
+//! Durable records survive crashes. Bit rot and writes lost by a lying disk are not reported: the file just appears to
+//! end early. A process that needs to detect this must track it separately.
 //!
 //! ```
 //! use simulator::DiskImage;
@@ -19,32 +18,32 @@ use simulator::{Context, DiskImage, Process, SyncToken};
 use std::marker::PhantomData;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Bytes before a record: its length, and its checksum.
+/// The size in bytes of a record's header, which holds the length and checksum.
 const HEAD: usize = 12;
 
-/// The end of a file of records, and how far it is durable.
+/// A writer for a record file. It tracks the end of the file and which writes are durable.
 #[derive(Clone, Debug)]
 pub struct Records<T> {
-    /// Where the next record begins.
+    /// The byte offset of the next record.
     end: u64,
-    /// How many there are.
+    /// The number of records.
     len: u64,
-    /// The checksum of the last one.
+    /// The checksum of the last record.
     chain: u64,
-    /// What has been written and no sync covers yet.
+    /// Whether there have been writes since the last sync request.
     is_dirty: bool,
-    /// The last sync that was asked for, and the last one that is over.
+    /// The last sync requested. `done` is the last one completed.
     asked: u64,
     done: u64,
     of: PhantomData<fn(&T)>,
 }
 
 impl<T: Serialize + DeserializeOwned> Records<T> {
-    /// Reads all records that are whole, the oldest first, and goes on behind them.
+    /// Reads all intact records, oldest first, and returns them with a writer positioned after them.
     ///
     /// # Panics
-    /// When a record that is whole is no `T`: `serde` can write types for which `postcard` has no way back, such as
-    /// enums with `#[serde(tag = …)]`, and all records would seem to be lost.
+    /// Panics if an intact record does not deserialize as `T`. `postcard` can write some types that it cannot read,
+    /// such as enums with `#[serde(tag = …)]`; without the panic, all records would appear lost.
     pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
         let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
         let (mut end, mut chain, mut found) = (0, 0, Vec::new());
@@ -65,20 +64,20 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
         (records, found)
     }
 
-    /// How many records there are.
+    /// Returns the number of records.
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Whether there is none.
+    /// Returns whether the file has no records.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Writes a record. It is volatile until a sync that is asked for after it is over.
+    /// Appends a record. It is not durable until a sync requested after this call completes.
     ///
     /// # Panics
-    /// When the record cannot be serialized, or takes more than 4 GiB.
+    /// Panics if the record cannot be serialized or exceeds 4 GiB.
     pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
         let body = postcard::to_allocvec(record).unwrap_or_else(|error| panic!("a record cannot be written: {error}"));
         self.chain = xxh3_64_with_seed(&body, self.chain);
@@ -93,8 +92,8 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
         self.is_dirty = true;
     }
 
-    /// Asks for all that was written to be durable, if it is not asked for already. Gives the token of the sync that
-    /// covers it, for [`is_durable`](Self::is_durable).
+    /// Requests a sync, unless an earlier request covers all writes. Returns the token of the covering sync, for
+    /// [`is_durable`](Self::is_durable).
     pub fn sync<P: Process>(&mut self, ctx: &mut Context<'_, P>) -> SyncToken {
         if std::mem::take(&mut self.is_dirty) {
             self.asked += 1;
@@ -103,19 +102,19 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
         SyncToken(self.asked)
     }
 
-    /// That sync is over: what `Process::on_sync` is told.
+    /// Records that a sync has completed. Call this from `Process::on_sync`.
     pub fn synced(&mut self, token: SyncToken) {
         self.done = self.done.max(token.0);
     }
 
-    /// Whether all that a sync covers is durable.
+    /// Returns whether the writes covered by `token` are durable.
     pub fn is_durable(&self, token: SyncToken) -> bool {
         token.0 <= self.done
     }
 }
 
-/// The record at the beginning of these bytes, its length and its checksum, if it is whole and follows a record of
-/// checksum `chain`.
+/// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
+/// checksum.
 fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
@@ -126,7 +125,7 @@ fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64
     let record = postcard::from_bytes(body).unwrap_or_else(|error| {
         let of = std::any::type_name::<T>();
         panic!(
-            "a record of {of} was written and cannot be read back ({error}): has it an enum with `#[serde(tag = …)]`?"
+            "a record of {of} was written and cannot be read back ({error}): does it contain an enum with `#[serde(tag = …)]`?"
         )
     });
     Some((record, HEAD + len, checksum))
@@ -136,7 +135,7 @@ fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64
 mod tests {
     use super::*;
 
-    /// A file of these records, as `append` writes it.
+    /// Encodes `records` as `append` would.
     fn file(records: &[u64]) -> Vec<u8> {
         let (mut bytes, mut chain) = (Vec::new(), 0);
         for record in records {
@@ -172,8 +171,7 @@ mod tests {
     #[test]
     fn what_lies_behind_a_lost_record_is_not_taken_for_one_that_follows_another() {
         let old = file(&[5, 6, 7]);
-        // The second record was lost, and another of the same length has been written in its place; the third is the
-        // old one.
+        // The second record was lost and overwritten by one of the same length. The old third record remains.
         let mut file = file(&[5, 9]);
         file.extend(&old[file.len()..]);
         assert_eq!(read(&file), [5, 9]);

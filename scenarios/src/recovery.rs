@@ -1,5 +1,5 @@
-//! The second phase of a run: after the faults, the cluster must elect a leader, serve every client and converge; and
-//! if it does not, this says why.
+//! The second phase of a run. After the faults end, the cluster must elect a leader, serve every client and converge.
+//! This module tracks that and diagnoses failures.
 
 mod left;
 mod losses;
@@ -8,7 +8,7 @@ mod milestones;
 mod tests;
 
 pub use losses::losses;
-pub use milestones::{Milestone, Progress, Reached};
+pub use milestones::{Milestone, Reached, RecoveryProgress};
 
 use crate::scenario::Scenario;
 use crate::system::{Obstacle, Survivors, System};
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 pub use crate::verdict::RECOVERS;
 
-/// Why a cluster missed a milestone by the deadline.
+/// Returns a failure that explains why the cluster missed a milestone's deadline.
 pub fn why_not<S: System>(
     system: &S,
     world: &WorldOf<S>,
@@ -36,7 +36,7 @@ pub fn why_not<S: System>(
     let of_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
     let survivors = Survivors::of(world, lost);
     let nobody_leads = || {
-        let sentence = "no node takes itself for the one that leads".to_owned();
+        let sentence = "no node considers itself the leader".to_owned();
         let is_late = false;
         (!system.is_led(&survivors)).then_some(Obstacle {
             place: "no-primary",
@@ -45,7 +45,7 @@ pub fn why_not<S: System>(
         })
     };
     let obstacle = system.obstacle(&survivors).or_else(nobody_leads);
-    // What keeps clients waiting is first of all that nobody leads, or that the leader can't commit.
+    // If there is no leader, or it cannot commit, report that as the cause rather than the waiting client.
     let shown = |obstacle: Obstacle| (obstacle.place, obstacle.sentence);
     let obstacle = match obstacle {
         Some(obstacle) if !of_clients || !obstacle.is_late => Some(shown(obstacle)),

@@ -1,8 +1,8 @@
 //! One run: a scenario and a seed, from the first boot to the verdict.
 //!
-//! A run has two phases. In the first, faults strike and clients work; every event is held against the safety
-//! properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key and
-//! converge. At the end the clients' history is held against the model.
+//! A run has two phases. In the first, faults are injected while clients work, and every event is checked against the
+//! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
+//! and converge. Finally, the client history is checked against the model.
 
 mod fork;
 mod judgement;
@@ -17,25 +17,25 @@ pub use fork::Fork;
 pub use report::RunReport;
 pub use runner::register;
 
-use crate::course::Course;
-use crate::draw::Draw;
+use crate::draw::Parameters;
 use crate::nemesis::{self, Triggers};
 use crate::panics;
-use crate::recovery::Progress;
+use crate::recovery::RecoveryProgress;
+use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
 use crate::setup;
 use crate::situations::Watcher;
 use crate::swarm;
-use crate::system::{Judge, PlantedBug, Stand, System};
+use crate::system::{Judge, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
-use crate::workloads::history::Effects;
+use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::Properties;
 use judgement::Judgement;
 use prepare::{is_listed, prepared};
 use runner::runner;
-use simulator::{Chance, ConfigError, NodeId, PlannedFault, Step, Time, TraceSink};
+use simulator::{ConfigError, DecisionSource, NodeId, PlannedFault, Step, Time, TraceSink};
 use std::any::Any;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -47,47 +47,46 @@ pub use crate::verdict::LINEARIZABLE;
 /// The property that no situation of `[expect] never` is reached.
 pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
 
-/// How a run is carried out.
+/// Options for a single run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RunOptions {
-    /// The planted bug that is switched on.
+    /// The planted bug to enable.
     pub bug: Option<&'static PlantedBug>,
-    /// Whether everything is recorded in memory, which is for short runs: see [`Steering::sink`].
+    /// Whether to record the full trace in memory. For long runs, use [`Steering::sink`] instead.
     pub trace: bool,
-    /// Whether the course of the run is written down: [`RunReport::course`].
-    pub course: bool,
-    /// After how many events each a mark is made, if any is: [`RunReport::marks`].
+    /// Whether to record the run plan in [`RunReport::run_plan`].
+    pub run_plan: bool,
+    /// The number of events between entries in [`RunReport::marks`], or `None` to record no marks.
     pub marks: Option<NonZeroU64>,
-    /// After how many events the run breaks off as inconclusive, if it does.
+    /// The number of events after which the run stops as inconclusive.
     pub events_max: Option<u64>,
 }
 
-/// What is known of a run after a number of its events, to compare it with another.
+/// A sample of the digest partway through a run, for comparing two runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mark {
+pub struct DigestMark {
     /// The last event, as numbered in the trace.
     pub seq: u64,
-    /// The beginning of the digest so far.
+    /// The first two bytes of the digest at that event.
     pub digest: u16,
 }
 
-/// What steers a run beside its scenario, its seed and its options.
+/// Overrides and hooks for a run, in addition to its scenario, seed and options.
 #[derive(Default)]
 pub struct Steering<'a> {
-    /// The faults by the clock, instead of those that the seed draws.
+    /// Timed faults to inject instead of the ones drawn from the seed.
     pub plan: Option<&'a [PlannedFault]>,
-    /// Whether faults that wait for situations are left out.
+    /// Whether to omit faults that are triggered by situations.
     pub without_triggers: bool,
-    /// Gets each abstract state that the cluster is in; the same one may come more than once.
+    /// Collects the abstract states that the cluster passes through, possibly with duplicates.
     pub states: Option<&'a mut Vec<u64>>,
-    /// Gets the trace event by event, instead of [`RunReport::trace`]; it decides nothing.
+    /// Receives trace events as they occur, instead of [`RunReport::trace`]. It does not affect the run.
     pub sink: Option<Box<dyn TraceSink>>,
-    /// Looks at the world after each step.
+    /// Inspects the world after each step.
     pub probe: Option<Probe<'a>>,
 }
 
-/// Whoever looks at the world after each of its steps, before anybody judges it. What it sees is what there is; it
-/// changes nothing.
+/// A read-only callback that inspects the world after each step, before any checks run.
 pub struct Probe<'a>(Box<dyn Look + 'a>);
 
 trait Look: FnMut(&dyn Any, &Step) + Send {}
@@ -95,7 +94,7 @@ trait Look: FnMut(&dyn Any, &Step) + Send {}
 impl<F: FnMut(&dyn Any, &Step) + Send> Look for F {}
 
 impl<'a> Probe<'a> {
-    /// Calls this after each step of a run of this system; runs of other systems are not looked at.
+    /// Creates a probe that calls `look` after each step. It ignores runs of systems other than `S`.
     pub fn new<S: System>(mut look: impl FnMut(&WorldOf<S>, &Step) + Send + 'a) -> Self {
         Self(Box::new(move |world: &dyn Any, step: &Step| {
             if let Some(world) = world.downcast_ref::<WorldOf<S>>() {
@@ -111,105 +110,126 @@ impl fmt::Debug for Probe<'_> {
     }
 }
 
-/// Runs one seed of a scenario. The same scenario, seed and options give the same report, everywhere.
+/// Runs one seed of a scenario. The same scenario, seed and options produce the same report on any machine.
 ///
-/// A panic of the code under test is the failure of the run, and what was recorded up to it is kept. A property that
-/// `[expect] properties` leaves out is not judged.
+/// A panic in the code under test becomes the run's failure, and everything recorded before it is kept. Properties
+/// omitted from `[expect] properties` are not checked.
 pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
     run_steered(scenario, seed, options, Steering::default())
 }
 
-/// As [`run`], steered: a function of the steering too. It shifts no draw but those that the faults make which it
-/// changes.
+/// Like [`run`], but the result also depends on `steering`. The only random draws affected are those of the faults that
+/// it changes.
 pub fn run_steered(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
     match swarm::resolve(scenario, seed) {
-        Ok(Cow::Borrowed(scenario)) => run_as_it_is(scenario, seed, options, steering),
+        Ok(Cow::Borrowed(scenario)) => run_resolved(scenario, seed, options, steering),
         Ok(Cow::Owned(drawn)) => RunReport {
             resolved: Some(Box::new(drawn.clone())),
-            ..run_as_it_is(&drawn, seed, options, steering)
+            ..run_resolved(&drawn, seed, options, steering)
         },
         Err(error) => {
             let failure = Failure::new(FailureKind::Inconclusive, "swarm", "override", error.to_string());
-            RunReport::without_events(seed, Draw::new(scenario, seed), failure)
+            RunReport::without_events(seed, Parameters::new(scenario, seed), failure)
         }
     }
 }
 
-fn run_as_it_is(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
-    let chance = if options.course {
-        Chance::Recorded
-    } else {
-        Chance::Drawn
+/// Like [`run()`], but catches a panic anywhere in the run, including setup, and reports it as the failure.
+pub fn guarded(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
+    guarded_with_sink(scenario, seed, options, None)
+}
+
+/// Like [`guarded`], but streams the trace to `sink`.
+pub fn guarded_with_sink(
+    scenario: &Scenario,
+    seed: u64,
+    options: RunOptions,
+    sink: Option<Box<dyn TraceSink>>,
+) -> RunReport {
+    let steering = Steering {
+        sink,
+        ..Steering::default()
     };
-    let given = Given {
+    panics::caught(|| run_steered(scenario, seed, options, steering))
+        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(scenario, seed), *failure))
+}
+
+fn run_resolved(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
+    let chance = if options.run_plan {
+        DecisionSource::Recorded
+    } else {
+        DecisionSource::Drawn
+    };
+    let given = RunInputs {
         scenario,
-        draw: &Draw::new(scenario, seed),
+        draw: &Parameters::new(scenario, seed),
         seed,
-        course: None,
+        run_plan: None,
         chance,
     };
     runner(scenario)
-        .carry_out(given, options, steering)
+        .execute(given, options, steering)
         .expect("the scenario format admits only settings that make a world")
 }
 
-/// Runs a scenario on a course of its own instead of what its seed would draw. The scenario is one of a single choice
-/// each, as [`Draw::fix`] makes it. Where `chance` does not give the decisions, the seed draws those and nothing else.
+/// Runs a scenario with an explicit run plan instead of one drawn from the seed. Every choice in the scenario must
+/// already be fixed, as by [`Parameters::fix`]. The seed is used only for the random decisions, and only if `chance`
+/// does not supply them.
 ///
 /// # Errors
-/// When the course names nodes or clients that the scenario does not have.
-pub fn run_on_course(
+/// Returns an error if the plan names nodes or clients that the scenario does not have.
+pub fn run_with_plan(
     scenario: &Scenario,
     seed: u64,
-    course: &Course,
-    chance: &Chance,
+    run_plan: &RunPlan,
+    chance: &DecisionSource,
     (options, sink): (RunOptions, Option<Box<dyn TraceSink>>),
 ) -> Result<RunReport, ConfigError> {
     let steering = Steering {
         sink,
         ..Steering::default()
     };
-    let draw = Draw {
-        damageable: course.damageable,
-        ..Draw::new(scenario, seed)
+    let draw = Parameters {
+        damageable: run_plan.damageable,
+        ..Parameters::new(scenario, seed)
     };
-    let given = Given {
+    let given = RunInputs {
         scenario,
         draw: &draw,
         seed,
-        course: Some(course),
+        run_plan: Some(run_plan),
         chance: chance.clone(),
     };
-    runner(scenario).carry_out(given, options, steering)
+    runner(scenario).execute(given, options, steering)
 }
 
-/// What is run.
-struct Given<'a> {
+/// The inputs that determine a run.
+struct RunInputs<'a> {
     scenario: &'a Scenario,
-    /// What the seed draws of it.
-    draw: &'a Draw,
+    /// The scenario parameters drawn from the seed.
+    draw: &'a Parameters,
     seed: u64,
-    /// What happens, where the seed does not say so.
-    course: Option<&'a Course>,
-    /// Where micro-decisions come from.
-    chance: Chance,
+    /// An explicit run plan that overrides the seed.
+    run_plan: Option<&'a RunPlan>,
+    /// The source of low-level random decisions.
+    chance: DecisionSource,
 }
 
-fn carry_out<S: System>(
+fn execute<S: System>(
     system: &'static S,
-    given: &Given<'_>,
+    given: &RunInputs<'_>,
     options: RunOptions,
     mut steering: Steering<'_>,
 ) -> Result<RunReport, ConfigError> {
     let mut run = prepared(system, given, options, &mut steering)?;
     let scenario = given.scenario;
-    run.probe = Alone(steering.probe.take());
+    run.probe = NotForked(steering.probe.take());
     let drive = panics::caught(|| run.drive()).unwrap_or_else(Err);
     if let (Some(wanted), Some(states)) = (steering.states, run.states.take()) {
         wanted.extend(states);
     }
     let mut failure = drive.err().filter(|failure| is_listed(scenario, &failure.property));
-    // Whatever else went wrong follows from a frame that says what nobody sent.
+    // An undetected corrupt frame takes precedence, since any other failure follows from it.
     failure = run.undetected_damage().or(failure);
     let seen = run.seen();
     if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
@@ -220,34 +240,34 @@ fn carry_out<S: System>(
     if let Some(failure) = failure.as_deref() {
         run.tell(failure);
     }
-    let is_recorded = options.course && given.chance != Chance::Drawn;
-    let recorded = is_recorded.then(|| Course {
+    let is_recorded = options.run_plan && given.chance != DecisionSource::Drawn;
+    let recorded = is_recorded.then(|| RunPlan {
         damageable: given.draw.damageable,
-        flips: setup::flips(scenario, given.course),
-        ..Course::of::<S>(&run.world, run.phase.recovery().map(|recovery| recovery.struck))
+        flips: setup::flips(scenario, given.run_plan),
+        ..RunPlan::of::<S>(&run.world, run.phase.recovery().map(|recovery| recovery.struck))
     });
     let report = run.report(given.seed, *given.draw, failure.map(|failure| *failure), seen.history);
     Ok(RunReport {
-        course: recorded.map(Box::new),
+        run_plan: recorded.map(Box::new),
         ..report
     })
 }
 
-/// Where a run is.
+/// The current phase of a run.
 #[derive(Clone, Debug)]
 enum Phase {
-    /// Faults strike while clients work.
+    /// Faults are injected while clients work.
     Faults,
     /// The faults have ended, and the cluster has to recover.
     Recovery(Box<Recovering>),
 }
 
-/// What there is only in the second phase.
+/// State that exists only in the recovery phase.
 #[derive(Clone, Debug)]
 struct Recovering {
-    /// How many faults had struck when they ended.
+    /// The number of faults injected during the fault phase.
     struck: usize,
-    progress: Progress,
+    progress: RecoveryProgress,
     /// The nodes that never come back.
     lost: BTreeSet<NodeId>,
 }
@@ -265,48 +285,47 @@ struct Run<'a, S: System> {
     system: &'static S,
     world: WorldOf<S>,
     scenario: &'a Scenario,
-    draw: Draw,
+    draw: Parameters,
     properties: Properties,
-    own_properties: Vec<Named<S::Process>>,
+    own_properties: Vec<NamedProperty<S::Process>>,
     watcher: Watcher,
     triggers: Triggers<'a>,
-    /// What happens, where the seed does not say so.
-    course: Option<&'a Course>,
+    /// An explicit run plan that overrides the seed.
+    run_plan: Option<&'a RunPlan>,
     phase: Phase,
-    /// Of each planned fault, whose strike it is.
-    origins: Vec<Option<nemesis::Origin>>,
-    /// What has struck; none where the faults are not the scenario's own.
-    struck: Option<nemesis::Effects>,
-    marks: Vec<Mark>,
+    /// The scenario fault that produced each planned fault.
+    origins: Vec<Option<nemesis::FaultOrigin>>,
+    /// The faults that have fired, or `None` if the faults do not come from the scenario.
+    struck: Option<nemesis::FaultEffects>,
+    marks: Vec<DigestMark>,
     mark_every: Option<NonZeroU64>,
     events_max: Option<u64>,
-    effects: Effects,
-    /// Gets each abstract state, if somebody wants them.
+    effects: EffectIndexes,
+    /// The abstract states visited, if the caller asked for them.
     states: Option<Vec<u64>>,
-    /// Whether something was observed since the last one.
+    /// Whether anything was observed since the last abstract state was recorded.
     has_changed: bool,
-    /// What clients are told, judged as it comes; `None` when that is left to the end.
-    online: Alone<Online>,
-    /// Looks at the world after each step.
-    probe: Alone<Probe<'a>>,
-    /// Whether the nodes tell what happens to them.
+    /// The online linearizability check, or `None` if the history is only checked at the end.
+    online: NotForked<Online>,
+    /// Inspects the world after each step.
+    probe: NotForked<Probe<'a>>,
+    /// Whether the nodes report log observations.
     observes: bool,
     seed: u64,
     faults_end: Time,
-    /// The run stands still at this time, if it does not go through.
+    /// The time at which to pause, or `None` to run to the end.
     stop: Option<Time>,
-    /// How often each node's disk had broken its promises when the node booted last.
+    /// The number of times each node's disk had violated its guarantees, as of the node's last boot.
     broken_promises: Vec<u64>,
-    /// What each node stood as when that was told last.
-    stands: Vec<Option<Stand>>,
+    /// The last status traced for each node.
+    statuses: Vec<Option<NodeStatus>>,
 }
 
-/// What goes along with one run alone, and not with its copies: they leave the check of what clients are told to their
-/// end.
-struct Alone<T>(Option<T>);
+/// State that a fork does not inherit. Forks check the client history only at the end.
+struct NotForked<T>(Option<T>);
 
 impl<S: System> Run<'_, S> {
-    /// A run that goes on as this one would; `None` if the system's processes cannot be copied.
+    /// Returns a copy that continues identically, or `None` if the system's processes cannot be copied.
     fn copied(&self) -> Option<Self> {
         Some(Self {
             system: self.system,
@@ -321,7 +340,7 @@ impl<S: System> Run<'_, S> {
                 .collect(),
             watcher: self.watcher.clone(),
             triggers: self.triggers.clone(),
-            course: self.course,
+            run_plan: self.run_plan,
             phase: self.phase.clone(),
             origins: self.origins.clone(),
             struck: self.struck.clone(),
@@ -331,19 +350,19 @@ impl<S: System> Run<'_, S> {
             effects: self.effects.clone(),
             states: self.states.clone(),
             has_changed: self.has_changed,
-            online: Alone(None),
-            probe: Alone(None),
+            online: NotForked(None),
+            probe: NotForked(None),
             observes: self.observes,
             seed: self.seed,
             faults_end: self.faults_end,
             stop: self.stop,
             broken_promises: self.broken_promises.clone(),
-            stands: self.stands.clone(),
+            statuses: self.statuses.clone(),
         })
     }
 }
 
-/// A property of the system's own, with its name.
-type Named<P> = (&'static str, Box<dyn Judge<P>>);
+/// A custom property and its name.
+type NamedProperty<P> = (&'static str, Box<dyn Judge<P>>);
 
 type Checked = Result<(), Box<Failure>>;

@@ -1,52 +1,55 @@
-//! From a scenario and a seed to a world: the choices are drawn, and every part gets its settings.
+//! Builds a simulated world from a scenario and a seed, configuring each component with the drawn parameters.
 
-use crate::course::Course;
 use crate::draw::small;
-use crate::scenario::{self, DurationRange, Fault, FaultKind, Flips, Lasting, Pace, Scenario};
+use crate::run_plan::RunPlan;
+use crate::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, PermanentLoss, Scenario};
 use crate::system::{Cluster, PlantedBug, System};
-use crate::workloads::client::Work;
-use crate::workloads::operator::Orders;
-use crate::workloads::script::{Script, Settings};
+use crate::workloads::client::ClientConfig;
+use crate::workloads::operator::OperatorConfig;
+use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
 use simulator::{
-    Chance, ClockConfig, ConfigError, DiskConfig, Duration, FaultAction, Latency, LinkConfig, NetworkConfig, NodeId,
-    PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
+    ClockConfig, ConfigError, DecisionSource, DiskConfig, Duration, FaultAction, Latency, LinkConfig, NetworkConfig,
+    NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
 
-pub use crate::draw::Draw;
+pub use crate::draw::Parameters;
 
-/// What a world is made of beside a scenario, what a seed drew from it, and the plan of faults.
+/// The inputs to a world other than the scenario, its drawn parameters and the fault plan.
 #[derive(Clone, Copy, Debug)]
 pub struct WorldInputs<'a> {
-    /// The seed.
+    /// The seed from which all random streams derive.
     pub seed: u64,
-    /// Where the decisions of the world come from.
-    pub chance: &'a Chance,
-    /// What happens beside the plan, where the seed does not say so.
-    pub course: Option<&'a Course>,
-    /// The planted bug that is switched on.
+    /// The source of the world's random decisions.
+    pub chance: &'a DecisionSource,
+    /// An explicit run plan to follow instead of drawing from the seed.
+    pub run_plan: Option<&'a RunPlan>,
+    /// The planted bug to enable, if any.
     pub bug: Option<&'static PlantedBug>,
-    /// Whether everything from the first boot on is recorded.
+    /// Whether to record a trace, starting from the first boot.
     pub trace: bool,
 }
 
-/// Builds the world of one run under this plan of faults. A `sink` gets its trace, whatever `inputs` says of traces.
+/// Builds the world for one run with the given fault plan. If `sink` is set, it receives the trace regardless of
+/// `inputs.trace`.
 ///
 /// # Errors
-/// When the settings make no world; the scenario format rules that out for all that it checks.
+/// Fails if the simulator rejects the configuration. This cannot happen for anything that scenario validation checks.
 pub fn world<S: System>(
     system: &'static S,
-    (scenario, draw): (&Scenario, &Draw),
+    (scenario, draw): (&Scenario, &Parameters),
     plan: Vec<PlannedFault>,
     inputs: WorldInputs<'_>,
     sink: Option<Box<dyn TraceSink>>,
 ) -> Result<WorldOf<S>, ConfigError> {
-    let WorldInputs { seed, course, bug, .. } = inputs;
+    let WorldInputs {
+        seed, run_plan, bug, ..
+    } = inputs;
     let mut config = WorldConfig::new(seed);
     config.chance = inputs.chance.clone();
     config.network = network(scenario);
     config.disk = disk(scenario);
-    // Drift is in the plan, so that a fault that changes it can be taken back.
+    // Drift is part of the plan, so that a fault that changes it can be undone.
     config.clocks = ClockConfig {
         offset_max: Duration(scenario.clock.offset_max_ns),
         drift_max_ppm: 0,
@@ -54,16 +57,16 @@ pub fn world<S: System>(
     let replaced = replaced(&plan);
     config.plan = plan;
     config.work = latency(scenario.cluster.apply);
-    config.max_down = match course {
+    config.max_down = match run_plan {
         None => max_down(scenario, draw.all_nodes()),
         Some(_) => draw.all_nodes(),
     };
-    if course.is_some_and(Course::replays_old) {
+    if run_plan.is_some_and(RunPlan::replays_old) {
         config.network.links.memory = MEMORY;
     }
     config.trace = inputs.trace;
     let cluster = Cluster {
-        flips: flips(scenario, course),
+        flips: flips(scenario, run_plan),
         bug,
         ..Cluster::new(scenario, draw)
     };
@@ -71,8 +74,8 @@ pub fn world<S: System>(
         .map(|node| system.boot(&cluster.at(NodeId(node)), NodeId(node)))
         .collect();
     let client = |id: u16| {
-        let given = course.map(|course| course.tasks_of(id));
-        let work = Work {
+        let given = run_plan.map(|run_plan| run_plan.tasks_of(id));
+        let work = ClientConfig {
             given,
             ..work(scenario, draw)
         };
@@ -80,8 +83,8 @@ pub fn world<S: System>(
     };
     let clients = (0..draw.clients).map(client);
     let operator = scenario.operator.as_ref().map(|operator| {
-        let given = course.map(|course| course.orders.clone().unwrap_or_default());
-        let orders = Orders {
+        let given = run_plan.map(|run_plan| run_plan.orders.clone().unwrap_or_default());
+        let orders = OperatorConfig {
             given,
             replaced: replaced.clone(),
             ..orders(scenario, operator)
@@ -98,7 +101,7 @@ pub fn world<S: System>(
     }
 }
 
-/// How the network behaves until the faults end.
+/// Returns the network configuration for the fault phase.
 pub fn network(scenario: &Scenario) -> NetworkConfig {
     let from = &scenario.network;
     NetworkConfig {
@@ -114,7 +117,7 @@ pub fn network(scenario: &Scenario) -> NetworkConfig {
     }
 }
 
-/// How many old messages the network remembers where a fault delivers them again.
+/// The number of old messages that the network keeps if a fault replays them.
 const MEMORY: u32 = 256;
 
 fn links(scenario: &Scenario) -> LinkConfig {
@@ -157,8 +160,8 @@ fn latency(range: DurationRange) -> Latency {
 }
 
 fn max_down(scenario: &Scenario, nodes: u16) -> u16 {
-    if scenario.recovery.lasting != Lasting::None {
-        // Who stays down is chosen so that the others have a quorum.
+    if scenario.recovery.lasting != PermanentLoss::None {
+        // Permanently lost nodes are already chosen to leave a quorum.
         return nodes;
     }
     let of_fault = |kind: &FaultKind| match kind {
@@ -177,11 +180,11 @@ fn max_down(scenario: &Scenario, nodes: u16) -> u16 {
         .unwrap_or(nodes)
 }
 
-/// The settings that some upgrade of the run flips, if there is one: as the course says, or the scenario where there is
-/// none.
-pub fn flips(scenario: &Scenario, course: Option<&Course>) -> Option<Flips> {
-    if let Some(course) = course {
-        return course.flips;
+/// Returns the settings that the run's upgrades flip, if any. They come from the run plan if there is one, and
+/// otherwise from the scenario.
+pub fn flips(scenario: &Scenario, run_plan: Option<&RunPlan>) -> Option<Flips> {
+    if let Some(run_plan) = run_plan {
+        return run_plan.flips;
     }
     let of_fault = |fault: &Fault| match fault.kind {
         FaultKind::Upgrade { flips, .. } => Some(flips),
@@ -191,7 +194,8 @@ pub fn flips(scenario: &Scenario, course: Option<&Course>) -> Option<Flips> {
     Flips::of(|flip| upgrades.iter().any(|flips| flips.has(flip)))
 }
 
-/// From when on somebody may know which nodes of a plan are gone for good, in the order of these times.
+/// Returns the nodes that the plan permanently retires, each with the time at which its loss becomes known, sorted by
+/// time.
 fn replaced(plan: &[PlannedFault]) -> Vec<(Time, NodeId)> {
     let gone = |planned: &PlannedFault| match planned.action {
         FaultAction::Wipe {
@@ -206,8 +210,8 @@ fn replaced(plan: &[PlannedFault]) -> Vec<(Time, NodeId)> {
     replaced
 }
 
-fn orders(scenario: &Scenario, from: &scenario::Operator) -> Orders {
-    Orders {
+fn orders(scenario: &Scenario, from: &scenario::Operator) -> OperatorConfig {
+    OperatorConfig {
         every: (Duration(from.every.min_ns), Duration(from.every.max_ns)),
         mix: from.mix,
         min_voters: small(from.min_voters),
@@ -218,22 +222,22 @@ fn orders(scenario: &Scenario, from: &scenario::Operator) -> Orders {
     }
 }
 
-fn work(scenario: &Scenario, draw: &Draw) -> Work {
+fn work(scenario: &Scenario, draw: &Parameters) -> ClientConfig {
     let (from, mix) = (&scenario.workload, &scenario.workload.mix);
     let timeout = Duration(from.timeout_ns);
-    let settings = Settings {
+    let settings = ScriptConfig {
         model: from.model,
         keys: draw.keys,
         mix: [mix.read, mix.write, mix.cas, mix.append],
         value_bytes: usize::try_from(draw.value_bytes).expect("bounded by the scenario format"),
         chaos: Duration(scenario.time.chaos_ns),
     };
-    Work {
+    ClientConfig {
         script: Script::new(&settings),
         clients: draw.clients,
         think: (Duration(from.think.min_ns), Duration(from.think.max_ns)),
         timeout,
-        // An operation is tried at several nodes before it is given up.
+        // Leave time to try several nodes before giving up on an operation.
         attempt: Duration((timeout.0 / 4).max(1)),
         attempt_max: Duration(Pace::of_scenario(scenario).patience_ns(from)),
         operations: draw.operations,

@@ -1,20 +1,17 @@
-//! Many seeds of several scenarios on all cores, folded into one report.
+//! Runs many seeds of several scenarios in parallel and folds the results into one report.
 //!
-//! The jobs are numbered: seed by seed, and within a seed scenario by scenario. Workers take the next number from a
-//! counter; the caller's thread folds the outcomes *in the order of the numbers*, and what ends a sweep early (enough
-//! failures) ends it at a number. So the report depends on the jobs, never on how many threads there were or which was
-//! fastest; only a limit on time and an interruption make it end wherever they strike.
+//! Jobs are numbered by seed, then by scenario. Workers take the next number from a counter, and the caller's thread
+//! folds the outcomes *in job order*. The failure limit also ends a sweep at a definite job. The report therefore does
+//! not depend on the thread count or scheduling, unless a time limit or an interrupt ends the sweep.
 //!
-//! Owns running, folding and grouping. Leaves to others: what to run, printing (an [`Observer`] hears of progress),
-//! files.
+//! This module runs, folds and groups. The caller chooses what to run, prints progress (through the [`SweepObserver`])
+//! and writes files.
 
 use crate::clock::Stopwatch;
-use crate::expectation::{self, Thin};
+use crate::expectation::{self, MissedGoal};
 use crate::pairs::Pairs;
-use crate::panics;
-use crate::run::{self, RunOptions, RunReport, Steering};
+use crate::run::{RunOptions, RunReport, guarded, guarded_with_sink};
 use crate::scenario::Scenario;
-use crate::setup::Draw;
 use crate::system;
 use crate::system::PlantedBug;
 pub use crate::tally::Tally;
@@ -23,7 +20,6 @@ use isolate::{Isolated, Isolation};
 use journal::{Early, Record, Stretch, Took};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use simulator::TraceSink;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
@@ -36,34 +32,34 @@ pub mod parting;
 #[cfg(test)]
 mod tests;
 
-/// How often an observer hears from a sweep in which nothing ends.
+/// The interval between progress updates when no run finishes.
 const TICK: Duration = Duration::from_millis(200);
 /// How many outcomes may wait to be folded.
 const BACKLOG: usize = 1024;
-/// How long a failure may wait for the runs before it until it is told.
+/// How long a failure waits for earlier runs before it is reported out of order.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How often at most and at least a sweep's progress is kept.
+/// The minimum and maximum interval between saves of a sweep's progress.
 const KEPT_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
-/// Stack of a worker, in bytes: what the main thread has by default.
+/// A worker's stack size in bytes, equal to the main thread's default.
 const STACK: usize = 8 << 20;
 
 /// Which seeds a sweep runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Seeds {
-    /// `count` seeds from `first` up, wrapping at the end of the 64-bit numbers.
+    /// `count` consecutive seeds starting at `first`, wrapping on 64-bit overflow.
     Range {
         /// The first seed.
         first: u64,
-        /// How many seeds.
+        /// The number of seeds.
         count: u64,
     },
-    /// These, in this order.
+    /// An explicit list of seeds, run in order.
     List(Vec<u64>),
 }
 
 impl Seeds {
-    /// How many there are.
+    /// Returns the number of seeds.
     pub fn count(&self) -> u64 {
         match self {
             Self::Range { count, .. } => *count,
@@ -71,7 +67,7 @@ impl Seeds {
         }
     }
 
-    /// How many runs of so many scenarios these are; `None` where there are as many as there is time for.
+    /// Returns the total number of runs over `scenarios` scenarios, or `None` if only time limits the sweep.
     pub fn runs(&self, scenarios: usize) -> Option<u64> {
         let count = Some(self.count()).filter(|count| *count < u64::MAX)?;
         Some(count.saturating_mul(scenarios as u64))
@@ -85,8 +81,8 @@ impl Seeds {
         }
     }
 
-    /// By what the seed at `index` is chosen for a sample: itself in a range, so that parts of it have the same
-    /// samples, and its place in a list.
+    /// Returns the number that decides whether the seed at `index` is sampled. In a range this is the seed itself, so
+    /// that subranges sample the same seeds. In a list it is the position.
     fn number(&self, index: u64) -> u64 {
         match self {
             Self::Range { .. } => self.at(index),
@@ -98,88 +94,87 @@ impl Seeds {
 /// What to sweep, and when to stop.
 #[derive(Clone, Debug)]
 pub struct Sweep<'a> {
-    /// The scenarios.
+    /// The scenarios to run.
     pub scenarios: &'a [Scenario],
-    /// The seeds of each.
+    /// The seeds to run for each scenario.
     pub seeds: Seeds,
-    /// The planted bug that is switched on.
+    /// The planted bug to enable.
     pub bug: Option<&'static PlantedBug>,
     /// Worker threads, at least one.
     pub jobs: usize,
     /// No run starts after this much wall time.
     pub time: Option<Duration>,
-    /// After so many distinct signatures the sweep ends; 0 for never.
+    /// The number of distinct failure signatures that ends the sweep, or 0 for no limit.
     pub max_fail: usize,
-    /// With every seed that this divides, or every so many seeds of a list, each scenario runs twice and must do the
-    /// same; 0 for never.
+    /// Seeds divisible by this (or positions, in a list) run twice to verify determinism. 0 disables the check.
     pub verify_every: u64,
-    /// How runs get processes of their own; `None` if they are made in this one.
+    /// How to start worker processes, or `None` to run in this process.
     pub isolation: Option<&'a Isolation>,
 }
 
-/// What a sweep came to. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it is the same for any number of
-/// threads.
+/// The result of a sweep. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it does not depend on the thread
+/// count.
 #[derive(Clone, Debug)]
 pub struct SweepReport {
-    /// In the order of the sweep.
+    /// The totals for each scenario, in sweep order.
     pub scenarios: Vec<Tally>,
-    /// In the order in which their first failures were folded, that is of their jobs.
+    /// The failures grouped by signature, in the job order of each group's first failure.
     pub groups: Vec<Group>,
-    /// Failures that were told while runs before them were still under way, and that belong to runs after the one at
-    /// which [`Sweep::max_fail`] ended the sweep: which there are depends on the machine.
+    /// Failures that were reported out of order and come after the run at which [`Sweep::max_fail`] ended the sweep.
+    /// This list depends on the machine.
     pub beyond: Vec<Group>,
-    /// Of each scenario, in the order of the sweep, what has not come about in so few runs that this says nothing.
-    pub thin: Vec<Vec<Thin>>,
-    /// Whether [`Sweep::max_fail`] ended it.
+    /// For each scenario, in sweep order, the expectations that were not met but had too few runs to be conclusive.
+    pub thin: Vec<Vec<MissedGoal>>,
+    /// Whether [`Sweep::max_fail`] ended the sweep.
     pub stopped_early: bool,
-    /// How many of the runs that were asked for were not begun because [`Sweep::time`] was up.
+    /// The number of requested runs that did not start because [`Sweep::time`] expired.
     pub out_of_time: u64,
-    /// Whether the caller's flag ended it.
+    /// Whether the caller's interrupt flag ended the sweep.
     pub interrupted: bool,
-    /// Wall time.
+    /// The elapsed wall time.
     pub wall: Duration,
-    /// Processor time; `None` where the system does not tell.
+    /// The CPU time used, or `None` if the OS does not report it.
     pub cpu: Option<Duration>,
-    /// Whether both are of all runs, and not only of those since the sweep was taken up again.
+    /// Whether both times cover all runs, rather than only those since the sweep was resumed.
     pub is_time_whole: bool,
 }
 
-/// Failures of one signature.
+/// The failures that share a signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
-    /// The first of them; those of a later run differ in their numbers.
+    /// The first failure. Later ones differ in run-specific numbers.
     pub failure: Failure,
-    /// How many runs failed so; 0 for what only a whole sweep can show.
+    /// The number of runs that failed this way, or 0 for a finding about the sweep as a whole.
     pub count: u64,
-    /// The scenario of the first, as an index.
+    /// The index of the first failure's scenario.
     pub scenario: usize,
-    /// The seed of the first, the lowest of a range; `None` for what only a whole sweep can show.
+    /// The first failure's seed (the lowest, in a range), or `None` for a finding about the sweep as a whole.
     pub seed: Option<u64>,
 }
 
-/// Hears how a sweep goes, on the caller's thread.
-pub trait Observer {
-    /// After each run, and at least five times in a second.
-    fn progress(&mut self, progress: &Progress);
-    /// The first failure of a signature.
+/// Receives updates from a sweep, on the caller's thread.
+pub trait SweepObserver {
+    /// Called after each run, and at least five times per second.
+    fn progress(&mut self, progress: &SweepProgress);
+    /// Called for the first failure with each signature.
     fn found(&mut self, group: &Group);
-    /// What has to be kept so that the sweep can be taken up again; before a failure in it is told.
+    /// Called with each record that must be saved to resume the sweep, before any failure in it is reported.
     fn keep(&mut self, _record: &Record) {}
 }
 
-/// How far a sweep has come: where it begins, or goes on.
+/// The state from which a sweep starts or resumes.
 #[derive(Clone, Debug)]
-pub struct Begun {
+pub struct SweepState {
     tallies: Vec<Tally>,
     groups: Vec<Group>,
-    /// The job that is folded next: all before it are counted.
+    /// The next job to fold. All earlier jobs have been counted.
     next: u64,
-    /// What is known of jobs after that.
-    early: BTreeMap<u64, Outcome>,
+    /// The known outcomes of later jobs.
+    early: BTreeMap<u64, JobOutcome>,
 }
 
-impl Begun {
-    /// At the first job of a sweep of so many scenarios.
+impl SweepState {
+    /// Creates the initial state for a sweep of `scenarios` scenarios.
     pub fn new(scenarios: usize) -> Self {
         Self {
             tallies: vec![Tally::default(); scenarios],
@@ -189,33 +184,33 @@ impl Begun {
         }
     }
 
-    /// Runs that are counted.
+    /// Returns the number of runs counted so far.
     pub fn runs(&self) -> u64 {
         self.next
     }
 
-    /// What the runs of each scenario came to.
+    /// Returns the totals for each scenario.
     pub fn tallies(&self) -> &[Tally] {
         &self.tallies
     }
 
-    /// What was found.
+    /// Returns the failures found so far, grouped by signature.
     pub fn groups(&self) -> &[Group] {
         &self.groups
     }
 
-    /// Runs that failed.
+    /// Returns the number of failed runs.
     pub fn failed(&self) -> u64 {
         self.groups.iter().map(|group| group.count).sum()
     }
 }
 
-/// How far a sweep is.
+/// A progress update from a sweep.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Progress {
+pub struct SweepProgress {
     /// Runs done.
     pub done: u64,
-    /// Runs there will be at most; `None` if only time limits them.
+    /// The maximum number of runs, or `None` if only time limits the sweep.
     pub total: Option<u64>,
     /// Runs that failed.
     pub failed: u64,
@@ -224,12 +219,12 @@ pub struct Progress {
 }
 
 impl SweepReport {
-    /// The gravest kind of failure; `None` if all passed.
+    /// Returns the most severe failure kind, or `None` if all runs passed.
     pub fn gravest(&self) -> Option<FailureKind> {
         self.groups.iter().map(|group| group.failure.kind).max()
     }
 
-    /// What it took, as a journal keeps it.
+    /// Returns the sweep's timings in journal form.
     pub fn took(&self) -> Took {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         Took {
@@ -240,29 +235,34 @@ impl SweepReport {
     }
 }
 
-/// What is kept of one run.
+/// The part of a run's result that a sweep keeps.
 #[derive(Clone, Debug)]
-struct Outcome {
+struct JobOutcome {
     tally: Tally,
     failure: Option<Failure>,
 }
 
-/// Sweeps. When `interrupted` becomes true no further run starts; what is under way is finished and counted.
-pub fn sweep(plan: &Sweep<'_>, interrupted: &AtomicBool, observer: &mut dyn Observer) -> SweepReport {
-    resume(plan, Begun::new(plan.scenarios.len()), interrupted, observer)
+/// Runs a sweep. Once `interrupted` is set, no new run starts; runs in progress finish and are counted.
+pub fn sweep(plan: &Sweep<'_>, interrupted: &AtomicBool, observer: &mut dyn SweepObserver) -> SweepReport {
+    resume(plan, SweepState::new(plan.scenarios.len()), interrupted, observer)
 }
 
-/// As [`sweep`], from where one was left: the report is that of one which never stopped.
-pub fn resume(sweep: &Sweep<'_>, begun: Begun, interrupted: &AtomicBool, observer: &mut dyn Observer) -> SweepReport {
+/// Like [`sweep`], but continues from a saved state. The report matches that of an uninterrupted sweep.
+pub fn resume(
+    sweep: &Sweep<'_>,
+    begun: SweepState,
+    interrupted: &AtomicBool,
+    observer: &mut dyn SweepObserver,
+) -> SweepReport {
     assert!(sweep.jobs > 0, "a sweep needs a thread to run on");
     assert_eq!(
         begun.tallies.len(),
         sweep.scenarios.len(),
-        "it was begun with other scenarios"
+        "the sweep was started with different scenarios"
     );
     let watch = Stopwatch::start();
     let total = sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64);
-    let pool = Pool {
+    let pool = JobQueue {
         sweep,
         interrupted,
         watch,
@@ -274,7 +274,7 @@ pub fn resume(sweep: &Sweep<'_>, begun: Begun, interrupted: &AtomicBool, observe
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
     let (sender, receiver) = sync_channel(BACKLOG);
-    let work = |sender: &SyncSender<(u64, Outcome)>| pool.work(sender);
+    let work = |sender: &SyncSender<(u64, JobOutcome)>| pool.work(sender);
     threads(pool.sweep.jobs, sender, &work, || {
         fold.take_all(&pool, &receiver, observer);
     });
@@ -285,7 +285,7 @@ pub fn resume(sweep: &Sweep<'_>, begun: Begun, interrupted: &AtomicBool, observe
     }
 }
 
-/// Does `work` on so many threads, each with a sender of its own, while the caller's thread does `meanwhile`.
+/// Runs `work` on `jobs` threads, each with its own sender, while the caller's thread runs `meanwhile`.
 #[expect(
     clippy::disallowed_methods,
     reason = "each run has one thread to itself; only a sweep has several"
@@ -303,10 +303,10 @@ pub(crate) fn threads<T: Send>(
                 .name(format!("sweep-{number}"))
                 .stack_size(STACK);
             let started = builder.spawn_scoped(scope, move || work(&sender));
-            // One thread is enough to go on with; without any, the system has bigger troubles.
+            // One thread is enough to continue, so only the first spawn must succeed.
             assert!(
                 started.is_ok() || number > 0,
-                "the system starts no thread: {:?}",
+                "cannot start any thread: {:?}",
                 started.err()
             );
         }
@@ -315,8 +315,8 @@ pub(crate) fn threads<T: Send>(
     });
 }
 
-/// What the workers share.
-struct Pool<'a> {
+/// The state shared by the workers.
+struct JobQueue<'a> {
     sweep: &'a Sweep<'a>,
     interrupted: &'a AtomicBool,
     watch: Stopwatch,
@@ -327,13 +327,13 @@ struct Pool<'a> {
     enough: AtomicBool,
 }
 
-/// Whether so many signatures end a sweep.
+/// Returns whether the failure limit has been reached.
 fn is_enough(signatures: usize, max_fail: usize) -> bool {
     max_fail > 0 && signatures >= max_fail
 }
 
-impl Pool<'_> {
-    fn work(&self, sender: &SyncSender<(u64, Outcome)>) {
+impl JobQueue<'_> {
+    fn work(&self, sender: &SyncSender<(u64, JobOutcome)>) {
         let mut isolated = self
             .sweep
             .isolation
@@ -359,34 +359,34 @@ impl Pool<'_> {
     }
 }
 
-/// Runs a job, twice if it is one of those that verify determinism.
-fn job(sweep: &Sweep<'_>, index: u64) -> Outcome {
+/// Runs a job. A job sampled for the determinism check runs twice.
+fn job(sweep: &Sweep<'_>, index: u64) -> JobOutcome {
     let (seed_index, scenario) = split(index, sweep.scenarios.len());
     let (scenario, seed) = (&sweep.scenarios[scenario], sweep.seeds.at(seed_index));
     let options = RunOptions {
         bug: sweep.bug,
         ..RunOptions::default()
     };
-    let report = attempt(scenario, seed, options);
+    let report = guarded(scenario, seed, options);
     let mut tally = Tally::of(&report);
     if report.events > 0 {
         tally.pairs = Pairs::of(report.resolved.as_deref().unwrap_or(scenario), &report.exposure);
     }
     if scenario.swarm.is_some() {
-        // The faults of one seed are not those of another.
+        // Each seed draws different faults, so per-fault counts cannot be summed.
         tally.runs_with_effect.clear();
     }
     let mut failure = expectation::judged(scenario, report.failure.clone());
     if sweep.verify_every > 0 && sweep.seeds.number(seed_index).is_multiple_of(sweep.verify_every) {
         tally.verified = 1;
-        let again = attempt(scenario, seed, options);
+        let again = guarded(scenario, seed, options);
         failure = difference(scenario, seed, sweep.bug, &report, &again).or(failure);
     }
     tally.failed = u64::from(failure.is_some());
-    Outcome { tally, failure }
+    JobOutcome { tally, failure }
 }
 
-/// The first failure of its signature, in a job.
+/// Starts a group with the failure of job `index`.
 fn group(sweep: &Sweep<'_>, index: u64, failure: Failure) -> Group {
     let (seed_index, scenario) = split(index, sweep.scenarios.len());
     Group {
@@ -397,34 +397,13 @@ fn group(sweep: &Sweep<'_>, index: u64, failure: Failure) -> Group {
     }
 }
 
-/// The seed's index and the scenario's of a job.
+/// Splits a job number into a seed index and a scenario index.
 fn split(index: u64, scenarios: usize) -> (u64, usize) {
     let scenarios = scenarios as u64;
     (index / scenarios, (index % scenarios) as usize)
 }
 
-/// One run, with a panic anywhere in it as its failure.
-pub fn attempt(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
-    attempt_recorded(scenario, seed, options, None)
-}
-
-/// As [`attempt`]; `sink` gets the trace of the run while it goes on.
-pub fn attempt_recorded(
-    scenario: &Scenario,
-    seed: u64,
-    options: RunOptions,
-    sink: Option<Box<dyn TraceSink>>,
-) -> RunReport {
-    let steering = Steering {
-        sink,
-        ..Steering::default()
-    };
-    panics::caught(|| run::run_steered(scenario, seed, options, steering))
-        .unwrap_or_else(|failure| RunReport::without_events(seed, Draw::new(scenario, seed), *failure))
-}
-
-/// The failure of two runs of one seed that differ; both are repeated with their traces on to name the first
-/// difference.
+/// Returns a failure if two runs of one seed differ. Both are repeated with tracing to find the first difference.
 fn difference(
     scenario: &Scenario,
     seed: u64,
@@ -445,32 +424,32 @@ fn difference(
             bug,
             ..RunOptions::default()
         };
-        attempt_recorded(scenario, seed, options, Some(sink));
+        guarded_with_sink(scenario, seed, options, Some(sink));
     };
     let details = match parting::of_runs(traced, traced) {
         Some(place) => place,
-        None => "two more runs with the trace on did the same, so the first difference is not known".to_owned(),
+        None => "two more runs with tracing were identical, so the first difference is not known".to_owned(),
     };
     let failure = Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message);
     Some(Failure { details, ..failure })
 }
 
-/// Brings the outcomes into the order of their jobs and adds them up.
+/// Sorts outcomes into job order and accumulates them.
 struct Fold<'a> {
     sweep: &'a Sweep<'a>,
     tallies: Vec<Tally>,
     groups: Vec<Group>,
-    /// The job that is folded next.
+    /// The next job to fold.
     next: u64,
-    /// Outcomes that came before their turn.
-    early: BTreeMap<u64, Outcome>,
-    /// When they came.
+    /// Outcomes that arrived out of order.
+    early: BTreeMap<u64, JobOutcome>,
+    /// The arrival time of each of those outcomes.
     came: BTreeMap<u64, Duration>,
-    /// Signatures of which somebody has been told.
+    /// The signatures already reported to the observer.
     told: BTreeSet<String>,
-    /// Failures that were told before their turn.
+    /// Failures that were reported out of order.
     told_early: BTreeMap<u64, Group>,
-    /// What is yet to be kept.
+    /// Progress that has not been saved yet.
     stretch: Stretch,
     kept_at: Duration,
     failed: u64,
@@ -478,9 +457,9 @@ struct Fold<'a> {
 }
 
 impl<'a> Fold<'a> {
-    fn new(sweep: &'a Sweep<'a>, begun: Begun) -> Self {
+    fn new(sweep: &'a Sweep<'a>, begun: SweepState) -> Self {
         let failed = begun.failed();
-        let Begun {
+        let SweepState {
             tallies,
             groups,
             next,
@@ -509,28 +488,33 @@ impl<'a> Fold<'a> {
         fold
     }
 
-    fn take_all(&mut self, pool: &Pool<'_>, receiver: &Receiver<(u64, Outcome)>, observer: &mut dyn Observer) {
+    fn take_all(
+        &mut self,
+        pool: &JobQueue<'_>,
+        receiver: &Receiver<(u64, JobOutcome)>,
+        observer: &mut dyn SweepObserver,
+    ) {
         let total = (pool.total < u64::MAX).then_some(pool.total);
-        self.take_those_in_turn(observer);
+        self.fold_ready(observer);
         loop {
             match receiver.recv_timeout(TICK) {
                 Ok((index, outcome)) => {
                     self.came.insert(index, pool.watch.elapsed());
                     self.early.insert(index, outcome);
-                    self.take_those_in_turn(observer);
+                    self.fold_ready(observer);
                     pool.enough.fetch_or(self.is_over, Ordering::Relaxed);
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
             let now = pool.watch.elapsed();
-            self.tell_those_that_waited(now, observer);
-            // A kill costs a fiftieth of the work, and a sweep of a day keeps no more than it must.
+            self.report_overdue(now, observer);
+            // A kill loses about 2% of the work, and a day-long sweep does not write needless records.
             if now >= self.kept_at + (now / 50).clamp(KEPT_EVERY.0, KEPT_EVERY.1) {
                 self.kept_at = now;
                 self.keep_progress(observer);
             }
-            observer.progress(&Progress {
+            observer.progress(&SweepProgress {
                 done: self.next,
                 total,
                 failed: self.failed,
@@ -539,8 +523,8 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Once it is over, what still comes in belongs to later jobs and is dropped.
-    fn take_those_in_turn(&mut self, observer: &mut dyn Observer) {
+    /// Folds the outcomes that are next in order. Once the sweep is over, outcomes of later jobs are dropped.
+    fn fold_ready(&mut self, observer: &mut dyn SweepObserver) {
         while !self.is_over
             && let Some(outcome) = self.early.remove(&self.next)
         {
@@ -550,8 +534,8 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// A run that goes on for long must not hide what was found behind it.
-    fn tell_those_that_waited(&mut self, now: Duration, observer: &mut dyn Observer) {
+    /// Reports failures that have waited too long, so that a slow run does not hide later findings.
+    fn report_overdue(&mut self, now: Duration, observer: &mut dyn SweepObserver) {
         if self.is_over {
             return;
         }
@@ -567,14 +551,14 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Gives out what has been counted since the last time.
-    fn keep_progress(&mut self, observer: &mut dyn Observer) {
+    /// Emits a journal record for the jobs counted since the last one.
+    fn keep_progress(&mut self, observer: &mut dyn SweepObserver) {
         if let Some(record) = self.stretch.take(self.next) {
             observer.keep(&record);
         }
     }
 
-    fn take(&mut self, index: u64, outcome: Outcome, observer: &mut dyn Observer) {
+    fn take(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
         let (_, scenario) = split(index, self.sweep.scenarios.len());
         self.next = index + 1;
         self.tallies[scenario].merge(&outcome.tally);
@@ -622,12 +606,12 @@ impl<'a> Fold<'a> {
     }
 }
 
-/// What runs of scenarios come to once no more are made: what they found, and what never came about in all of them.
+/// Builds the final report from the failures found and the expectations that no run met.
 fn concluded(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Group>) -> SweepReport {
     let mut thin = Vec::with_capacity(tallies.len());
     for (scenario, tally) in tallies.iter_mut().enumerate() {
         let of = &scenarios[scenario];
-        // What a journal or another process has told names only what was reached.
+        // Tallies from a journal or another process list only the situations that were reached.
         for situations in [&mut tally.situations, &mut tally.runs_with_situation] {
             situations.admit(&system::of(of).situations);
         }

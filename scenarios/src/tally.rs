@@ -1,4 +1,4 @@
-//! What many runs of one scenario come to, added up.
+//! Totals over many runs of one scenario.
 
 use crate::pairs::Pairs;
 use crate::run::RunReport;
@@ -6,16 +6,16 @@ use crate::situations::Situations;
 use simulator::Exposure;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Election timeouts by which recoveries are told apart: of each milestone, a [`Tally`] counts the runs up to each of
-/// them, and those that took longer.
+/// The upper bounds, in election timeouts, of the recovery time histogram that a [`Tally`] keeps for each milestone. A
+/// final bucket counts slower runs.
 pub const RECOVERY_BOUNDS: [u64; 9] = [1, 2, 4, 8, 16, 32, 64, 128, 256];
-/// How many runs reached a milestone within each of [`RECOVERY_BOUNDS`], and how many took longer.
+/// The number of runs in each bucket of [`RECOVERY_BOUNDS`], followed by the number that took longer.
 pub type Recoveries = [u64; RECOVERY_BOUNDS.len() + 1];
 
-/// All runs of one scenario.
+/// Totals over all runs of one scenario.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
-    /// Runs, without the second ones that verify determinism.
+    /// The number of runs, excluding repeats that verify determinism.
     pub runs: u64,
     /// Runs that did not end as the scenario expects.
     pub failed: u64,
@@ -23,38 +23,38 @@ pub struct Tally {
     pub verified: u64,
     /// Events handled.
     pub events: u64,
-    /// True time, in nanoseconds.
+    /// The total simulated time, in nanoseconds.
     pub simulated_ns: u128,
     /// Operations that clients started.
     pub operations: u64,
-    /// Of those, how many have an unknown outcome.
+    /// Operations with an unknown outcome.
     pub unknown_outcomes: u64,
     /// Log entries committed.
     pub committed: u64,
-    /// The digests of all runs, each hashed with its seed, added up: sweeps with equal ones did the same, run by run,
-    /// in whatever parts.
+    /// The sum of all run digests, each hashed with its seed. Sweeps with equal sums executed identical runs, however
+    /// they were sharded.
     pub digests: u64,
     /// How often each fault fired.
     pub exposure: Exposure,
     /// How often each situation was reached.
     pub situations: Situations,
-    /// The slowest of the runs to each [`Milestone`](crate::recovery::Milestone) after the faults, in thousandths of
-    /// the longest election timeout.
+    /// The longest time from the end of the faults to each [`Milestone`](crate::recovery::Milestone), in thousandths of
+    /// the maximum election timeout.
     pub slowest: [u64; 4],
-    /// How soon the runs reached each milestone.
+    /// A histogram of recovery times for each milestone.
     pub recoveries: [Recoveries; 4],
-    /// In how many runs each fault fired.
+    /// The number of runs in which each fault fired.
     pub runs_with_fault: Exposure,
-    /// In how many runs each situation was reached.
+    /// The number of runs that reached each situation.
     pub runs_with_situation: Situations,
-    /// In how many runs each `[[fault]]` had an effect; empty where each seed draws faults of its own.
+    /// The number of runs in which each `[[fault]]` had an effect. Empty if each seed draws its own faults.
     pub runs_with_effect: Vec<u64>,
-    /// Which features met in the same runs.
+    /// The pairs of features that occurred in the same run.
     pub pairs: Pairs,
 }
 
 impl Tally {
-    /// Of one run, without its verdict and its features, which depend on the scenario.
+    /// Tallies one run. The verdict and feature pairs are left unset because they depend on the scenario.
     pub fn of(report: &RunReport) -> Self {
         Self {
             runs: 1,
@@ -107,7 +107,8 @@ impl Tally {
     }
 }
 
-/// One run that took so many thousandths of an election timeout to a milestone; none if it never got there.
+/// Returns the histogram of one recovery time, given in thousandths of an election timeout. It is empty for 0 (not
+/// reached).
 fn recovery(thousandths: u64) -> Recoveries {
     let mut runs = Recoveries::default();
     if thousandths > 0 {

@@ -1,4 +1,4 @@
-//! Several timers on the one that a node has: what a process with an election timeout, a heartbeat and a retry needs.
+//! Multiplexes several timers, such as election, heartbeat and retry, onto a node's single timer.
 //!
 //! ```
 //! # use simulator::LocalTime;
@@ -22,7 +22,7 @@
 use simulator::{Context, LocalTime, Process};
 use std::collections::BTreeMap;
 
-/// When each timer is due, on the node's own clock.
+/// A set of timers and their deadlines, in the node's local time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timers<K> {
     due: BTreeMap<K, LocalTime>,
@@ -35,7 +35,7 @@ impl<K: Ord> Default for Timers<K> {
 }
 
 impl<K: Ord + Copy> Timers<K> {
-    /// Sets a timer, or moves it. [`arm`](Self::arm) tells the node of it.
+    /// Sets or reschedules a timer. Call [`arm`](Self::arm) to apply the change to the node.
     pub fn set(&mut self, timer: K, at: LocalTime) {
         self.due.insert(timer, at);
     }
@@ -50,13 +50,12 @@ impl<K: Ord + Copy> Timers<K> {
         self.due.contains_key(&timer)
     }
 
-    /// When the next one is due.
+    /// Returns the earliest deadline.
     pub fn next(&self) -> Option<LocalTime> {
         self.due.values().copied().min()
     }
 
-    /// The timer that is due by now, the one that was due first, and by the order of the timers where several were; it
-    /// is no longer set.
+    /// Removes and returns the earliest timer that is due at `now`. Ties are broken by key order.
     pub fn take_due(&mut self, now: LocalTime) -> Option<K> {
         let due = self
             .due
@@ -68,7 +67,7 @@ impl<K: Ord + Copy> Timers<K> {
         Some(timer)
     }
 
-    /// Sets the node's timer to the next one: to be called when all has been done that an event asked for.
+    /// Sets the node's timer to the earliest deadline. Call this at the end of each event handler.
     pub fn arm<P: Process>(&self, ctx: &mut Context<'_, P>) {
         ctx.set_timer(self.next());
     }

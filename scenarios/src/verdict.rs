@@ -1,4 +1,4 @@
-//! How a run ended, and which exit code says so.
+//! Run failures and their exit codes.
 
 use checker::properties::Violation;
 use schemars::JsonSchema;
@@ -12,18 +12,18 @@ pub const LINEARIZABLE: &str = "linearizable";
 /// The property that the cluster recovers once the faults end.
 pub const RECOVERS: &str = "recovers";
 
-/// The exit code of a panic of the tool itself, apart from those of the code under test.
+/// The exit code for a panic in Squall itself, as opposed to the code under test.
 pub const OUR_PANIC: u8 = 70;
 
-/// What sort of failure it is, in the order of gravity.
+/// The category of a failure, in increasing order of severity.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureKind {
-    /// A checker gave up within its budget, or a fault class that is on never fired: neither passed nor failed.
+    /// A checker exhausted its budget, or an enabled fault class never fired. The run neither passed nor failed.
     Inconclusive,
-    /// The harness panicked: neither passed nor failed, and no word about the code under test.
+    /// The harness panicked. This says nothing about the code under test.
     Harness,
-    /// A safety property was broken, or a history is not linearizable.
+    /// A safety property was violated, or a history is not linearizable.
     Safety,
     /// The code under test panicked.
     Panic,
@@ -46,11 +46,11 @@ impl FailureKind {
         }
     }
 
-    /// In words.
+    /// Returns a human-readable name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Inconclusive => "inconclusive",
-            Self::Harness => "panic of the harness",
+            Self::Harness => "harness panic",
             Self::Safety => "safety violation",
             Self::Panic => "panic",
             Self::Liveness => "liveness violation",
@@ -62,32 +62,33 @@ impl FailureKind {
 /// Why a run did not pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {
-    /// What sort.
+    /// The category of the failure.
     pub kind: FailureKind,
     /// The property that does not hold.
     pub property: String,
-    /// Property and place without anything that is this run's own: failures of one cause share it.
+    /// The property and the rule or location, without run-specific details. Failures with the same cause share a
+    /// signature.
     pub signature: String,
-    /// One or two sentences.
+    /// A description in one or two sentences.
     pub message: String,
-    /// The event that was judged, as numbered in the trace.
+    /// The event at which the check failed, as numbered in the trace.
     pub event: Option<u64>,
-    /// The true time of that, in nanoseconds.
+    /// The true time of the failure, in nanoseconds.
     pub time: Option<u64>,
-    /// The node that was judged.
+    /// The node on which the check failed.
     pub node: Option<u32>,
-    /// Every node that it is about, the one that was judged first.
+    /// All nodes involved, starting with the one on which the check failed.
     pub nodes: Vec<u32>,
-    /// The log entries that it is about, by their indices.
+    /// The indexes of the log entries involved.
     pub entries: Vec<u64>,
-    /// The operations of clients that it is about, by the numbers of the events of their calls.
+    /// The client operations involved, identified by the event numbers of their invocations.
     pub operations: Vec<u64>,
-    /// More lines, for a person.
+    /// Additional human-readable lines.
     pub details: String,
 }
 
 impl Failure {
-    /// Without event, node and details.
+    /// Creates a failure with the signature `property/place` and no event, node or details.
     pub fn new(kind: FailureKind, property: &str, place: &str, message: String) -> Self {
         Self {
             kind,
@@ -104,13 +105,13 @@ impl Failure {
         }
     }
 
-    /// Which of the property's rules was broken: what the signature says beside the property.
+    /// Returns the violated rule: the part of the signature after the property.
     pub fn rule(&self) -> &str {
         let rest = self.signature.strip_prefix(&self.property);
         rest.and_then(|rest| rest.strip_prefix('/')).unwrap_or(&self.signature)
     }
 
-    /// The world could not go on.
+    /// Creates the liveness failure for a simulation that halted.
     pub fn halted(halt: &Halt) -> Self {
         let place = match halt {
             Halt::QueueFull { .. } => "queue-full",

@@ -1,11 +1,10 @@
-//! Files that appear whole or not at all.
+//! Atomic file writes.
 //!
-//! Owns everything that the tool writes to disk: what is to replace a file is written beside it under a name of its
-//! own, synced, and renamed when it is whole. Until then an older file stays as it is, also when the disk is full, the
-//! process is killed or the machine loses its power. Devices, pipes and the like cannot be renamed over and are written
-//! directly.
+//! All of the tool's disk writes go through this module. New contents are written to a temporary file next to the
+//! target, synced, and renamed into place. Until then the old file stays intact, even if the disk fills up, the process
+//! is killed or power is lost. Devices and pipes cannot be renamed over, so they are written directly.
 //!
-//! Each call to the system passes [`fault::gate`], so that a test can let any one of them fail.
+//! Each system call passes through [`fault::gate`], so that a test can make any one of them fail.
 
 pub mod fault;
 
@@ -20,45 +19,45 @@ use tempfile::{Builder, NamedTempFile};
 #[cfg(test)]
 mod tests;
 
-/// How the names of files begin that are not whole yet.
+/// The name prefix of temporary files.
 const PREFIX: &str = ".squall-";
 
-/// Files that are not whole yet; an end by a signal takes them away.
+/// Uncommitted temporary files, which are removed if a signal ends the process.
 static PENDING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
-/// A file that is being written, and that nobody sees before [`commit`](Self::commit).
+/// A file whose contents become visible only on [`commit`](Self::commit).
 #[derive(Debug)]
-pub struct Whole {
+pub struct AtomicFile {
     path: PathBuf,
-    to: To,
+    to: WriteTarget,
 }
 
 #[derive(Debug)]
-enum To {
-    /// A temporary file, and what it is to become.
+enum WriteTarget {
+    /// A temporary file and its target path.
     Replace(NamedTempFile, PathBuf, Pending),
     /// A device or a pipe.
     Direct(File),
 }
 
-impl Whole {
-    /// Begins. Whether the folder can be written to is known from here on; an old file of this name stays as it is.
+impl AtomicFile {
+    /// Starts writing a file, failing early if the directory is not writable. An existing file is left untouched.
     ///
     /// # Errors
-    /// When no file can be made there.
+    /// Returns an error if a file cannot be created there.
     pub fn create(path: &Path) -> io::Result<Self> {
         let (target, permissions) = match fs::metadata(path) {
             Ok(old) if old.is_dir() => return Err(io::ErrorKind::IsADirectory.into()),
             Ok(old) if !old.is_file() => {
                 fault::gate(Call::Create)?;
-                let to = To::Direct(OpenOptions::new().write(true).open(path)?);
+                let to = WriteTarget::Direct(OpenOptions::new().write(true).open(path)?);
                 return Ok(Self {
                     path: path.to_owned(),
                     to,
                 });
             }
             Ok(old) if old.permissions().readonly() => return Err(io::ErrorKind::PermissionDenied.into()),
-            // A link goes on pointing where it points.
+            // Replace a symlink's target rather than the link.
             Ok(old) => (fs::canonicalize(path)?, Some(old.permissions())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => (path.to_owned(), None),
             Err(error) => return Err(error),
@@ -73,7 +72,7 @@ impl Whole {
         #[cfg(unix)]
         let permissions = permissions.or_else(|| {
             use std::os::unix::fs::PermissionsExt;
-            // What the mask of the process leaves of it.
+            // The umask still applies.
             Some(fs::Permissions::from_mode(0o666))
         });
         if let Some(permissions) = permissions {
@@ -83,22 +82,22 @@ impl Whole {
         let pending = Pending::new(temporary.path());
         Ok(Self {
             path: path.to_owned(),
-            to: To::Replace(temporary, target, pending),
+            to: WriteTarget::Replace(temporary, target, pending),
         })
     }
 
-    /// Where it is to be seen.
+    /// Returns the destination path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// It is whole: puts it into its place.
+    /// Syncs the file and renames it into place.
     ///
     /// # Errors
-    /// When the last of it cannot be written, or it cannot be put there; an old file is still what it was.
+    /// Returns an error if the flush, sync or rename fails. An existing file is then unchanged.
     pub fn commit(mut self) -> io::Result<PathBuf> {
         self.flush()?;
-        if let To::Replace(temporary, target, _pending) = self.to {
+        if let WriteTarget::Replace(temporary, target, _pending) = self.to {
             fault::gate(Call::Sync)?;
             temporary.as_file().sync_all()?;
             fault::gate(Call::Rename)?;
@@ -109,7 +108,7 @@ impl Whole {
     }
 }
 
-/// A name in [`PENDING`], for as long as this lives.
+/// A guard that keeps a path in [`PENDING`] until dropped.
 #[derive(Debug)]
 struct Pending(PathBuf);
 
@@ -126,37 +125,37 @@ impl Drop for Pending {
     }
 }
 
-impl Write for Whole {
+impl Write for AtomicFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let bytes = fault::gate_write(Call::Write, bytes)?;
         match &mut self.to {
-            To::Replace(temporary, ..) => temporary.as_file_mut().write(bytes),
-            To::Direct(file) => file.write(bytes),
+            WriteTarget::Replace(temporary, ..) => temporary.as_file_mut().write(bytes),
+            WriteTarget::Direct(file) => file.write(bytes),
         }
     }
 
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.to {
-            To::Replace(temporary, ..) => temporary.as_file_mut().flush(),
-            To::Direct(file) => file.flush(),
+            WriteTarget::Replace(temporary, ..) => temporary.as_file_mut().flush(),
+            WriteTarget::Direct(file) => file.flush(),
         }
     }
 }
 
-/// Writes a whole file at once.
+/// Writes a file atomically.
 ///
 /// # Errors
-/// When it cannot be written; an old file is still what it was.
+/// Returns an error if the write fails. An existing file is then unchanged.
 pub fn write(path: &Path, bytes: &[u8]) -> io::Result<PathBuf> {
-    let mut file = Whole::create(path)?;
+    let mut file = AtomicFile::create(path)?;
     file.write_all(bytes)?;
     file.commit()
 }
 
-/// Makes a folder, and those above it.
+/// Creates a directory and any missing parents.
 ///
 /// # Errors
-/// When it cannot be made.
+/// Returns an error if the directory cannot be created.
 pub fn create_folder(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());
@@ -165,10 +164,10 @@ pub fn create_folder(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)
 }
 
-/// Writes a file that must not be there yet.
+/// Writes a file that must not exist yet.
 ///
 /// # Errors
-/// When there is one already, or it cannot be written.
+/// Returns an error if the file exists or cannot be written.
 pub fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if fs::symlink_metadata(path).is_ok() {
         return Err(io::ErrorKind::AlreadyExists.into());
@@ -176,42 +175,42 @@ pub fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     write(path, bytes).map(|_| ())
 }
 
-/// Takes a file away.
+/// Removes a file.
 ///
 /// # Errors
-/// When it cannot be removed.
+/// Returns an error if the file cannot be removed.
 pub fn remove(path: &Path) -> io::Result<()> {
     fault::gate(Call::Remove)?;
     fs::remove_file(path)
 }
 
-/// Gives a file another name in its folder; one that has that name is gone.
+/// Renames a file within its directory, replacing any file at `to`.
 ///
 /// # Errors
-/// When it cannot be renamed.
+/// Returns an error if the file cannot be renamed.
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fault::gate(Call::Rename)?;
     fs::rename(from, to)
 }
 
-/// A file that grows at its end.
+/// An append-only file.
 #[derive(Debug)]
-pub struct Appended(File);
+pub struct AppendFile(File);
 
-impl Appended {
-    /// Opens a file to add to it, and makes it if it is not there.
+impl AppendFile {
+    /// Opens a file for appending, creating it if necessary.
     ///
     /// # Errors
-    /// When it cannot be opened.
+    /// Returns an error if the file cannot be opened.
     pub fn open(path: &Path) -> io::Result<Self> {
         fault::gate(Call::Create)?;
         OpenOptions::new().append(true).create(true).open(path).map(Self)
     }
 
-    /// Adds bytes in one piece.
+    /// Appends all of `bytes`.
     ///
     /// # Errors
-    /// When they cannot be written; a part of them may be there.
+    /// Returns an error if the write fails. Some bytes may have been written.
     pub fn add(&mut self, bytes: &[u8]) -> io::Result<()> {
         struct Gated<'a>(&'a mut File);
         impl Write for Gated<'_> {
@@ -225,25 +224,25 @@ impl Appended {
         Gated(&mut self.0).write_all(bytes)
     }
 
-    /// Returns when what was added would survive a loss of power.
+    /// Blocks until the appended data would survive a power loss.
     ///
     /// # Errors
-    /// When the disk does not say so.
+    /// Returns an error if the sync fails.
     pub fn sync(&self) -> io::Result<()> {
         fault::gate(Call::Sync)?;
         self.0.sync_data()
     }
 
-    /// The file itself, to lock it.
+    /// Returns the underlying file, for locking.
     pub fn file(&self) -> &File {
         &self.0
     }
 }
 
-/// Removes all files that are not whole yet: for an end without destructors.
+/// Removes all uncommitted temporary files. Call this before exiting without running destructors.
 pub fn abandon() {
     for path in std::mem::take(&mut *pending()) {
-        // Whoever is at the end can only try.
+        // Best effort: the process is exiting.
         let _ = fs::remove_file(path);
     }
 }
@@ -252,7 +251,7 @@ fn pending() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     PENDING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Makes a rename durable, where the system lets a folder be synced.
+/// Makes a rename durable, if the OS supports syncing a directory.
 fn sync_folder(target: &Path) {
     let folder = target.parent().filter(|folder| !folder.as_os_str().is_empty());
     if let Ok(folder) = File::open(folder.unwrap_or(Path::new("."))) {

@@ -7,9 +7,9 @@ use simulator::{
 
 const PINGER: NodeId = NodeId(0);
 const PONGER: NodeId = NodeId(1);
-const PATIENCE: Duration = Duration::from_millis(10);
+const RETRY_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// The content is a number: which ping it is, or how many pings are on the disk.
+/// A ping carries its own number; a pong carries the number of pings on disk.
 #[derive(Clone, serde::Serialize)]
 enum Message {
     Ping(u64),
@@ -35,14 +35,14 @@ impl Payload for Message {
 }
 
 struct PingPong {
-    /// The pinger: the number of its last ping. The ponger: the highest ping that it has seen.
+    /// On the pinger, the number of the last ping sent. On the ponger, the highest ping seen.
     number: u64,
 }
 
 impl PingPong {
     fn ping(&self, ctx: &mut Context<'_, Self>) {
         ctx.send(PONGER, Message::Ping(self.number));
-        ctx.set_timer(Some(ctx.now() + PATIENCE));
+        ctx.set_timer(Some(ctx.now() + RETRY_TIMEOUT));
     }
 }
 
@@ -107,13 +107,13 @@ fn main() {
     };
     let world = run(42);
     let pinged = world.process(PINGER).unwrap().number;
-    assert!(pinged > 100, "half of the messages are enough to go on");
+    assert!(pinged > 100, "half of the messages are enough to make progress");
     assert!(
         world.process(PONGER).unwrap().number >= pinged - 1,
-        "what was answered was durable"
+        "every acknowledged ping is durable"
     );
     assert_eq!(world.exposure().count(FaultClass::Crash), 1);
     assert!(world.exposure().count(FaultClass::Loss) > 100);
     assert_eq!(world.digest(), run(42).digest(), "the same seed is the same run");
-    assert_ne!(world.digest(), run(43).digest(), "another seed is another run");
+    assert_ne!(world.digest(), run(43).digest(), "a different seed is a different run");
 }

@@ -1,4 +1,4 @@
-//! How fast the world turns: two nodes hold some balls and throw each back as soon as it arrives, without a trace.
+//! Measures the simulator's throughput, with tracing off. Two nodes throw each ball back as soon as it arrives.
 //!
 //! `time cargo run --release -p simulator --example throughput [EVENTS] [BALLS]` prints the number of events; divide by
 //! the user time. With loss at zero the balls stay in play for ever.

@@ -1,7 +1,7 @@
 //! Clients of the system under test: seeded state machines that send requests and wait for responses.
 //!
-//! A client never crashes and reads true time, so that what it records is a history. Its own timeout makes the outcome
-//! of an operation *unknown*; that is for the client to record, the world does not know of operations.
+//! A client never crashes and reads true time, so its records form a history. When a client times out, the outcome of
+//! its operation is *unknown*. The client must record this itself, because the world has no notion of operations.
 
 use crate::decision::Topic;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
@@ -9,33 +9,33 @@ use crate::kernel::Kernel;
 use crate::process::{Never, Payload, Process};
 use crate::random::Stream;
 use crate::time::Time;
-use crate::trace::events::Meaning;
+use crate::trace::events::TypedEvent;
 use serde_json::Value;
 use std::marker::PhantomData;
 
 /// A client as a state machine.
 pub trait Client: Sized {
-    /// What it sends.
+    /// The requests this client sends.
     type Request: Payload;
-    /// What it is answered.
+    /// The responses this client receives.
     type Response: Payload;
 
-    /// The world starts.
+    /// Called when the world starts.
     fn on_start(&mut self, ctx: &mut ClientContext<'_, Self>);
 
-    /// A response arrived, perhaps late, perhaps twice.
+    /// Called when a response arrives. Responses may be late or duplicated.
     fn on_response(&mut self, from: NodeId, response: Self::Response, ctx: &mut ClientContext<'_, Self>);
 
-    /// The time of [`ClientContext::set_timer`] has come, and is no longer set.
+    /// Called when the timer set by [`ClientContext::set_timer`] fires. The timer is then unset.
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>);
 }
 
-/// A client that speaks with the nodes that run `P`.
+/// A client whose request and response types match the process `P`.
 pub trait ClientOf<P: Process>: Client<Request = P::Request, Response = P::Response> {}
 
 impl<P: Process, C: Client<Request = P::Request, Response = P::Response>> ClientOf<P> for C {}
 
-/// What a client needs of the kernel, without the messages between nodes, of which it knows nothing.
+/// The part of the kernel that a client uses. It hides the type of the messages between nodes.
 pub(crate) trait ClientHost<Request> {
     fn now(&self) -> Time;
     fn nodes(&self) -> NodeIds;
@@ -76,7 +76,7 @@ impl<M: Payload, Q: Payload, R: Payload> ClientHost<Q> for Kernel<M, Q, R> {
     }
 }
 
-/// What a client can see and do while it handles an event.
+/// A client's interface to the world while it handles an event.
 pub struct ClientContext<'a, C: Client> {
     host: &'a mut dyn ClientHost<C::Request>,
     client: ClientId,
@@ -87,17 +87,17 @@ impl<'a, C: Client> ClientContext<'a, C> {
         Self { host, client }
     }
 
-    /// This client.
+    /// Returns this client's ID.
     pub fn id(&self) -> ClientId {
         self.client
     }
 
-    /// All nodes.
+    /// Returns the IDs of all nodes.
     pub fn nodes(&self) -> NodeIds {
         self.host.nodes()
     }
 
-    /// True time.
+    /// Returns the true time.
     pub fn now(&self) -> Time {
         self.host.now()
     }
@@ -106,54 +106,54 @@ impl<'a, C: Client> ClientContext<'a, C> {
     ///
     /// # Panics
     ///
-    /// When there is no such node.
+    /// Panics if the node does not exist.
     pub fn send(&mut self, to: NodeId, request: C::Request) {
         self.host.send(self.client, to, request);
     }
 
-    /// Sets, moves or clears the one timer of this client. A time that has passed fires at once, as an event of its
-    /// own.
+    /// Sets, moves or clears this client's single timer. A time in the past fires immediately, as a separate event.
     pub fn set_timer(&mut self, at: Option<Time>) {
         self.host.set_timer(self.client, at);
     }
 
-    /// This client's own stream of random numbers, its share of the workload's.
+    /// Returns this client's random stream, which is its share of the workload's randomness.
     pub fn stream(&mut self) -> &mut Stream {
         self.host.stream(self.client)
     }
 
-    /// 64 random bits from this client's own stream.
+    /// Returns 64 random bits from this client's stream.
     pub fn random(&mut self) -> u64 {
         self.stream().next_u64()
     }
 
-    /// A uniform number from `min` to `max`, both included, from this client's own stream.
+    /// Returns a uniform number in `min..=max` from this client's stream.
     ///
     /// # Panics
     ///
-    /// When `min` is above `max`.
+    /// Panics if `min > max`.
     pub fn range(&mut self, min: u64, max: u64) -> u64 {
         self.stream().range(min, max)
     }
 
-    /// As [`range`](Self::range), for a decision of another topic than the client's work; one that is not given is
-    /// `min`.
+    /// Like [`range`](Self::range), but files the decision under `topic` instead of the client's work. The neutral
+    /// default is `min`.
     ///
     /// # Panics
     ///
-    /// When `min` is above `max`.
+    /// Panics if `min > max`.
     pub fn range_about(&mut self, topic: Topic, min: u64, max: u64) -> u64 {
         self.stream().on(topic, |stream| stream.range(min, max))
     }
 
-    /// Whether a trace is recorded. It must not change what the client does.
+    /// Returns whether a trace is being recorded. The client's behaviour must not depend on this.
     pub fn tracing(&self) -> bool {
         self.host.tracing()
     }
 
-    /// Adds an event to the trace, caused by the event being handled. `fields` is called only when a trace is recorded;
-    /// it gives an object. Call this whether or not a trace is recorded: event numbers count the calls. Gives the
-    /// event's number.
+    /// Adds a trace event caused by the current event, and returns its number.
+    ///
+    /// `fields` returns an object and is called only when tracing is on. Call this method even when tracing is off,
+    /// because each call consumes an event number.
     pub fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) -> u64 {
         let mut fields = Some(fields);
         self.host.note(self.client, kind, &mut || {
@@ -161,13 +161,13 @@ impl<'a, C: Client> ClientContext<'a, C> {
         })
     }
 
-    /// Adds an event of the [vocabulary](crate::trace::events) to the trace, on the terms of [`ClientContext::trace`].
-    pub fn tell<M: Meaning>(&mut self, event: impl FnOnce() -> M) -> u64 {
+    /// Like [`ClientContext::trace`], for an event of the standard [vocabulary](crate::trace::events).
+    pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) -> u64 {
         self.trace(M::KIND, || event().fields())
     }
 }
 
-/// The client of a protocol that has none: there is no value of it.
+/// An uninhabited client type, for protocols without clients.
 #[derive(Debug)]
 pub struct NoClient<Request = Never, Response = Never> {
     never: Never,

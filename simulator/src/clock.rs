@@ -1,8 +1,8 @@
-//! A node's own clock: offset, drift and steps against true time.
+//! A node's local clock: offset, drift and steps relative to true time.
 //!
-//! Owns the map from true time to local time and back. It is integer maths throughout:
-//! `local = base_local + (t - base_true) * (1_000_000 + ppm) / 1_000_000`, rounded down; a change of drift and a step
-//! set new bases. Timers that hang on a clock are re-derived by `kernel` when it changes.
+//! Converts between true and local time in integer arithmetic:
+//! `local = base_local + (t - base_true) * (1_000_000 + ppm) / 1_000_000`, rounded down. A step or a change of drift
+//! sets new bases, and `kernel` then reschedules the timers that depend on the clock.
 
 use crate::random::Stream;
 use crate::time::{Duration, LocalTime, Time};
@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 
 const MILLION: u64 = 1_000_000;
 
-/// The greatest drift either way, in parts per million: a clock runs at half to one and a half times the true rate.
+/// The maximum drift in either direction, in parts per million. A clock runs at 0.5 to 1.5 times the true rate.
 pub const DRIFT_LIMIT_PPM: u32 = 500_000;
 
-/// How far the clocks of the nodes are off at the start. Each node draws its own from the `clocks` stream.
+/// Bounds on the initial clock error. Each node draws its own offset and drift from the `clocks` stream.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClockConfig {
@@ -30,26 +30,26 @@ pub struct Clock {
     base_local: LocalTime,
     /// Within `DRIFT_LIMIT_PPM` either way, so that local time always advances; or `STILL`.
     ppm: i32,
-    /// Where the clock stands still: how it goes on, and since when it stands.
+    /// Set while the clock is frozen.
     frozen: Option<Frozen>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Frozen {
-    /// The drift that it has when it goes on.
+    /// The drift to apply when the clock thaws.
     ppm: i32,
     since: Time,
 }
 
-/// The drift of a clock that stands still.
+/// The drift of a frozen clock.
 const STILL: i32 = -1_000_000;
 
 impl Clock {
-    /// A clock that starts at `offset` and drifts by `ppm` parts per million.
+    /// Creates a clock that starts at `offset` and drifts by `ppm` parts per million.
     ///
     /// # Panics
     ///
-    /// When the drift is beyond [`DRIFT_LIMIT_PPM`].
+    /// Panics if the drift exceeds [`DRIFT_LIMIT_PPM`].
     pub fn new(offset: Duration, ppm: i32) -> Self {
         let mut clock = Self {
             base_true: Time::ZERO,
@@ -68,7 +68,7 @@ impl Clock {
         Self::new(offset, ppm as i32)
     }
 
-    /// The reading at true time `now`, which must not be before the last change of this clock.
+    /// Returns the reading at true time `now`, which must not precede the clock's last change.
     #[inline]
     pub fn local(&self, now: Time) -> LocalTime {
         let elapsed = now.since(self.base_true).0;
@@ -80,14 +80,14 @@ impl Clock {
         LocalTime(self.base_local.0.saturating_add(advance))
     }
 
-    /// The first true time at which the clock reads `local` or later; the time of the last change if it read that
-    /// before, and the end of time if it stands still.
+    /// Returns the first true time at which the clock reads `local` or later. This is the time of the last change if
+    /// the clock had already reached `local` by then, and otherwise the end of time if the clock is frozen.
     pub fn true_time(&self, local: LocalTime) -> Time {
         let advance = local.since(self.base_local).0;
         let elapsed = if self.ppm == 0 {
             advance
         } else if self.frozen.is_some() {
-            // As it stands now, never.
+            // A frozen clock never reaches a later reading.
             if advance == 0 { 0 } else { u64::MAX }
         } else {
             scale(advance, MILLION, self.rate(), true)
@@ -95,17 +95,17 @@ impl Clock {
         Time(self.base_true.0.saturating_add(elapsed))
     }
 
-    /// The present drift, in parts per million; of a clock that stands still, the one with which it goes on.
+    /// Returns the drift in parts per million. For a frozen clock, this is the drift it will have when it thaws.
     pub fn drift_ppm(&self) -> i32 {
         self.frozen.map_or(self.ppm, |frozen| frozen.ppm)
     }
 
-    /// Whether it stands still.
+    /// Returns whether the clock is frozen.
     pub fn is_frozen(&self) -> bool {
         self.frozen.is_some()
     }
 
-    /// From `now` on the clock stands still.
+    /// Freezes the clock at `now`.
     pub fn freeze(&mut self, now: Time) {
         if self.frozen.is_none() {
             *self = Self {
@@ -120,8 +120,8 @@ impl Clock {
         }
     }
 
-    /// At `now` a clock that stands still goes on: from where it stands, or with a leap to what it would read if it had
-    /// not stood still.
+    /// Thaws a frozen clock at `now`. It continues from its frozen reading or, with `leap`, jumps to the reading it
+    /// would have had without the freeze.
     pub fn thaw(&mut self, now: Time, leap: bool) {
         let Some(frozen) = self.frozen.take() else { return };
         (self.base_true, self.ppm) = (frozen.since, frozen.ppm);
@@ -131,12 +131,11 @@ impl Clock {
         self.base_local = if leap { would_read } else { stood };
     }
 
-    /// From `now` on the clock drifts by `ppm`, or from when it goes on if it stands still; the reading itself does not
-    /// jump.
+    /// Sets the drift from `now` on, or from the thaw if the clock is frozen. The reading does not jump.
     ///
     /// # Panics
     ///
-    /// When the drift is beyond [`DRIFT_LIMIT_PPM`].
+    /// Panics if the drift exceeds [`DRIFT_LIMIT_PPM`].
     pub fn set_drift(&mut self, now: Time, ppm: i32) {
         assert!(
             ppm.unsigned_abs() <= DRIFT_LIMIT_PPM,
@@ -154,7 +153,7 @@ impl Clock {
         };
     }
 
-    /// At `now` the reading jumps by `by` nanoseconds, back as far as zero.
+    /// Steps the reading by `by` nanoseconds at `now`, saturating at zero.
     pub fn step(&mut self, now: Time, by: i64) {
         let base_local = LocalTime(self.local(now).0.saturating_add_signed(by));
         *self = Self {
@@ -173,7 +172,7 @@ impl Clock {
 #[inline]
 fn scale(value: u64, by: u64, of: u64, up: bool) -> u64 {
     let round = if up { of - 1 } else { 0 };
-    // Within some hours the product fits into 64 bits, where dividing is several times cheaper.
+    // For the first few hours the product fits in 64 bits, where division is several times cheaper.
     if let Some(product) = value.checked_mul(by).and_then(|product| product.checked_add(round)) {
         return product / of;
     }
@@ -249,7 +248,7 @@ mod tests {
             (clock.local(Time(60)), clock.local(Time(70)))
         };
         assert_eq!(reading(false), (LocalTime(120), LocalTime(130)));
-        // By now it has gone without drift for the fifty nanoseconds that it stood still.
+        // The leap covers the 50 ns of the freeze without drift.
         assert_eq!(reading(true), (LocalTime(170), LocalTime(180)));
     }
 

@@ -1,7 +1,7 @@
-//! What a world is made of: seed, network, disks, clocks, plan, and the bounds that keep it from eating the machine.
+//! World configuration: seed, network, disks, clocks, fault plan and resource limits.
 
 use crate::clock::{ClockConfig, DRIFT_LIMIT_PPM};
-use crate::decision::Chance;
+use crate::decision::DecisionSource;
 use crate::disk::DiskConfig;
 use crate::fault::{FaultError, PlannedFault};
 use crate::latency::Latency;
@@ -9,47 +9,47 @@ use crate::network::NetworkConfig;
 use crate::random::Ratio;
 use serde::{Deserialize, Serialize};
 
-/// The configuration of a world. Start from [`WorldConfig::new`] and change what matters.
+/// The configuration of a world. Start from [`WorldConfig::new`] and override fields as needed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WorldConfig {
-    /// The seed: with the same configuration and the same processes it gives the same run.
+    /// The same seed, configuration and processes always produce the same run.
     pub seed: u64,
-    /// Whether the seed decides what happens, or something else does.
+    /// Whether random decisions are drawn from the seed or supplied.
     #[serde(default)]
-    pub chance: Chance,
-    /// How the network behaves at first.
+    pub chance: DecisionSource,
+    /// The initial network behaviour.
     pub network: NetworkConfig,
     /// How disks behave.
     pub disk: DiskConfig,
-    /// How far clocks are off at first.
+    /// Bounds on the initial clock error.
     pub clocks: ClockConfig,
-    /// How long processes' own work takes (see [`crate::Context::work`]) until the faults end; nothing by default.
+    /// The duration of background work (see [`crate::Context::work`]) until the faults end. Zero by default.
     #[serde(default)]
     pub work: Latency,
-    /// What is done to the world, in any order; faults of one instant happen in the order of this list.
+    /// The faults to inject, in any order. Faults at the same instant fire in list order.
     pub plan: Vec<PlannedFault>,
-    /// How many nodes may be down at once. A crash beyond that is skipped and counted.
+    /// The maximum number of nodes down at once. A crash that would exceed it is skipped and counted.
     pub max_down: u16,
-    /// How many events may be queued at once; more halt the world. A queued event takes some 100 bytes and its payload.
+    /// The maximum number of queued events; exceeding it halts the world. Each takes about 100 bytes plus its payload.
     pub max_queued: u32,
     /// Whether a trace is recorded from the first boot on.
     pub trace: bool,
-    /// How many trace events are kept in memory until they are taken; later ones are left out and counted. A trace that
-    /// goes to a sink is not bounded.
+    /// The maximum number of trace events buffered in memory. Further events are dropped and counted until the buffer
+    /// is taken. The limit does not apply to a trace written to a sink.
     pub max_trace: usize,
 }
 
-/// Why a configuration is no world's.
+/// The reason a [`WorldConfig`] is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// A latency has its bounds in the wrong order.
     #[error("{what} has a minimum above its maximum, or a maximum above the end of its tail: swap them")]
     Latency {
-        /// Which latency.
+        /// A description of the invalid latency.
         what: &'static str,
     },
-    /// More than everything is lost or torn.
+    /// The ratios of lost and torn writes add up to more than one.
     #[error("at a crash {lost} of the unsynced writes are lost and {torn} torn: together at most 100%")]
     CrashRatios {
         /// The share of lost writes.
@@ -60,15 +60,15 @@ pub enum ConfigError {
     /// Clocks drift too much.
     #[error("clocks drift by up to {ppm} ppm: at most {DRIFT_LIMIT_PPM}")]
     Drift {
-        /// What was asked for.
+        /// The requested drift.
         ppm: u32,
     },
-    /// A fault of the plan does not fit.
+    /// A planned fault is invalid for this world.
     #[error("fault {index} of the plan (from 0): {error}")]
     Fault {
         /// Its index in the plan.
         index: usize,
-        /// What is wrong with it.
+        /// The reason it is invalid.
         error: FaultError,
     },
     /// There are too many nodes or clients.
@@ -76,17 +76,17 @@ pub enum ConfigError {
     TooMany {
         /// Nodes, clients or faults.
         what: &'static str,
-        /// How many there are.
+        /// The requested number.
         count: usize,
     },
 }
 
 impl WorldConfig {
-    /// A calm world: 1 ms of latency, immediate syncs, exact clocks, no faults.
+    /// Creates a calm configuration: 1 ms latency, immediate syncs, exact clocks and no faults.
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
-            chance: Chance::Drawn,
+            chance: DecisionSource::Drawn,
             network: NetworkConfig::default(),
             disk: DiskConfig::default(),
             clocks: ClockConfig::default(),
@@ -99,11 +99,11 @@ impl WorldConfig {
         }
     }
 
-    /// Whether a world of so many nodes and clients can be made from this.
+    /// Validates the configuration for the given numbers of nodes and clients.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] says what stands in the way.
+    /// Returns the first [`ConfigError`] found.
     pub fn check(&self, nodes: usize, clients: usize) -> Result<(), ConfigError> {
         let count = |what, count: usize| match u16::try_from(count) {
             Ok(fitting) if fitting < u16::MAX => Ok(fitting),

@@ -1,17 +1,14 @@
-//! Micro-decisions: what chance decides during a run, each under a key that says what it is about rather than when it
-//! was drawn. With them a run is data, and can be told apart from its seed: written down, changed in one place, given
-//! back.
+//! The individual random decisions of a run, keyed by subject rather than by draw order. They turn a run into data that
+//! is independent of its seed, so it can be recorded, edited in one place, and replayed.
 //!
-//! Owns the keys, the collection of decisions and its JSON form, and the tape that stands between a stream and whoever
-//! draws from it. A world is made in one of three ways, see [`Chance`]: the streams decide; they decide and it is
-//! written down; or all is given, and no stream is drawn from at all. A decision that is not given falls out the
-//! neutral way: nothing is lost, doubled or late, every latency is the shortest, every sync succeeds at once, and a
-//! crash spares what was not synced.
+//! This module defines the keys, the collection of decisions with its JSON form, and the tape that sits between a
+//! stream and its callers. Decisions are either drawn, drawn and recorded, or all supplied without any draw (see
+//! [`DecisionSource`]). A decision that is not supplied takes its neutral default: no message is lost, duplicated or
+//! late, every latency is minimal, every sync succeeds immediately, and unsynced writes survive a crash.
 //!
-//! Numbers count the occasions of one topic about one party (a message, a sync, a boot), so one that goes missing
-//! shifts only those after it of its own kind and link; within an occasion an index counts on. A new draw in the code
-//! shifts none: under a topic of its own it is a decision that no older list has, and without one it is the last of an
-//! occasion that is over.
+//! Occasions (a message, a sync, a boot) are numbered per topic and endpoint or link, so removing one shifts only the
+//! later occasions of the same subject. Decisions within an occasion have an index. Adding a draw to the code shifts
+//! nothing: under a new topic it is absent from all older lists, and without one it is appended to a finished occasion.
 
 use crate::id::{ClientId, Endpoint, NodeId};
 use serde::de::{self, MapAccess, SeqAccess, Unexpected, Visitor};
@@ -22,12 +19,12 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// Most decisions that are read from JSON.
+/// The maximum number of decisions accepted from JSON.
 pub const DECISIONS_MAX: usize = 4_000_000;
 
 macro_rules! topics {
     ($($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
-        /// What a decision is about, and what its value means.
+        /// The kind of a decision, which determines the meaning of its value.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Topic {
             $($(#[doc = $about])* $variant,)*
@@ -37,7 +34,7 @@ macro_rules! topics {
             /// All topics with their names in JSON.
             pub const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variant),)*];
 
-            /// The name in JSON.
+            /// Returns the name used in JSON.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $name,)*
@@ -48,70 +45,68 @@ macro_rules! topics {
 }
 
 topics! {
-    /// Of a message: 1 if it is lost.
+    /// 1 if a message is lost.
     Loss = "loss",
-    /// Of a message: its latency in nanoseconds.
+    /// A message's latency in nanoseconds.
     Delay = "delay",
-    /// Of a message: 0, or one more than the nanoseconds by which it falls behind, so that later ones overtake it.
+    /// 0, or 1 + the extra delay in nanoseconds that lets later messages overtake a message.
     Behind = "behind",
-    /// Of a message: 0, or one more than the nanoseconds after which it arrives a second time.
+    /// 0, or 1 + the nanoseconds after which a message's duplicate arrives.
     Copy = "copy",
-    /// Of a link that is not plain: its character, huge delays, overflows.
+    /// The profile, huge delays and overflows of a non-plain link.
     Link = "link",
-    /// Of a message on an impaired link: 1 if it is lost there.
+    /// 1 if an impaired link loses a message.
     ImpairedLoss = "impaired-loss",
-    /// Of a message on an impaired link: what that adds to its latency, in nanoseconds.
+    /// The latency that an impaired link adds to a message, in nanoseconds.
     ImpairedDelay = "impaired-delay",
-    /// Of a message whose frame is damaged: where.
+    /// The position of the damage in a corrupted frame.
     Frame = "frame",
     /// Which old messages the network keeps and delivers again.
     Replay = "replay",
-    /// Of a sync: its duration in nanoseconds.
+    /// A sync's duration in nanoseconds.
     Sync = "sync",
-    /// Of a sync: 1 if it fails by chance.
+    /// 1 if a sync fails at random.
     SyncError = "sync-error",
-    /// Of a write that was not synced when the power failed: 0 if it is kept, 1 if it is lost, 2 + N if N of its bytes
-    /// are.
+    /// The fate of an unsynced write at power loss: 0 if kept, 1 if lost, 2 + N if N of its bytes survive.
     Fate = "fate",
-    /// Of a crash or failed sync: 1 if the disk had reordered its writes.
+    /// 1 if the disk had reordered its writes at a crash or a failed sync.
     WriteOrder = "write-order",
-    /// Of a crash, for each name of a file that was changed and not synced: 1 if that change is lost, with all later
-    /// ones.
+    /// For each unsynced rename at a crash: 1 if it is lost, along with all later ones.
     Rename = "rename",
     /// Which of several files is damaged.
     File = "file",
     /// Where durable bytes are damaged.
     Damage = "damage",
-    /// Whom a fault strikes that leaves it open.
+    /// The node hit by a fault that does not name one.
     Target = "target",
-    /// Of a node: by how much its clock is ahead, then how it drifts.
+    /// A node's clock offset, followed by its drift.
     Clock = "clock",
-    /// What the process of a node asked its own stream for.
+    /// A value that a process drew from its own stream.
     Process = "process",
-    /// What a client does.
+    /// A client's choice of operations.
     Work = "work",
-    /// How a client goes about it: whom it asks, how long it waits.
-    Manner = "manner",
-    /// What a client does when the faults are over.
+    /// A client's choice of which node to contact and how long to wait.
+    RetryPolicy = "manner",
+    /// A client's choices after the faults have ended.
     Serve = "serve",
-    /// Of a piece of a process's own work: its duration in nanoseconds.
+    /// The duration of a piece of background work, in nanoseconds.
     OwnWork = "own-work",
 }
 
-/// Whom a decision is about.
+/// The part of the world that a decision applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Whom {
-    /// Nobody in particular.
+pub enum DecisionScope {
+    /// The world as a whole.
     World,
     /// A node or a client.
     One(Endpoint),
-    /// The link from one to the other.
+    /// The link from the first endpoint to the second.
     Link(Endpoint, Endpoint),
 }
 
-impl Whom {
-    /// What a stream of 64 random bits says when it is not given: a number that differs between parties, so that nodes
-    /// which draw their jitter from it do not stand for election in step for ever.
+impl DecisionScope {
+    /// Returns the neutral default for a draw of 64 bits. It differs between endpoints, so that nodes that derive their
+    /// jitter from it do not campaign in lockstep forever.
     fn neutral_bits(self) -> u64 {
         match self {
             Self::One(Endpoint::Node(NodeId(id)) | Endpoint::Client(ClientId(id))) => u64::from(id) + 1,
@@ -120,41 +115,41 @@ impl Whom {
     }
 }
 
-impl From<NodeId> for Whom {
+impl From<NodeId> for DecisionScope {
     fn from(node: NodeId) -> Self {
         Self::One(node.into())
     }
 }
 
-impl From<ClientId> for Whom {
+impl From<ClientId> for DecisionScope {
     fn from(client: ClientId) -> Self {
         Self::One(client.into())
     }
 }
 
-/// What one kind of decision is about: `delay n0>n1`, `process n2`, `replay`.
+/// The topic and scope of a decision, such as `delay n0>n1`, `process n2` or `replay`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Subject {
-    /// What is decided.
+    /// The kind of decision.
     pub topic: Topic,
-    /// For whom.
-    pub whom: Whom,
+    /// The part of the world it applies to.
+    pub scope: DecisionScope,
 }
 
 impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.topic.name())?;
-        match self.whom {
-            Whom::World => Ok(()),
-            Whom::One(party) => write!(f, " {party}"),
-            Whom::Link(from, to) => write!(f, " {from}>{to}"),
+        match self.scope {
+            DecisionScope::World => Ok(()),
+            DecisionScope::One(party) => write!(f, " {party}"),
+            DecisionScope::Link(from, to) => write!(f, " {from}>{to}"),
         }
     }
 }
 
-/// A text that names no subject of decisions.
+/// An error from parsing a [`Subject`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` names no kind of decision: write a topic and whom it is about, as in `delay n0>n1` or `process n2`")]
+#[error("`{0}` is not a kind of decision: write a topic and its scope, as in `delay n0>n1` or `process n2`")]
 pub struct SubjectError(String);
 
 impl FromStr for Subject {
@@ -162,77 +157,77 @@ impl FromStr for Subject {
 
     fn from_str(text: &str) -> Result<Self, SubjectError> {
         let refusal = || SubjectError(text.chars().take(60).collect());
-        let (name, whom) = text
+        let (name, scope) = text
             .split_once(' ')
-            .map_or((text, None), |(name, whom)| (name, Some(whom)));
+            .map_or((text, None), |(name, scope)| (name, Some(scope)));
         let known = Topic::ALL.iter().find(|(known, _)| *known == name);
         let topic = known.ok_or_else(refusal)?.1;
         let party = |text: &str| text.parse::<Endpoint>().map_err(|_| refusal());
-        let whom = match whom.map(|whom| whom.split_once('>').ok_or(whom)) {
-            None => Whom::World,
-            Some(Err(one)) => Whom::One(party(one)?),
-            Some(Ok((from, to))) => Whom::Link(party(from)?, party(to)?),
+        let scope = match scope.map(|scope| scope.split_once('>').ok_or(scope)) {
+            None => DecisionScope::World,
+            Some(Err(one)) => DecisionScope::One(party(one)?),
+            Some(Ok((from, to))) => DecisionScope::Link(party(from)?, party(to)?),
         };
-        Ok(Self { topic, whom })
+        Ok(Self { topic, scope })
     }
 }
 
-/// Which of the decisions about a subject.
+/// The position of a decision among those with the same subject.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
-    /// The occasion, from 0; those on which nothing was decided do not count.
+pub struct DecisionIndex {
+    /// The 0-based number of the occasion. Occasions without a decision are not counted.
     pub number: u32,
-    /// Which decision of that occasion, from 0. Mostly there is but one.
+    /// The 0-based index within the occasion. Most occasions have only one decision.
     pub index: u32,
 }
 
-impl From<u32> for Place {
+impl From<u32> for DecisionIndex {
     /// The first decision of an occasion.
     fn from(number: u32) -> Self {
         Self { number, index: 0 }
     }
 }
 
-/// Decisions by subject and place; in JSON an object of lists of `[number, value]` or, beyond the first decision of an
-/// occasion, `[number, index, value]`.
+/// Decisions, keyed by subject and position. The JSON form is an object of lists of `[number, value]`, or
+/// `[number, index, value]` after an occasion's first decision.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Decisions(BTreeMap<(Subject, Place), u64>);
+pub struct Decisions(BTreeMap<(Subject, DecisionIndex), u64>);
 
 impl Decisions {
-    /// Adds one, in the place of what was there.
-    pub fn insert(&mut self, subject: Subject, place: impl Into<Place>, value: u64) {
+    /// Inserts a decision, replacing any previous value.
+    pub fn insert(&mut self, subject: Subject, place: impl Into<DecisionIndex>, value: u64) {
         self.0.insert((subject, place.into()), value);
     }
 
-    /// What was decided, if anything was.
-    pub fn get(&self, subject: Subject, place: impl Into<Place>) -> Option<u64> {
+    /// Returns the value of a decision, if present.
+    pub fn get(&self, subject: Subject, place: impl Into<DecisionIndex>) -> Option<u64> {
         self.0.get(&(subject, place.into())).copied()
     }
 
-    /// All, by subject and place.
-    pub fn iter(&self) -> impl Iterator<Item = (Subject, Place, u64)> + '_ {
+    /// Iterates over the decisions, ordered by subject and position.
+    pub fn iter(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> + '_ {
         self.0
             .iter()
             .map(|((subject, place), value)| (*subject, *place, *value))
     }
 
-    /// How many there are.
+    /// Returns the number of decisions.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether there are no decisions.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Keeps those that `keep` says.
-    pub fn retain(&mut self, mut keep: impl FnMut(Subject, Place, u64) -> bool) {
+    /// Retains only the decisions for which `keep` returns true.
+    pub fn retain(&mut self, mut keep: impl FnMut(Subject, DecisionIndex, u64) -> bool) {
         self.0.retain(|(subject, place), value| keep(*subject, *place, *value));
     }
 }
 
-impl<P: Into<Place>> Extend<(Subject, P, u64)> for Decisions {
+impl<P: Into<DecisionIndex>> Extend<(Subject, P, u64)> for Decisions {
     fn extend<I: IntoIterator<Item = (Subject, P, u64)>>(&mut self, decisions: I) {
         for (subject, place, value) in decisions {
             self.insert(subject, place, value);
@@ -240,7 +235,7 @@ impl<P: Into<Place>> Extend<(Subject, P, u64)> for Decisions {
     }
 }
 
-impl<P: Into<Place>> FromIterator<(Subject, P, u64)> for Decisions {
+impl<P: Into<DecisionIndex>> FromIterator<(Subject, P, u64)> for Decisions {
     fn from_iter<I: IntoIterator<Item = (Subject, P, u64)>>(decisions: I) -> Self {
         let mut all = Self::default();
         all.extend(decisions);
@@ -290,17 +285,17 @@ impl<'de> Deserialize<'de> for Listed {
 }
 
 impl Listed {
-    fn new(Place { number, index }: Place, value: u64) -> Self {
+    fn new(DecisionIndex { number, index }: DecisionIndex, value: u64) -> Self {
         match index {
             0 => Self::First(number, value),
             _ => Self::Later(number, index, value),
         }
     }
 
-    fn parts(self) -> (Place, u64) {
+    fn parts(self) -> (DecisionIndex, u64) {
         match self {
             Self::First(number, value) => (number.into(), value),
-            Self::Later(number, index, value) => (Place { number, index }, value),
+            Self::Later(number, index, value) => (DecisionIndex { number, index }, value),
         }
     }
 }
@@ -352,45 +347,46 @@ impl<'de> Deserialize<'de> for Decisions {
     }
 }
 
-/// Where the decisions of a world come from.
+/// The source of a world's random decisions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Chance {
-    /// From the named streams of the seed.
+pub enum DecisionSource {
+    /// Drawn from the seed's named streams.
     #[default]
     Drawn,
-    /// From the named streams of the seed, and [`crate::World::decisions`] tells them.
+    /// Drawn from the seed's named streams and recorded for [`crate::World::decisions`].
     Recorded,
-    /// From here, and where they are not here, the neutral way. The seed means nothing, and [`crate::World::decisions`]
-    /// tells which of them were asked for.
+    /// Taken from this set, with neutral defaults for the rest. The seed is ignored, and [`crate::World::decisions`]
+    /// returns the decisions that were used.
     Given(Arc<Decisions>),
 }
 
-/// What is being decided: a subject, and where in its decisions.
+/// The subject currently being decided, and the position within its decisions.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occasion {
     about: Subject,
-    /// The next decision of it; none before the first, which is what makes an occasion count.
-    next: Option<Place>,
+    /// The position of the next decision. `None` until the first decision, which assigns the occasion its number.
+    next: Option<DecisionIndex>,
 }
 
-/// What stands between a stream and who draws from it, where decisions are recorded or given.
+/// Sits between a stream and its callers to record or supply decisions.
 #[derive(Clone, Debug)]
 pub(crate) struct Tape {
     now: Occasion,
-    /// How many occasions there were of each kind.
+    /// The number of occasions so far, per subject.
     counts: BTreeMap<Subject, u32>,
     given: Option<Arc<Decisions>>,
     recorded: Decisions,
 }
 
 impl Tape {
-    /// For a stream that decides about this unless it is told otherwise; none where the stream decides and nobody asks.
-    pub fn new(chance: &Chance, about: Subject) -> Option<Box<Self>> {
+    /// Creates a tape with `about` as its initial subject. Returns `None` if decisions are neither recorded nor
+    /// supplied.
+    pub fn new(chance: &DecisionSource, about: Subject) -> Option<Box<Self>> {
         let given = match chance {
-            Chance::Drawn => return None,
-            Chance::Recorded => None,
-            Chance::Given(decisions) => Some(Arc::clone(decisions)),
+            DecisionSource::Drawn => return None,
+            DecisionSource::Recorded => None,
+            DecisionSource::Given(decisions) => Some(Arc::clone(decisions)),
         };
         Some(Box::new(Self {
             now: Occasion { about, next: None },
@@ -400,35 +396,35 @@ impl Tape {
         }))
     }
 
-    /// A new occasion, of this kind.
-    pub fn about(&mut self, topic: Topic, whom: Whom) {
-        let about = Subject { topic, whom };
+    /// Starts a new occasion for the given subject.
+    pub fn about(&mut self, topic: Topic, scope: DecisionScope) {
+        let about = Subject { topic, scope };
         self.now = Occasion { about, next: None };
     }
 
-    /// A new occasion, of this topic for the same party; gives the one that it interrupts.
+    /// Starts a new occasion for `topic` in the same scope, and returns the interrupted one.
     pub fn topic(&mut self, topic: Topic) -> Occasion {
         let before = self.now;
-        self.about(topic, before.about.whom);
+        self.about(topic, before.about.scope);
         before
     }
 
-    /// Goes on with an occasion that was interrupted.
+    /// Resumes an interrupted occasion.
     pub fn resume(&mut self, occasion: Occasion) {
         self.now = occasion;
     }
 
     pub fn neutral_bits(&self) -> u64 {
-        self.now.about.whom.neutral_bits()
+        self.now.about.scope.neutral_bits()
     }
 
     pub fn recorded(&self) -> &Decisions {
         &self.recorded
     }
 
-    /// The next decision of the present occasion, if it is given here or neutral; else its key, under which to write it
-    /// down.
-    pub fn next(&mut self, neutral: u64) -> Result<u64, (Subject, Place)> {
+    /// Returns the next supplied or neutral decision of the current occasion. If the decision must be drawn instead,
+    /// returns `Err` with the key to record it under.
+    pub fn next(&mut self, neutral: u64) -> Result<u64, (Subject, DecisionIndex)> {
         let Occasion { about, next } = self.now;
         let place = next.unwrap_or_else(|| {
             let count = self.counts.entry(about).or_default();
@@ -437,7 +433,7 @@ impl Tape {
             number.into()
         });
         let index = place.index.saturating_add(1);
-        self.now.next = Some(Place { index, ..place });
+        self.now.next = Some(DecisionIndex { index, ..place });
         match &self.given {
             Some(given) => {
                 let value = given.get(about, place).unwrap_or(neutral);
@@ -450,7 +446,7 @@ impl Tape {
         }
     }
 
-    pub fn record(&mut self, (subject, place): (Subject, Place), value: u64) {
+    pub fn record(&mut self, (subject, place): (Subject, DecisionIndex), value: u64) {
         self.recorded.insert(subject, place, value);
     }
 }

@@ -1,20 +1,20 @@
 //! The digest: one short value that two runs share exactly when the same things happened in both.
 //!
-//! Owns the fixed little-endian encoding of what is folded in, the buffering, and the hash, BLAKE3. The encoding goes
-//! into a buffer that is hashed in large blocks, because hashing each event by itself costs twenty times as much.
+//! Events are encoded in a fixed little-endian format and hashed with BLAKE3. The encoding is buffered and hashed in
+//! large blocks, because hashing each event separately costs twenty times as much.
 
 use std::fmt;
 
-/// The buffer is hashed when it is this full, in bytes: above the 16 KiB from which BLAKE3 uses the widest vectors, and
-/// still within a first-level cache.
+/// The buffer size in bytes that triggers hashing. It exceeds the 16 KiB that BLAKE3 needs to use its widest vectors,
+/// and still fits in an L1 cache.
 const BLOCK: usize = 24 * 1024;
 
-/// BLAKE3 of all that happened in a world.
+/// The BLAKE3 hash of everything that happened in a world.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub [u8; 32]);
 
 impl Digest {
-    /// The first 16 hexadecimal digits, enough to tell runs apart at a glance.
+    /// Returns the first 16 hexadecimal digits, enough to tell runs apart at a glance.
     pub fn short(&self) -> String {
         let mut text = self.to_string();
         text.truncate(16);
@@ -34,10 +34,10 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// Takes the fixed encoding of a payload into the digest.
+/// Writes the fixed encoding of a payload into the digest.
 ///
-/// Fold in everything that tells two payloads apart, a length before each list, a number before each variant; floats,
-/// addresses and unordered iteration have no place here.
+/// Fold in everything that distinguishes two payloads, with a length before each list and a tag before each variant. Do
+/// not use floats, addresses or unordered iteration.
 #[derive(Debug)]
 pub struct Stamp<'a> {
     buffer: &'a mut Vec<u8>,
@@ -45,7 +45,7 @@ pub struct Stamp<'a> {
 
 #[cfg(test)]
 impl<'a> Stamp<'a> {
-    /// Into a buffer of one's own.
+    /// Creates a stamp that writes to `buffer`.
     pub(crate) fn into(buffer: &'a mut Vec<u8>) -> Self {
         Self { buffer }
     }
@@ -58,7 +58,7 @@ impl Stamp<'_> {
         self.buffer.push(value);
     }
 
-    /// Folds in a truth value.
+    /// Folds in a boolean.
     #[inline]
     pub fn bool(&mut self, value: bool) {
         self.u8(u8::from(value));
@@ -82,28 +82,28 @@ impl Stamp<'_> {
         self.buffer.extend_from_slice(&value.to_le_bytes());
     }
 
-    /// Folds in a number that may be absent.
+    /// Folds in an optional number.
     #[inline]
     pub fn option_u64(&mut self, value: Option<u64>) {
         self.bool(value.is_some());
         self.u64(value.unwrap_or(0));
     }
 
-    /// Folds in bytes, after their length.
+    /// Folds in length-prefixed bytes.
     #[inline]
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.u64(bytes.len() as u64);
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// Folds in the bytes of a text, after their length.
+    /// Folds in a length-prefixed string.
     #[inline]
     pub fn str(&mut self, text: &str) {
         self.bytes(text.as_bytes());
     }
 }
 
-/// What an entry of the digest is about. The numbers are part of the encoding: add, never renumber.
+/// The kind of a digest entry. The discriminants are part of the encoding: add new ones, but never renumber.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Entry {
@@ -147,7 +147,7 @@ impl Digester {
         }
     }
 
-    /// Starts an entry: what it is, when, its number in the queue's order, and two parties (`u16::MAX` for none).
+    /// Starts an entry with its kind, time, queue ticket and two endpoints (`u16::MAX` for none).
     #[inline(always)]
     pub fn entry(&mut self, entry: Entry, time: u64, ticket: u64, to: u16, from: u16) -> Stamp<'_> {
         if self.buffer.len() >= BLOCK {

@@ -1,19 +1,17 @@
-//! A file on the disk of one node: writes are volatile until a sync has completed, and a crash decides what is left of
-//! them.
+//! A file on a node's disk. Writes are volatile until a sync completes, and a crash decides which of them survive.
 //!
-//! Owns the volatile writes, the syncs under way, and the troubles that a disk may be in; the durable bytes are in
-//! `image`, what becomes of a write in `fate`, what a node has beside its main file in `files`, and which bytes may
-//! decay in `settled`. When a sync completes is scheduled by `kernel`.
+//! This module tracks volatile writes, in-flight syncs and active disk faults. See `image` for the durable bytes,
+//! `fate` for the outcome of a write, `files` for a node's additional files, and `settled` for the bytes that may
+//! decay. `kernel` schedules sync completions.
 //!
-//! A crash goes through the volatile writes in the order in which they were made. Each is kept, lost or torn, by the
-//! `disk` stream; with the first that is lost or torn all later ones are lost too, unless the disk reorders. A sync
-//! that fails does the same to the writes that it covers, as file systems do: a later sync that succeeds says nothing
-//! of them.
+//! A crash visits the volatile writes in order, and the `disk` stream decides whether each is kept, lost or torn. After
+//! the first lost or torn write all later ones are lost too, unless the disk reorders. A failed sync does the same to
+//! the writes it covers. As in real file systems, a later successful sync guarantees nothing about them.
 //!
-//! What a process gives up at the start of its file stands among its writes, and meets the same fates; it cannot tear.
+//! Discarding a prefix of the file is ordered among the writes and can be lost in the same way, but cannot tear.
 //!
-//! Three troubles break the promise of a sync that completed: a sync may lie, a write may land elsewhere, and bytes
-//! decay. `World::broken_promises` counts what came of them, for a harness that must know whom to believe.
+//! Three faults break the guarantee of a completed sync: lying syncs, misdirected writes and decay.
+//! `World::broken_promises` counts their effects, so that a harness knows which nodes to trust.
 
 mod config;
 mod fate;
@@ -26,7 +24,7 @@ use crate::latency::Latency;
 use crate::random::Stream;
 use crate::time::{Duration, Time};
 pub use config::DiskConfig;
-pub(crate) use fate::{Fate, Outcome};
+pub(crate) use fate::{Fate, WriteOutcome};
 pub use fault::DiskFault;
 pub use files::FileId;
 pub(crate) use files::{Files, Inode};
@@ -37,13 +35,14 @@ use settled::Settling;
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Torn writes break at multiples of this many bytes of the file, or at any byte; sectors become unreadable as a whole.
+/// The sector size. A write tears either at a sector boundary or at an arbitrary byte, and a sector becomes unreadable
+/// as a whole.
 pub const SECTOR_BYTES: u64 = 512;
 
-/// How often a place for damage is looked for before it is given up.
+/// The maximum number of attempts to find a location to damage.
 const TRIES: u32 = 8;
 
-/// Names one call of `sync`, for the process's own use. The world only hands it back.
+/// Identifies one call of `sync`. The process chooses the token, and the world only hands it back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SyncToken(pub u64);
@@ -52,15 +51,15 @@ pub struct SyncToken(pub u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
 pub enum DiskError {
-    /// The device failed; what was written since the last sync that completed is in doubt.
-    #[error("the sync failed with an I/O error: what it covers may be kept, lost or torn")]
+    /// The device failed. All writes since the last completed sync are in doubt.
+    #[error("the sync failed with an I/O error: its writes may be kept, lost or torn")]
     Io,
     /// There was no space for one of the writes.
-    #[error("the sync failed because the disk is full: what it covers may be kept, lost or cut short")]
+    #[error("the sync failed because the disk is full: its writes may be kept, lost or cut short")]
     NoSpace,
 }
 
-/// A sync that came to its end.
+/// A finished sync.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Completion {
     pub token: SyncToken,
@@ -69,9 +68,9 @@ pub(crate) struct Completion {
     pub error: Option<DiskError>,
 }
 
-/// How a sync is to end.
+/// The way a sync will end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum SyncResult {
     Durable,
     Lie,
     Fail(DiskError),
@@ -79,47 +78,47 @@ pub(crate) enum Ending {
 
 #[derive(Clone, Copy, Debug)]
 struct VolatileWrite {
-    /// Of something that is given up: where that ends.
+    /// For a discard, the end of the discarded prefix.
     offset: u64,
     len: usize,
     seq: u64,
-    /// Nothing is written: what lies before `offset` is given up.
+    /// Whether this discards the bytes before `offset` instead of writing.
     discards: bool,
-    /// There was no space for it: the next sync fails.
+    /// Whether the disk had no space for the write, so that the next sync fails.
     refused: bool,
-    /// A sync has said that it is durable.
+    /// Whether a lying sync has reported the write durable.
     promised: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct PendingSync {
     token: SyncToken,
-    /// The number of writes, since the start of the disk, that become durable with it.
+    /// The total number of writes that are durable once this sync completes.
     covers: u64,
     seq: u64,
 }
 
-/// What is wrong with a disk for a time, or once.
+/// The temporary and one-shot faults that are active on a disk.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Troubles {
-    /// Until then every sync fails.
+pub(crate) struct ActiveFaults {
+    /// Every sync fails until this time.
     pub error_until: Time,
-    /// Until then there is no space for writes beyond the end.
+    /// Writes past the end of the file find no space until this time.
     pub full_until: Time,
-    /// Until then every sync lies.
+    /// Every sync lies until this time.
     pub lie_until: Time,
-    /// No sync completes now.
+    /// While set, no sync completes.
     pub stalled: bool,
-    /// Numbers the stalls: the end of an earlier one is void.
+    /// The stall generation, used to ignore the end of an earlier stall.
     pub stalls: u32,
-    /// How many syncs are due and held up.
+    /// The number of syncs that are due but stalled.
     pub held: u32,
     /// The next write that becomes durable lands elsewhere.
     pub misdirects: bool,
 }
 
-impl Troubles {
-    /// The same for another file of the disk: what strikes one write, and what waits, is of each file.
+impl ActiveFaults {
+    /// Returns the faults that another file on the same disk inherits. Misdirection and stalled syncs are per file.
     pub fn of_another_file(self) -> Self {
         Self {
             held: 0,
@@ -128,13 +127,13 @@ impl Troubles {
         }
     }
 
-    /// Whether something is wrong that lasts.
+    /// Returns whether a fault with a duration is active at `now`.
     pub fn last(&self, now: Time) -> bool {
         self.stalled || now < self.error_until.max(self.full_until).max(self.lie_until)
     }
 }
 
-/// A disk that would have to hold more than its configuration allows.
+/// The error for a write that would exceed the configured disk size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DiskFull;
 
@@ -142,24 +141,24 @@ pub(crate) struct DiskFull;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
     durable: Pages,
-    /// Writes that are not durable, oldest first; their bytes lie one after the other in `bytes`, from `consumed` on.
+    /// The volatile writes, oldest first. Their data is concatenated in `bytes`, starting at `consumed`.
     writes: VecDeque<VolatileWrite>,
     bytes: Vec<u8>,
     consumed: usize,
-    /// Writes made and writes resolved since the start; `writes` are those between.
+    /// The total numbers of writes made and resolved. `writes` holds the difference.
     made: u64,
     resolved: u64,
-    /// How many of those made, and of those resolved, only gave something up: they vouch for nothing.
+    /// How many of the writes made and resolved were discards, which do not vouch for earlier writes.
     discards_made: u64,
     discards_resolved: u64,
-    /// In the order of their calls and of their completion.
+    /// In-flight syncs in call order, which is also completion order.
     syncs: VecDeque<PendingSync>,
-    /// When the latest sync under way completes: none may overtake it.
+    /// The completion time of the latest in-flight sync. No later sync may overtake it.
     last_completion: Time,
     settling: Settling,
-    /// Where the last write belonged that landed elsewhere.
-    astray: Option<Range<u64>>,
-    pub troubles: Troubles,
+    /// The intended range of the last misdirected write.
+    misdirected: Option<Range<u64>>,
+    pub faults: ActiveFaults,
     broken_promises: u64,
 }
 
@@ -168,18 +167,18 @@ impl Disk {
         DiskImage::of(&self.durable)
     }
 
-    /// Bytes of memory that the disk takes, shared pages included.
+    /// Returns the disk's memory use in bytes, including shared pages.
     pub fn resident(&self) -> usize {
         self.durable.resident() + self.bytes.capacity() + self.writes.capacity() * size_of::<VolatileWrite>()
     }
 
-    /// How often something was lost or changed that a completed sync had made durable.
+    /// Returns the number of times that data covered by a completed sync was lost or changed.
     pub fn broken_promises(&self) -> u64 {
         self.broken_promises
     }
 
-    /// Lends the image to a process that boots from it. Until it is put back the disk takes writes and syncs, but
-    /// completes nothing.
+    /// Lends the image to a booting process. Until it is put back, the disk accepts writes and syncs but completes
+    /// none.
     pub fn take_image(&mut self) -> Pages {
         let shell = self.durable.shell();
         std::mem::replace(&mut self.durable, shell)
@@ -193,14 +192,14 @@ impl Disk {
         self.durable = image;
     }
 
-    /// Makes a volatile write; for want of space it may come to nothing, which the next sync tells.
+    /// Makes a volatile write. If there is no space for it, the next sync reports the error.
     pub fn write(&mut self, offset: u64, bytes: &[u8], seq: u64, now: Time, max_bytes: u64) -> Result<(), DiskFull> {
         let end = offset.checked_add(bytes.len() as u64).ok_or(DiskFull)?;
         let volatile = (self.bytes.len() - self.consumed + bytes.len()) as u64;
         if end.saturating_sub(self.durable.start()) > max_bytes || volatile > max_bytes {
             return Err(DiskFull);
         }
-        let refused = now < self.troubles.full_until && end > self.durable.len();
+        let refused = now < self.faults.full_until && end > self.durable.len();
         self.writes.push_back(VolatileWrite {
             offset,
             len: bytes.len(),
@@ -214,7 +213,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Gives up, in its turn among the writes, what lies before `end`; as volatile as they are.
+    /// Discards the bytes before `end`. The discard is volatile and ordered like a write.
     pub fn discard(&mut self, end: u64, seq: u64) {
         self.writes.push_back(VolatileWrite {
             offset: end,
@@ -228,14 +227,13 @@ impl Disk {
         self.discards_made += 1;
     }
 
-    /// The bytes from `offset` on, at most `len` of them, as a process reads them back: what is volatile lies over what
-    /// is durable.
+    /// Reads up to `len` bytes at `offset` as the process sees them, with volatile writes overlaid on the durable data.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = self.image().read(offset, len);
         let until = offset.saturating_add(len as u64);
         let written = self.writes.iter().filter(|write| !write.refused && write.len > 0);
         let end = written.map(|write| write.offset + write.len as u64).max().unwrap_or(0);
-        // What lies between the end of the file and a write beyond it is zero.
+        // The gap between the end of the file and a write past it reads as zeros.
         out.resize(out.len().max(end.min(until).saturating_sub(offset) as usize), 0);
         let mut from = self.consumed;
         for write in &self.writes {
@@ -254,19 +252,19 @@ impl Disk {
         out
     }
 
-    /// Whether a sync is under way.
+    /// Returns whether a sync is in flight.
     pub fn is_syncing(&self) -> bool {
         !self.syncs.is_empty()
     }
 
-    /// One past the last byte, as a process sees the file.
+    /// Returns the file length as the process sees it.
     pub fn end(&self) -> u64 {
         let written = self.writes.iter().filter(|write| !write.refused && !write.discards);
         let ends = written.map(|write| write.offset + write.len as u64);
         ends.fold(self.durable.len(), u64::max)
     }
 
-    /// Starts a sync of all writes made so far, and says when it completes.
+    /// Starts a sync of all writes made so far, and returns its completion time.
     pub fn sync(&mut self, token: SyncToken, seq: u64, now: Time, latency: Duration) -> Time {
         self.syncs.push_back(PendingSync {
             token,
@@ -277,23 +275,23 @@ impl Disk {
         self.last_completion
     }
 
-    /// How the oldest sync under way ends. Whether it fails by chance is drawn only when it may.
-    pub fn ending(&self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Ending {
+    /// Decides how the oldest in-flight sync ends. Draws a random failure only if the error ratio is non-zero.
+    pub fn ending(&self, config: &DiskConfig, stream: &mut Stream, now: Time) -> SyncResult {
         let by_chance = !config.error.is_zero() && stream.chance(config.error);
-        if now < self.troubles.error_until || by_chance {
-            Ending::Fail(DiskError::Io)
+        if now < self.faults.error_until || by_chance {
+            SyncResult::Fail(DiskError::Io)
         } else if self.covered().any(|write| write.refused) {
-            Ending::Fail(DiskError::NoSpace)
-        } else if now < self.troubles.lie_until {
-            Ending::Lie
+            SyncResult::Fail(DiskError::NoSpace)
+        } else if now < self.faults.lie_until {
+            SyncResult::Lie
         } else {
-            Ending::Durable
+            SyncResult::Durable
         }
     }
 
-    /// The oldest sync under way, as it would complete.
+    /// Returns the completion that the oldest in-flight sync would have if it succeeded.
     pub fn due(&self) -> Completion {
-        let sync = self.syncs.front().expect("disk: a sync is due that nobody called");
+        let sync = self.syncs.front().expect("disk: a due sync was never started");
         sync.done(None)
     }
 
@@ -305,35 +303,36 @@ impl Disk {
     fn pop_sync(&mut self) -> PendingSync {
         self.syncs
             .pop_front()
-            .expect("disk: a sync completes that nobody called")
+            .expect("disk: a completing sync was never started")
     }
 
-    /// Completes the oldest sync under way: what it covers is durable. Gives the place where a write landed by mistake.
+    /// Completes the oldest in-flight sync, making its writes durable. Also returns the offset at which a misdirected
+    /// write landed, if any.
     pub fn complete(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> (Completion, Option<u64>) {
         let sync = self.pop_sync();
         let mut landed = None;
         while self.resolved < sync.covers {
             let write = self.pop_write();
             let bytes = write.offset..write.offset + write.len as u64;
-            let astray = self
-                .troubles
+            let misdirected = self
+                .faults
                 .misdirects
-                .then(|| self.astray(&bytes, config, stream, now))
+                .then(|| self.misdirected(&bytes, config, stream, now))
                 .flatten();
-            if astray.is_some() {
-                self.troubles.misdirects = false;
-                self.astray = Some(bytes.clone());
+            if misdirected.is_some() {
+                self.faults.misdirects = false;
+                self.misdirected = Some(bytes.clone());
                 self.broken_promises += 1;
             }
-            landed = landed.or(astray);
-            let offset = astray.unwrap_or(write.offset);
+            landed = landed.or(misdirected);
+            let offset = misdirected.unwrap_or(write.offset);
             self.resolve(&VolatileWrite { offset, ..write }, Some(write.len));
             if !write.discards {
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
-            if let Some(astray) = astray {
-                // It was written just now, wherever it is: nothing that follows vouches for it yet.
-                let bytes = astray..astray + write.len as u64;
+            if let Some(misdirected) = misdirected {
+                // The overwritten range is freshly written too: no later write vouches for it yet.
+                let bytes = misdirected..misdirected + write.len as u64;
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
         }
@@ -341,7 +340,7 @@ impl Disk {
         (sync.done(None), landed)
     }
 
-    /// Says that the oldest sync under way is complete, and leaves its writes volatile. Gives how many.
+    /// Reports the oldest in-flight sync as complete but leaves its writes volatile. Also returns their number.
     pub fn lie(&mut self) -> (Completion, u64) {
         let sync = self.pop_sync();
         let covered = sync.covers.saturating_sub(self.resolved) as usize;
@@ -350,28 +349,28 @@ impl Disk {
         (sync.done(None), promised as u64)
     }
 
-    /// Fails the oldest sync under way: each write that it covers meets its fate, and is not volatile any more.
+    /// Fails the oldest in-flight sync. Each write it covers is kept, lost or torn, and is no longer volatile.
     pub fn fail(
         &mut self,
         error: DiskError,
         config: &DiskConfig,
         stream: &mut Stream,
-        outcome: impl FnMut(Outcome),
+        outcome: impl FnMut(WriteOutcome),
     ) -> Completion {
         let sync = self.pop_sync();
         self.decide(sync.covers, config, stream, outcome);
         sync.done(Some(error))
     }
 
-    /// Cuts the power: decides the fate of each volatile write, and forgets the syncs under way.
-    pub fn crash(&mut self, config: &DiskConfig, stream: &mut Stream, outcome: impl FnMut(Outcome)) {
+    /// Cuts the power: decides the fate of each volatile write and drops the in-flight syncs.
+    pub fn crash(&mut self, config: &DiskConfig, stream: &mut Stream, outcome: impl FnMut(WriteOutcome)) {
         self.decide(self.made, config, stream, outcome);
         self.syncs.clear();
         self.last_completion = Time::ZERO;
-        self.troubles.held = 0;
+        self.faults.held = 0;
     }
 
-    /// Takes away all that is durable. The process is down, so nothing is volatile. Gives whether there was anything.
+    /// Erases all durable data, and returns whether there was any. The process is down, so nothing is volatile.
     pub fn erase(&mut self) -> bool {
         assert!(
             self.writes.is_empty(),
@@ -381,17 +380,17 @@ impl Disk {
         self.broken_promises += u64::from(held);
         self.durable = Pages::default();
         self.settling = Settling::default();
-        self.astray = None;
+        self.misdirected = None;
         held
     }
 
-    /// Decides on the volatile writes up to the number `covers`, oldest first.
-    fn decide(&mut self, covers: u64, config: &DiskConfig, stream: &mut Stream, mut outcome: impl FnMut(Outcome)) {
+    /// Decides the fates of the volatile writes up to number `covers`, oldest first.
+    fn decide(&mut self, covers: u64, config: &DiskConfig, stream: &mut Stream, mut outcome: impl FnMut(WriteOutcome)) {
         let count = covers.saturating_sub(self.resolved) as usize;
-        let mut judge = fate::Judge::new(config, stream, count);
+        let mut decider = fate::FateDecider::new(config, stream, count);
         for _ in 0..count {
             let write = self.pop_write();
-            let decided = judge.decide(&write);
+            let decided = decider.decide(&write);
             let survives = match decided.fate {
                 Fate::Kept => Some(write.len),
                 Fate::Lost => None,
@@ -401,17 +400,17 @@ impl Disk {
             self.resolve(&write, survives);
             outcome(decided);
         }
-        self.settling.shaken(self.made - self.discards_made);
+        self.settling.writes_lost(self.made - self.discards_made);
         self.compact();
     }
 
-    /// The process has been told of every sync that completed.
-    pub fn told(&mut self) {
-        self.settling.told(self.made - self.discards_made);
+    /// Records that the process has been notified of every completed sync.
+    pub fn notified(&mut self) {
+        self.settling.notified(self.made - self.discards_made);
     }
 
-    /// Flips a few bits near each other, in bytes that have settled. Gives the place of the first; none if there is
-    /// none.
+    /// Flips a few nearby bits in settled bytes. Returns the offset of the first, or `None` if no settled byte was
+    /// found.
     pub fn rot(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         let first = self.settled_place(1, config, stream, now)?.start;
         let mut offset = first;
@@ -426,7 +425,7 @@ impl Disk {
         Some(first)
     }
 
-    /// Makes a settled sector unreadable. Gives its first byte; none if there is none.
+    /// Makes a settled sector unreadable. Returns its offset, or `None` if no settled sector was found.
     pub fn lose_sector(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         let place = self.settled_place(1, config, stream, now)?;
         let sector = place.start / SECTOR_BYTES;
@@ -439,11 +438,11 @@ impl Disk {
         Some(bytes.start)
     }
 
-    /// Where a write that belongs at `bytes` lands by mistake; none if nothing has settled that it could fall on, or if
-    /// it may be the one that vouches for the last that went astray.
-    fn astray(&self, bytes: &Range<u64>, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
+    /// Picks the offset at which a write meant for `bytes` lands instead. Returns `None` if no suitable settled range
+    /// was found, or if this write may be the one that vouches for the previous misdirected write.
+    fn misdirected(&self, bytes: &Range<u64>, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         if self
-            .astray
+            .misdirected
             .as_ref()
             .is_some_and(|last| !self.has_settled(last, config, now))
         {
@@ -454,7 +453,7 @@ impl Disk {
         apart.then_some(place.start)
     }
 
-    /// A random range of `len` bytes that has settled.
+    /// Picks a random settled range of `len` bytes.
     fn settled_place(&self, len: u64, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<Range<u64>> {
         let first = self.durable.start();
         let room = (self.durable.len() + 1 - first)
@@ -472,7 +471,7 @@ impl Disk {
         bytes.end <= self.durable.len() && self.settling.has(bytes, now, config.settle_age, self.vouchers())
     }
 
-    /// How many resolved writes may vouch for what was durable before them.
+    /// Returns the number of resolved writes that can vouch for earlier durable data.
     fn vouchers(&self) -> u64 {
         self.resolved - self.discards_resolved
     }
@@ -480,10 +479,10 @@ impl Disk {
     fn pop_write(&mut self) -> VolatileWrite {
         self.writes
             .pop_front()
-            .expect("disk: a sync covers a write that nobody made")
+            .expect("disk: a sync covers a write that was never made")
     }
 
-    /// Does to the image what the oldest volatile write does of which so many bytes survive; `None` if it is lost.
+    /// Applies the first `survives` bytes of the oldest volatile write to the image. `None` means the write is lost.
     fn resolve(&mut self, write: &VolatileWrite, survives: Option<usize>) {
         let source = self.consumed;
         self.consumed += write.len;
@@ -496,7 +495,7 @@ impl Disk {
         }
     }
 
-    /// Gives consumed bytes back, at a cost that is constant per byte.
+    /// Reclaims consumed bytes, at amortized constant cost per byte.
     fn compact(&mut self) {
         if self.consumed == self.bytes.len() {
             self.bytes.clear();
@@ -507,12 +506,12 @@ impl Disk {
         }
     }
 
-    /// Ends what is wrong with the disk. Gives how many syncs were held up.
+    /// Clears all active faults, and returns the number of stalled syncs.
     pub fn mend(&mut self) -> u32 {
-        let Troubles { stalls, held, .. } = self.troubles;
-        self.troubles = Troubles {
+        let ActiveFaults { stalls, held, .. } = self.faults;
+        self.faults = ActiveFaults {
             stalls: stalls.wrapping_add(1),
-            ..Troubles::default()
+            ..ActiveFaults::default()
         };
         held
     }
@@ -529,7 +528,7 @@ impl PendingSync {
 }
 
 impl DiskConfig {
-    /// The same without the troubles that come by chance: no slow syncs and no failing ones. What a crash does stays.
+    /// Returns this configuration without slow or failing syncs. Crash behaviour is unchanged.
     #[must_use]
     pub fn healed(self) -> Self {
         Self {

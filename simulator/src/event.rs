@@ -1,19 +1,19 @@
-//! What the queue holds: parcels on their way, timers, completions, and faults to come.
+//! The events in the queue: in-flight messages, timers, completions and scheduled faults.
 //!
-//! Owns the shapes only. Who schedules them is `kernel`, who takes them is [`crate::world`].
+//! This module only defines the types. `kernel` schedules events and [`crate::world`] dispatches them.
 
 use crate::disk::{DiskError, Inode, SyncToken};
 use crate::id::{ClientId, Endpoint, NodeId};
-use crate::network::{DropReason, Mark};
+use crate::network::{DropReason, MessageTag};
 use crate::process::Payload;
 use crate::random::Stream;
 use crate::time::Duration;
 use serde::Serialize;
 
-/// Stands for nobody where the digest names a party.
-pub(crate) const NOBODY: u16 = u16::MAX;
+/// The digest's placeholder for "no endpoint".
+pub(crate) const NO_ENDPOINT: u16 = u16::MAX;
 
-/// The party's number in the digest; which sort of endpoint it is follows from the entry.
+/// Returns the endpoint's number in the digest. The entry kind implies whether it is a node or a client.
 pub(crate) fn party(endpoint: Endpoint) -> u16 {
     match endpoint {
         Endpoint::Node(node) => node.0,
@@ -21,19 +21,19 @@ pub(crate) fn party(endpoint: Endpoint) -> u16 {
     }
 }
 
-/// What travels through the network.
+/// A payload with its sender and receiver.
 #[derive(Clone, Debug)]
-pub(crate) enum Parcel<M, Q, R> {
-    Message { from: NodeId, to: NodeId, message: M },
+pub(crate) enum Message<M, Q, R> {
+    Peer { from: NodeId, to: NodeId, message: M },
     Request { from: ClientId, to: NodeId, request: Q },
     Response { from: NodeId, to: ClientId, response: R },
 }
 
-impl<M: Payload, Q: Payload, R: Payload> Parcel<M, Q, R> {
+impl<M: Payload, Q: Payload, R: Payload> Message<M, Q, R> {
     #[inline]
     pub fn ends(&self) -> (Endpoint, Endpoint) {
         match *self {
-            Self::Message { from, to, .. } => (from.into(), to.into()),
+            Self::Peer { from, to, .. } => (from.into(), to.into()),
             Self::Request { from, to, .. } => (from.into(), to.into()),
             Self::Response { from, to, .. } => (from.into(), to.into()),
         }
@@ -42,7 +42,7 @@ impl<M: Payload, Q: Payload, R: Payload> Parcel<M, Q, R> {
     /// The kind of its payload.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Message { message, .. } => message.kind(),
+            Self::Peer { message, .. } => message.kind(),
             Self::Request { request, .. } => request.kind(),
             Self::Response { response, .. } => response.kind(),
         }
@@ -51,20 +51,16 @@ impl<M: Payload, Q: Payload, R: Payload> Parcel<M, Q, R> {
     /// The size of its payload in bytes.
     pub fn size(&self) -> u64 {
         match self {
-            Self::Message { message, .. } => message.size(),
+            Self::Peer { message, .. } => message.size(),
             Self::Request { request, .. } => request.size(),
             Self::Response { response, .. } => response.size(),
         }
     }
 
-    /// What its receiver makes of it when its frame is damaged.
+    /// Returns the message decoded from a corrupted frame, or `None` if the receiver rejects the frame.
     pub fn damaged(self, stream: &mut Stream) -> Option<Self> {
         match self {
-            Self::Message { from, to, message } => {
-                message
-                    .damaged(stream)
-                    .map(|message| Self::Message { from, to, message })
-            }
+            Self::Peer { from, to, message } => message.damaged(stream).map(|message| Self::Peer { from, to, message }),
             Self::Request { from, to, request } => {
                 request
                     .damaged(stream)
@@ -78,16 +74,16 @@ impl<M: Payload, Q: Payload, R: Payload> Parcel<M, Q, R> {
         }
     }
 
-    /// The fields of a trace event about it.
-    pub fn fields(&self) -> ParcelFields<'_, M, Q, R> {
+    /// Returns the fields of a trace event about this message.
+    pub fn fields(&self) -> MessageFields<'_, M, Q, R> {
         let (from, to) = self.ends();
-        ParcelFields {
+        MessageFields {
             copy: None,
             from,
             message: match self {
-                Self::Message { message, .. } => Body::Message(message),
-                Self::Request { request, .. } => Body::Request(request),
-                Self::Response { response, .. } => Body::Response(response),
+                Self::Peer { message, .. } => PayloadRef::Peer(message),
+                Self::Request { request, .. } => PayloadRef::Request(request),
+                Self::Response { response, .. } => PayloadRef::Response(response),
             },
             reason: None,
             to,
@@ -95,21 +91,21 @@ impl<M: Payload, Q: Payload, R: Payload> Parcel<M, Q, R> {
         }
     }
 
-    pub fn drop_fields(&self, reason: DropReason) -> ParcelFields<'_, M, Q, R> {
-        ParcelFields {
+    pub fn drop_fields(&self, reason: DropReason) -> MessageFields<'_, M, Q, R> {
+        MessageFields {
             reason: Some(reason.name()),
             ..self.fields()
         }
     }
 }
 
-/// What a trace event tells of a parcel, in the order of the names.
+/// The trace fields of a message, sorted by name.
 #[derive(Serialize)]
-pub(crate) struct ParcelFields<'a, M, Q, R> {
+pub(crate) struct MessageFields<'a, M, Q, R> {
     #[serde(skip_serializing_if = "Option::is_none")]
     copy: Option<bool>,
     from: Endpoint,
-    message: Body<'a, M, Q, R>,
+    message: PayloadRef<'a, M, Q, R>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
     to: Endpoint,
@@ -117,8 +113,8 @@ pub(crate) struct ParcelFields<'a, M, Q, R> {
     kind: &'static str,
 }
 
-impl<M, Q, R> ParcelFields<'_, M, Q, R> {
-    /// Says of a second copy that it is one.
+impl<M, Q, R> MessageFields<'_, M, Q, R> {
+    /// Sets the flag that marks a duplicate.
     pub fn of_copy(mut self, is_copy: bool) -> Self {
         self.copy = is_copy.then_some(true);
         self
@@ -127,30 +123,30 @@ impl<M, Q, R> ParcelFields<'_, M, Q, R> {
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Body<'a, M, Q, R> {
-    Message(&'a M),
+enum PayloadRef<'a, M, Q, R> {
+    Peer(&'a M),
     Request(&'a Q),
     Response(&'a R),
 }
 
-/// A parcel on its way.
+/// A message that has been sent and not yet delivered.
 #[derive(Clone, Debug)]
-pub(crate) struct Transit<M, Q, R> {
-    pub parcel: Parcel<M, Q, R>,
+pub(crate) struct InFlightMessage<M, Q, R> {
+    pub message: Message<M, Q, R>,
     /// The trace number of the send.
     pub cause: u64,
-    /// Its number on its link.
+    /// The message's sequence number on its link.
     pub order: u32,
-    /// Whether it is a copy, or damaged.
-    pub mark: Mark,
+    /// Whether the message is a copy or is corrupted.
+    pub tag: MessageTag,
 }
 
-/// What the queue holds.
+/// An entry in the event queue.
 #[derive(Clone, Debug)]
 pub(crate) enum Event<M, Q, R> {
-    Arrival(Transit<M, Q, R>),
-    /// The arrival of a message that an impaired link made late, unless the link was sound before.
-    Late {
+    Message(InFlightMessage<M, Q, R>),
+    /// A message delayed by an impaired link arrives, unless the link was restored earlier.
+    LateMessage {
         link: u32,
         number: u64,
     },
@@ -167,7 +163,7 @@ pub(crate) enum Event<M, Q, R> {
         incarnation: u32,
         file: Inode,
     },
-    /// A node that was paused handles the next event that waited.
+    /// A resumed node handles the next event in its backlog.
     Drain {
         node: NodeId,
     },
@@ -175,12 +171,12 @@ pub(crate) enum Event<M, Q, R> {
     Planned {
         index: u32,
     },
-    /// The end of a disk's stall, unless it was mended or stalled again since.
+    /// A disk stall ends, unless the disk has since been repaired or stalled again.
     DiskFreed {
         node: NodeId,
         stalls: u32,
     },
-    /// A process stops of its own accord, unless it has crashed since, and is started again.
+    /// A process exits voluntarily and is later restarted, unless it has crashed since.
     Exit {
         node: NodeId,
         incarnation: u32,
@@ -196,13 +192,13 @@ pub(crate) enum Event<M, Q, R> {
         node: NodeId,
         incarnation: u32,
     },
-    /// The end of a clock's standing still, unless it was set going since.
+    /// A clock freeze ends, unless the clock has been thawed since.
     Thaw {
         node: NodeId,
         freezes: u32,
         leap: bool,
     },
-    /// A piece of a process's own work is done, unless it has crashed since.
+    /// A piece of background work finishes, unless the process has crashed since.
     Worked {
         node: NodeId,
         incarnation: u32,
@@ -216,10 +212,10 @@ pub(crate) enum Event<M, Q, R> {
     },
 }
 
-/// An event of a node that has come, and is to be handled now or when the node goes on.
+/// An event that is due at a node. It is handled immediately, or when a paused node resumes.
 #[derive(Clone, Debug)]
-pub(crate) enum Job<M, Q, R> {
-    Parcel(Transit<M, Q, R>),
+pub(crate) enum NodeEvent<M, Q, R> {
+    Message(InFlightMessage<M, Q, R>),
     Timer {
         generation: u32,
     },

@@ -1,10 +1,10 @@
-//! Exposure: how often each class of fault really fired, and hit something.
+//! Exposure: how often each class of fault actually had an effect.
 //!
-//! A fault that never fires makes tests greener, so each class counts its *effects*, not its intentions: a partition
-//! counts the messages that it stopped, not the times that it was set up. What a protocol's own interesting situations
-//! are is for the harness to know.
+//! A fault that never fires makes tests pass for no reason, so each class counts *effects*, not attempts. A partition,
+//! for example, counts the messages it blocked rather than the times it was set up. Protocol-specific situations are
+//! left to the harness.
 
-/// Defines the classes: variant, name in reports and scenarios, and what is counted, in one line.
+/// Defines each class from its variant, its name in reports and scenarios, and a one-line description.
 macro_rules! classes {
     ($($class:ident $name:literal $about:literal;)+) => {
         /// A class of faults.
@@ -17,14 +17,14 @@ macro_rules! classes {
             /// All classes, in the order of their counters.
             pub const ALL: [Self; [$($name),+].len()] = [$(Self::$class),+];
 
-            /// The name in reports and scenarios.
+            /// Returns the name used in reports and scenarios.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$class => $name,)+
                 }
             }
 
-            /// What is counted, in one line.
+            /// Returns a one-line description of what the class counts.
             pub const fn about(self) -> &'static str {
                 match self {
                     $(Self::$class => $about,)+
@@ -38,15 +38,15 @@ classes! {
     // --- network ---
     Loss "loss" "messages lost on the way";
     Duplicate "duplicate" "second copies of a message delivered";
-    Reorder "reorder" "messages delivered after a younger one of the same link";
+    Reorder "reorder" "messages delivered after a later one on the same link";
     DelayTail "delay-tail" "messages delayed by the long tail of the latency";
     Partition "partition" "messages stopped by a cut in both directions";
     OneWayPartition "one-way-partition" "messages stopped by a cut in one direction";
     IsolatePrimary "isolate-primary" "messages stopped by a cut around the primary";
     FarLatency "far-latency" "messages that took the far mode of a bimodal or the tail of a long-tailed link";
     SlowLink "slow-link" "messages sent along a slow link";
-    HugeDelay "huge-delay" "messages held up hugely, and overtaken";
-    Bandwidth "bandwidth" "messages that waited for their turn on a crowded link";
+    HugeDelay "huge-delay" "messages with a huge delay, and overtaken";
+    Bandwidth "bandwidth" "messages queued on a congested link";
     Overflow "overflow" "messages dropped because the queue of a link was full";
     Clog "clog" "messages that waited for a clogged link";
     Hold "hold" "chosen messages that were held and released later";
@@ -59,13 +59,13 @@ classes! {
     // --- disk ---
     LostWrite "lost-write" "unsynced writes lost at a crash or when their sync failed";
     TornWrite "torn-write" "unsynced writes torn at a crash or when their sync failed";
-    KeptWrite "kept-write" "unsynced writes that a crash, or a failed sync, kept all the same";
+    KeptWrite "kept-write" "unsynced writes that survived a crash or a failed sync";
     ReorderedWrite "reordered-write" "unsynced writes kept, whole or torn, though an earlier one was not";
     SlowSync "slow-sync" "syncs delayed by the long tail of the disk";
-    DiskStall "disk-stall" "syncs held up because their disk stood still";
+    DiskStall "disk-stall" "syncs delayed by a stalled disk";
     SyncError "sync-error" "syncs that failed with an I/O error";
     DiskFull "disk-full" "syncs that failed because a write found no space";
-    LyingSync "lying-sync" "writes lost or torn though a sync had said that they are durable";
+    LyingSync "lying-sync" "writes lost or torn after a sync had reported them durable";
     BitRot "bit-rot" "places where durable bits flipped";
     UnreadableSector "unreadable-sector" "durable sectors that became unreadable";
     MisdirectedWrite "misdirected-write" "writes that landed on other durable bytes";
@@ -73,21 +73,21 @@ classes! {
     ClockOffset "clock-offset" "timers fired on a clock that started ahead";
     ClockDrift "clock-drift" "timers fired on a drifting clock";
     ClockStep "clock-step" "clock steps that changed a reading";
-    ClockFreeze "clock-freeze" "clocks that stood still while something waited for them";
-    ClockLeap "clock-leap" "clocks that jumped to the true reading after they had stood still";
-    // --- life of processes, later comers ---
+    ClockFreeze "clock-freeze" "clocks frozen while a timer was set";
+    ClockLeap "clock-leap" "clocks that jumped to the true reading after a freeze";
+    // --- process lifecycle (added later) ---
     DiskCrash "disk-crash" "processes killed between two disk operations, or in the middle of one";
-    CutWrite "cut-write" "writes of which only a part had been made when the process was killed";
+    CutWrite "cut-write" "writes cut short when the process was killed";
     CrashLoop "crash-loop" "processes killed again soon after they had started";
-    Wipe "wipe" "disks taken away with something durable on them";
+    Wipe "wipe" "disks wiped while they held durable data";
     Upgrade "upgrade" "processes started with the settings of another version";
-    SlowApply "slow-apply" "pieces of work, such as applying what was agreed on, that a process finished later";
-    // --- links, later comers ---
+    SlowApply "slow-apply" "pieces of work, such as applying agreed operations, that a process finished later";
+    // --- links (added later) ---
     ImpairedLink "impaired-link" "messages lost, delayed or dropped because their link was impaired for a while";
 }
 
 impl FaultClass {
-    /// The class of this name.
+    /// Looks up a class by name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|class| class.name() == name)
     }
@@ -112,7 +112,7 @@ impl Default for Exposure {
 }
 
 impl Exposure {
-    /// From counts that were written down.
+    /// Rebuilds an exposure from saved counts.
     pub fn of(counts: impl IntoIterator<Item = (FaultClass, u64)>, skipped: u64, undetected: u64) -> Self {
         let mut exposure = Self {
             skipped,
@@ -125,22 +125,22 @@ impl Exposure {
         exposure
     }
 
-    /// How often faults of this class fired and hit something.
+    /// Returns how often faults of this class had an effect.
     pub fn count(&self, class: FaultClass) -> u64 {
         self.counts[class as usize]
     }
 
-    /// How many planned faults found nothing that they could do: no such target, or too many nodes down already.
+    /// Returns the number of planned faults that were skipped, because they had no target or too many nodes were down.
     pub fn skipped(&self) -> u64 {
         self.skipped
     }
 
-    /// How many damaged frames were taken for sound ones by their receivers: a defect of the protocol's codec.
+    /// Returns the number of corrupted frames that receivers accepted, which indicates a bug in the protocol's codec.
     pub fn undetected(&self) -> u64 {
         self.undetected
     }
 
-    /// Whether nothing fired at all.
+    /// Returns whether no fault fired.
     pub fn is_zero(&self) -> bool {
         self.counts.iter().all(|count| *count == 0)
     }
@@ -150,7 +150,7 @@ impl Exposure {
         FaultClass::ALL.into_iter().map(|class| (class, self.count(class)))
     }
 
-    /// One for each class that fired at all: added up over runs, the number of runs in which it did.
+    /// Caps each count at one. Summed over runs, the result is the number of runs in which each class fired.
     #[must_use]
     pub fn present(&self) -> Self {
         Self {

@@ -1,7 +1,7 @@
-//! Faults as data: what can be done to a world, to whom, and when.
+//! Faults as data: actions, their targets and their times.
 //!
-//! Owns the actions and their JSON form; their targets, their place in the digest and which of them fit a world are in
-//! the modules below. What an action does is in [`crate::world`]. A plan is a list of [`PlannedFault`], in any order.
+//! This module defines the actions and their JSON form. Submodules cover targets, digest encoding and validation, and
+//! [`crate::world`] applies the actions. A plan is a list of [`PlannedFault`], in any order.
 
 mod check;
 mod stamp;
@@ -10,7 +10,7 @@ mod target;
 mod tests;
 
 pub use check::FaultError;
-pub use target::{Held, OneWay, Target, TargetError};
+pub use target::{HoldFilter, OneWay, Target, TargetError};
 
 use crate::disk::DiskFault;
 use crate::id::{Endpoint, NodeId};
@@ -18,26 +18,26 @@ use crate::network::{CutId, Impairment, NetworkConfig};
 use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
-/// A fault at its time.
+/// A fault and the time at which it fires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedFault {
-    /// True time.
+    /// The true time at which the fault fires.
     pub at: Time,
-    /// What happens then.
+    /// The action to apply.
     pub action: FaultAction,
 }
 
-/// Something that was done to a world, for whoever wants to do it again without its seed.
+/// A record of an applied fault, from which it can be replayed without the seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Applied {
-    /// What and when. It names the node that was struck, whomever it was aimed at.
+    /// The fault, with its target resolved to the node that was hit.
     pub fault: PlannedFault,
-    /// How many events of its instant came before. What the plan says comes before all of them.
+    /// The number of earlier events at the same instant. Planned faults precede all of them.
     pub after: u64,
 }
 
-/// Something that is done to the world from outside. In JSON an object with its `kind` in kebab case.
+/// An external action on the world. Its JSON form is an object with a kebab-case `kind`.
 ///
 /// ```
 /// use simulator::{FaultAction, Target};
@@ -52,113 +52,112 @@ pub enum FaultAction {
     // --- network ---
     /// Blocks all messages from each of `from` to each of `to`, and back unless it is one-way.
     Cut {
-        /// Its name, for [`FaultAction::Mend`]. A standing cut of the same name is mended first.
+        /// The ID to pass to [`FaultAction::Mend`]. An existing cut with this ID is healed first.
         id: CutId,
-        /// One side.
+        /// The sending side.
         from: Vec<Endpoint>,
-        /// The other side.
+        /// The receiving side.
         to: Vec<Endpoint>,
         /// Whether messages from `to` to `from` still pass.
         #[serde(default)]
         one_way: bool,
     },
-    /// Ends a cut. Skipped when there is none of this name.
+    /// Heals a cut. Skipped if no cut has this ID.
     Mend {
-        /// The name of the cut.
+        /// The cut to heal.
         id: CutId,
     },
     /// Cuts one node off from all other nodes. Ends with [`FaultAction::Mend`].
     Isolate {
-        /// The name of the cut.
+        /// The ID of the resulting cut.
         id: CutId,
-        /// The node.
+        /// The node to isolate.
         target: Target,
-        /// Which direction still passes, if one does.
+        /// The direction to block, if only one.
         #[serde(default)]
         one_way: OneWay,
         /// Whether it is cut off from all clients too.
         #[serde(default)]
         with_clients: bool,
-        /// How many of the other nodes it stays joined with; who they are is drawn when it fires.
+        /// The number of other nodes that stay connected. They are chosen at random when the fault fires.
         #[serde(default)]
         keeps: u16,
     },
-    /// Holds messages from each of `from` to each of `to`, and back unless it is one-way, at the end of their way: all
-    /// of them, which clogs the links, or chosen ones. Ends with [`FaultAction::Release`].
+    /// Holds messages from each of `from` to each of `to`, and back unless one-way, just before delivery. Holding all
+    /// messages clogs the links. Ends with [`FaultAction::Release`].
     Hold {
-        /// Its name. A hold of the same name is released first.
+        /// The hold's ID. An existing hold with this ID is released first.
         id: CutId,
-        /// One side.
+        /// The sending side.
         from: Vec<Endpoint>,
-        /// The other side.
+        /// The receiving side.
         to: Vec<Endpoint>,
         /// Whether messages from `to` to `from` still pass.
         #[serde(default)]
         one_way: bool,
-        /// Which messages.
+        /// Selects the messages to hold.
         #[serde(default)]
-        chosen: Held,
+        chosen: HoldFilter,
     },
-    /// Holds what one node sends to other nodes, what it receives from them, or both.
+    /// Holds a node's messages to other nodes, from them, or both.
     HoldAround {
-        /// Its name. A hold of the same name is released first.
+        /// The hold's ID. An existing hold with this ID is released first.
         id: CutId,
-        /// The node.
+        /// The node whose messages are held.
         target: Target,
-        /// Which direction is held, if it is only one.
+        /// The direction to hold, if only one.
         #[serde(default)]
         one_way: OneWay,
         /// Whether messages between it and the clients are held too.
         #[serde(default)]
         with_clients: bool,
-        /// Which messages.
+        /// Selects the messages to hold.
         #[serde(default)]
-        chosen: Held,
+        chosen: HoldFilter,
     },
-    /// Ends a hold: what it held is delivered. Skipped when there is none of this name.
+    /// Ends a hold and delivers its messages. Skipped if no hold has this ID.
     Release {
-        /// The name of the hold.
+        /// The hold to release.
         id: CutId,
     },
-    /// Makes links worse than usual, from each of `from` to each of `to`, and back unless it is one-way. Ends with
+    /// Degrades the links from each of `from` to each of `to`, and back unless one-way. Ends with
     /// [`FaultAction::Restore`].
     Impair {
-        /// Its name. An impairment of the same name is ended first.
+        /// The impairment's ID. An existing impairment with this ID is ended first.
         id: CutId,
-        /// One side.
+        /// The sending side.
         from: Vec<Endpoint>,
-        /// The other side.
+        /// The receiving side.
         to: Vec<Endpoint>,
-        /// Whether the way from `to` to `from` stays as it is.
+        /// Whether the links from `to` to `from` are unaffected.
         #[serde(default)]
         one_way: bool,
-        /// By what.
+        /// The loss, latency and bandwidth limit to apply.
         by: Impairment,
     },
-    /// Makes the links between one node and the other nodes worse than usual.
+    /// Degrades the links between one node and all other nodes.
     ImpairAround {
-        /// Its name. An impairment of the same name is ended first.
+        /// The impairment's ID. An existing impairment with this ID is ended first.
         id: CutId,
-        /// The node.
+        /// The node whose links are degraded.
         target: Target,
-        /// Which direction it is, if it is only one.
+        /// The direction to degrade, if only one.
         #[serde(default)]
         one_way: OneWay,
-        /// Whether the links between it and the clients are worse too.
+        /// Whether the node's client links are degraded too.
         #[serde(default)]
         with_clients: bool,
-        /// By what.
+        /// The loss, latency and bandwidth limit to apply.
         by: Impairment,
     },
-    /// Ends an impairment: what it made late comes as on any other link. Skipped when there is none of this name.
+    /// Ends an impairment. The messages it delayed arrive as on a healthy link. Skipped if no impairment has this ID.
     Restore {
-        /// The name of the impairment.
+        /// The impairment to end.
         id: CutId,
     },
-    /// Delivers old messages again: as many as this, of those that [`crate::network::LinkConfig::memory`] keeps.
-    /// Skipped when it keeps none.
+    /// Redelivers old messages retained by [`crate::network::LinkConfig::memory`]. Skipped if there are none.
     Replay {
-        /// How many.
+        /// The number of messages to redeliver.
         count: u32,
     },
     /// Changes how the network behaves, for messages sent from now on.
@@ -167,126 +166,127 @@ pub enum FaultAction {
         config: NetworkConfig,
     },
     // --- process ---
-    /// Kills a process. What it had not synced is lost, kept or torn. Skipped when too many nodes are down already.
+    /// Kills a process. Its unsynced writes are lost, kept or torn. Skipped if too many nodes are already down.
     Crash {
-        /// The node.
+        /// The node to crash.
         target: Target,
-        /// How long it stays down; until somebody restarts it when absent.
+        /// The downtime. With `None`, the node stays down until it is explicitly restarted.
         #[serde(default)]
         restart_after: Option<Duration>,
     },
-    /// Kills a process at one of its next disk operations: a write, the start of a sync, or its completion. What the
-    /// process does after that operation, in the same event, does not happen. Of several that wait on a node the last
-    /// one stands. Skipped when too many nodes are down already; how many are when it strikes does not matter.
+    /// Arms a crash at an upcoming disk operation: a write, or the start or completion of a sync. Anything the process
+    /// does later in the same event has no effect. Replaces any crash already armed on the node. Skipped if too many
+    /// nodes are down when it is armed; the limit is not checked again when it fires.
     CrashAtDisk {
-        /// The node.
+        /// The node to crash.
         target: Target,
-        /// How many operations pass before.
+        /// The number of operations to let through first.
         skip: u32,
-        /// How much of the next one still happens, in parts per million: none of it at zero; of a write so much of its
-        /// beginning, of a sync its start, of a completion all but the process's being told.
+        /// The fraction of the interrupted operation that takes effect, in parts per million. At zero, none of it does.
+        /// Otherwise a write is cut to this fraction, a sync starts, and a completion happens without notifying the
+        /// process.
         #[serde(default)]
         part: u32,
-        /// How long it stays down; until somebody restarts it when absent.
+        /// The downtime. With `None`, the node stays down until it is explicitly restarted.
         #[serde(default)]
         restart_after: Option<Duration>,
     },
-    /// Kills a process, and kills it again each time that it has started, so many times in all.
+    /// Kills a process, and kills it again after each restart.
     CrashLoop {
-        /// The node.
+        /// The node to crash.
         target: Target,
-        /// How often it is killed, the first time included.
+        /// The total number of crashes, including the first.
         times: u32,
         /// How long it is up between two crashes.
         up: Duration,
         /// How long it stays down each time.
         down: Duration,
     },
-    /// Takes a node's disk away, and kills its process if it is up. A process that starts afterwards finds an empty
-    /// disk, and [`crate::Context::wiped`] tells it so.
+    /// Erases a node's disk, killing its process if it is up. The next process finds an empty disk, and
+    /// [`crate::Context::wiped`] returns true.
     Wipe {
-        /// The node.
+        /// The node to wipe.
         target: Target,
-        /// How long it takes until the process starts again; or, if it does not, until somebody may notice, which is
-        /// for the harness to see to.
+        /// The delay until the restart. For a retired node, the delay until the loss may be noticed, which the harness
+        /// must implement.
         after: Duration,
-        /// Whether it stays down for ever, whatever would restart it.
+        /// Whether the node stays down permanently, ignoring all restarts.
         #[serde(default)]
         retires: bool,
     },
-    /// Stops a process, and starts it again with the settings of another version, which [`crate::Context::version`]
-    /// tells it. A node that is down gets them at its next start.
+    /// Restarts a process with the settings of a different version (see [`crate::Context::version`]). A node that is
+    /// down gets them at its next start.
     Upgrade {
-        /// The node.
+        /// The node to upgrade.
         target: Target,
-        /// The version.
+        /// The version to restart with.
         version: u32,
         /// How long it is down.
         restart_after: Duration,
     },
-    /// Starts a crashed process again from its disk. Skipped when it is up, and when its disk was taken away for ever.
+    /// Restarts a crashed process from its disk. Skipped if the node is up or retired.
     Restart {
-        /// The node.
+        /// The node to restart.
         node: NodeId,
     },
-    /// Holds a process: all that would happen to it waits. Its clock and its disk go on.
+    /// Pauses a process and queues its events. Its clock and disk keep running.
     Pause {
-        /// The node.
+        /// The node to pause.
         target: Target,
-        /// How long it is held; until somebody resumes it when absent.
+        /// The length of the pause. With `None`, the node stays paused until it is explicitly resumed.
         #[serde(default)]
         resume_after: Option<Duration>,
     },
-    /// Lets a paused process go on: first with what waited, in order. Skipped when it is not paused.
+    /// Resumes a paused process, which first handles its backlog in order. Skipped if it is not paused.
     Resume {
-        /// The node.
+        /// The node to resume.
         node: NodeId,
     },
     // --- clock ---
     /// Moves a node's clock.
     ClockStep {
-        /// The node.
+        /// The node whose clock is stepped.
         target: Target,
-        /// By so many nanoseconds; back when negative, as far as zero.
+        /// The step in nanoseconds. A negative step moves the clock back, saturating at zero.
         by: i64,
     },
     /// Changes the drift of a node's clock.
     ClockDrift {
-        /// The node.
+        /// The node whose clock drifts.
         target: Target,
-        /// From now on, in parts per million; at most 500,000 either way.
+        /// The new drift in parts per million, at most 500,000 in either direction.
         ppm: i32,
     },
-    /// Lets a node's clock stand still. Skipped while it stands still already.
+    /// Freezes a node's clock. Skipped if it is already frozen.
     ClockFreeze {
-        /// The node.
+        /// The node whose clock is frozen.
         target: Target,
-        /// How long; until the faults end when absent.
+        /// The length of the freeze. With `None`, it lasts until the faults end.
         #[serde(default)]
         lasts: Option<Duration>,
-        /// Whether it then jumps to what it would read by now. Otherwise it goes on from where it stood.
+        /// Whether the clock makes up the lost time when it thaws, instead of continuing from its frozen reading.
         #[serde(default)]
         leap: bool,
     },
-    /// Lets a clock that stands still go on. Skipped when it goes.
+    /// Thaws a frozen clock. Skipped if the clock is running.
     ClockThaw {
-        /// The node.
+        /// The node whose clock is thawed.
         node: NodeId,
-        /// Whether it jumps to what it would read by now.
+        /// Whether the clock jumps forward to make up the lost time.
         #[serde(default)]
         leap: bool,
     },
     // --- disk ---
-    /// Does something to the disk of a node, whether the node is up or not. Skipped when there is nothing to damage.
+    /// Injects a disk fault, whether or not the node is up. Skipped if there is nothing to damage.
     Disk {
-        /// The node.
+        /// The node whose disk is affected.
         target: Target,
-        /// What.
+        /// The fault to inject.
         fault: DiskFault,
     },
-    /// Ends all that is wrong with a node's disk for a time; what was damaged stays so. Skipped when nothing is.
+    /// Ends a disk's temporary faults. Existing damage remains. Skipped if no fault is active.
     MendDisk {
-        /// The node.
+        /// The node whose disk is repaired.
         node: NodeId,
     },
     // --- all ---
@@ -295,7 +295,7 @@ pub enum FaultAction {
 }
 
 impl FaultAction {
-    /// Whom it is aimed at, if it is aimed.
+    /// Returns the action's target, if it has one.
     pub fn target(&self) -> Option<Target> {
         match self {
             Self::Isolate { target, .. }
@@ -315,7 +315,7 @@ impl FaultAction {
         }
     }
 
-    /// The same, aimed at this node; as it is if it is not aimed.
+    /// Returns this action retargeted at `node`, or unchanged if it has no target.
     #[must_use]
     pub fn aimed(mut self, node: NodeId) -> Self {
         match &mut self {
@@ -337,7 +337,7 @@ impl FaultAction {
         self
     }
 
-    /// The kind in plans and reports.
+    /// Returns the name of the action in plans and reports.
     pub const fn kind(&self) -> &'static str {
         match self {
             Self::Cut { .. } => "cut",

@@ -1,16 +1,15 @@
-//! What a process can do with one of its files.
+//! The file API for processes.
 
 use crate::disk::{Disk, FileId, SyncToken};
 use crate::id::NodeId;
 use crate::process::{KernelOf, Process};
 use std::ops::Range;
 
-/// A file of a node, lent by [`Context::file`](crate::Context::file).
+/// A handle to one of a node's files, returned by [`Context::file`](crate::Context::file).
 ///
-/// Everything is volatile until a sync of this file, called later, has completed: then
-/// [`Process::on_sync`](crate::Process::on_sync) gets its token. At a crash the writes to each file have fates of their
-/// own, as [`DiskConfig`](crate::DiskConfig) says; between two files no order holds, so a manifest may be kept that
-/// names a snapshot which is not.
+/// Changes are volatile until a later sync of this file completes and [`Process::on_sync`](crate::Process::on_sync)
+/// receives its token. A crash treats each file independently, according to [`DiskConfig`](crate::DiskConfig). Writes
+/// to different files are unordered, so a manifest may survive while the snapshot it names is lost.
 pub struct File<'a, P: Process> {
     kernel: &'a mut KernelOf<P>,
     node: NodeId,
@@ -30,65 +29,64 @@ impl<'a, P: Process> File<'a, P> {
         }
     }
 
-    /// Whether there is such a file.
+    /// Returns whether the file exists.
     pub fn exists(&self) -> bool {
         self.disk().is_some()
     }
 
-    /// One past its last byte, with what was written and not synced; 0 for a file that does not exist.
+    /// Returns the length including unsynced writes, or 0 if the file does not exist.
     pub fn len(&self) -> u64 {
         self.disk().map_or(0, Disk::end)
     }
 
-    /// Whether it has no bytes, or does not exist.
+    /// Returns whether the file is empty or missing.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The bytes from `offset` on, at most `len` of them, as [`Context::read`](crate::Context::read) gives those of the
-    /// main file.
+    /// Reads up to `len` bytes at `offset`, as [`Context::read`](crate::Context::read) does for the main file.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         self.disk().map_or_else(Vec::new, |disk| disk.read(offset, len))
     }
 
-    /// The ranges of bytes that the disk cannot read, in order, one for each sector.
+    /// Returns the byte range of each unreadable sector, in order.
     pub fn unreadable(&self) -> Vec<Range<u64>> {
         self.disk()
             .map_or_else(Vec::new, |disk| disk.image().unreadable().collect())
     }
 
-    /// Writes to it, and makes it if there is none.
+    /// Writes `bytes` at `offset`, creating the file if necessary.
     pub fn write(&mut self, offset: u64, bytes: &[u8]) {
         self.kernel.write(self.node, self.file, offset, bytes);
     }
 
-    /// Gives up what lies before `end`, as [`Context::discard`](crate::Context::discard) does in the main file.
+    /// Discards the bytes before `end`, as [`Context::discard`](crate::Context::discard) does for the main file.
     pub fn discard(&mut self, end: u64) {
         self.kernel.discard(self.node, self.file, end);
     }
 
-    /// Starts to make durable all that was written to this file before this call, and all names that were changed
-    /// before it.
+    /// Starts a sync that covers all earlier writes to this file and all earlier name changes.
     pub fn sync(&mut self, token: SyncToken) {
         self.kernel.sync(self.node, self.file, token);
     }
 
-    /// Gives it another name, in the place of the file that had it: a crash leaves the old one or this one under that
-    /// name, whole or not as its own writes were synced. Durable with the next sync of any file, as in a file system
-    /// with a journal. False if it does not exist.
+    /// Renames the file, replacing any file named `to`. Returns false if the file does not exist.
+    ///
+    /// As in a journaling file system, the rename becomes durable with the next sync of any file. After a crash the
+    /// name refers to either the old file or this one, which may be incomplete unless its own writes were synced.
     ///
     /// # Panics
     ///
-    /// When either name is that of the main file.
+    /// Panics if either name is the main file.
     pub fn rename(self, to: FileId) -> bool {
         self.kernel.rename(self.node, self.file, Some(to))
     }
 
-    /// Removes it, on the terms of [`File::rename`]. False if it does not exist.
+    /// Removes the file, with the same durability as [`File::rename`]. Returns false if it does not exist.
     ///
     /// # Panics
     ///
-    /// When it is the main file.
+    /// Panics if this is the main file.
     pub fn remove(self) -> bool {
         self.kernel.rename(self.node, self.file, None)
     }

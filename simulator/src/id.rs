@@ -1,13 +1,13 @@
-//! Who is who: nodes, clients, and either as an endpoint of the network.
+//! Identifiers for nodes, clients and network endpoints.
 //!
-//! Identifiers are dense and 0-based, so that state about them lies in plain vectors. Their text forms, `n0` and `c0`,
-//! are those of traces, plans and messages to people.
+//! Identifiers are dense and 0-based, so they can index plain vectors. Traces, plans and user-facing messages show them
+//! as `n0` and `c0`.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// A node: the place where a process runs, with its disk and its clock. 0-based, shown as `n0`.
+/// Identifies a node, which hosts a process, a disk and a clock. 0-based, shown as `n0`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NodeId(pub u16);
@@ -21,13 +21,13 @@ pub struct ClientId(pub u16);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Endpoint {
-    /// A node.
+    /// A node, shown as `n0`.
     Node(NodeId),
-    /// A client.
+    /// A client, shown as `c0`.
     Client(ClientId),
 }
 
-/// A text that names no endpoint.
+/// An error from parsing an [`Endpoint`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{0}` names no endpoint: write `n` and a number from 0 to 65535 for a node, as in `n0`, or `c` for a client, as in `c0`"
@@ -49,7 +49,7 @@ impl ClientId {
 }
 
 impl Endpoint {
-    /// The node, if it is one.
+    /// Returns the node ID, or `None` for a client.
     pub const fn node(self) -> Option<NodeId> {
         match self {
             Self::Node(node) => Some(node),
@@ -57,7 +57,7 @@ impl Endpoint {
         }
     }
 
-    /// The client, if it is one.
+    /// Returns the client ID, or `None` for a node.
     pub const fn client(self) -> Option<ClientId> {
         match self {
             Self::Node(_) => None,

@@ -1,8 +1,8 @@
 //! The kernel of a world: everything but the processes and the clients themselves.
 //!
-//! Owns virtual time, the queue, and the state of nodes and clients that is not theirs to touch: clocks, timers, disks,
-//! streams. Turns the effects of processes and clients into future events, each with the number of the event that
-//! caused it. Sending is in `network`, writing in `disk`; taking events out and handing them on is in [`crate::world`].
+//! The kernel owns virtual time, the queue, and the clocks, timers, disks and streams of nodes and clients. It turns
+//! their effects into future events, each tagged with the event that caused it. See `network` for sending, `disk` for
+//! writing, and [`crate::world`] for dispatching events.
 
 mod armed_crash;
 mod disk;
@@ -15,10 +15,10 @@ mod work;
 
 use crate::clock::Clock;
 use crate::config::WorldConfig;
-use crate::decision::{Chance, Decisions, Topic, Whom};
+use crate::decision::{DecisionScope, DecisionSource, Decisions, Topic};
 use crate::digest::Digester;
 use crate::disk::{Disk, DiskConfig, FileId, Files, Inode};
-use crate::event::{Event, Job};
+use crate::event::{Event, NodeEvent};
 use crate::exposure::{Exposure, FaultClass};
 use crate::fault::Applied;
 use crate::id::{ClientId, Endpoint, NodeId, NodeIds};
@@ -33,7 +33,7 @@ use crate::timer::{Fired, Timer};
 use crate::trace::Recorder;
 pub(crate) use armed_crash::{ArmedCrash, FiredCrash};
 use hold::Holds;
-use late::Late;
+use late::LateMessages;
 use memory::Memory;
 use serde::Serialize;
 use std::collections::VecDeque;
@@ -44,62 +44,62 @@ use streams::StreamName;
 pub(crate) struct NodeState<M, Q, R> {
     pub up: bool,
     pub paused: bool,
-    /// Whether the process has asked for its end: nothing reaches it any more in the instant that is left to it.
+    /// Whether the process has asked to exit. It then receives no further events.
     pub exiting: bool,
-    /// Counts crashes, and pauses: what was scheduled for an earlier one is void.
+    /// The crash and pause generations. Events scheduled for an earlier generation are ignored.
     pub incarnation: u32,
     pub pauses: u32,
-    /// How often a process was started.
+    /// The number of times a process has started on this node.
     pub boots: u32,
     pub clock: Clock,
     /// Whether the clock started ahead of true time.
     clock_ahead: bool,
     pub timer: Timer,
     timer_cause: u64,
-    /// The main file, and the others.
+    /// The main file. The others are in `files`.
     pub disk: Disk,
     pub files: Files,
     pub stream: Stream,
-    /// What came while the node was paused, in order; not empty only while it is paused or catching up.
-    pub waiting: VecDeque<Job<M, Q, R>>,
+    /// The events that arrived during a pause, in order. Empty unless the node is paused or catching up.
+    pub waiting: VecDeque<NodeEvent<M, Q, R>>,
     /// The trace number of its last crash.
     pub crash_seq: Option<u64>,
     /// A crash that waits for a disk operation.
     armed_crash: Option<ArmedCrash>,
     pub crash_loop: Option<CrashLoop>,
-    /// Whether its disk was ever taken away, and whether it is then gone for ever.
+    /// Whether the disk was ever wiped, and whether the node was permanently retired.
     pub wiped: bool,
     pub retired: bool,
-    /// Which version's settings it is to start with, and with which it started last.
+    /// The version for the next boot, and the version of the last boot.
     pub version: u32,
     pub booted_version: u32,
-    /// Counts the times that its clock stood still: the end of an earlier one is void.
+    /// The clock freeze generation, used to ignore the end of an earlier freeze.
     pub freezes: u32,
-    /// When the latest piece of its own work is done.
+    /// The time at which the latest piece of background work finishes.
     work_until: Time,
 }
 
 impl<M, Q, R> NodeState<M, Q, R> {
-    /// Whether something that arrives now reaches a process.
+    /// Returns whether a process is there to receive events.
     #[inline]
     pub fn listens(&self) -> bool {
         self.up && !self.exiting
     }
 
-    /// The file of this name, made if there is none.
+    /// Opens a file, creating it if necessary.
     #[inline]
     pub fn open(&mut self, file: FileId) -> (Inode, &mut Disk) {
         if file == FileId::MAIN {
             return (Inode::MAIN, &mut self.disk);
         }
-        let inode = self.files.open(file, self.disk.troubles);
+        let inode = self.files.open(file, self.disk.faults);
         (
             inode,
             self.files.inode_mut(inode).expect("files: a name stands for a file"),
         )
     }
 
-    /// A file, whatever it is called; none if it was taken away.
+    /// Returns a file by inode, or `None` if it was removed.
     #[inline]
     pub fn file_mut(&mut self, file: Inode) -> Option<&mut Disk> {
         if file == Inode::MAIN {
@@ -108,28 +108,28 @@ impl<M, Q, R> NodeState<M, Q, R> {
         self.files.inode_mut(file)
     }
 
-    /// Does something to each file. Gives what came of it.
+    /// Applies `act` to each file and returns the results.
     pub fn each_file<T>(&mut self, mut act: impl FnMut(&mut Disk) -> T) -> Vec<(Inode, T)> {
         let main = [(Inode::MAIN, act(&mut self.disk))];
         let others = self.files.all_mut().map(|(file, disk)| (file, act(disk)));
         main.into_iter().chain(others).collect()
     }
 
-    /// What a file is called; none for the main one, and for one without a name.
+    /// Returns a file's name, or `None` for the main file or an unlinked file.
     pub fn name_of(&self, file: Inode) -> Option<FileId> {
         (file != Inode::MAIN).then(|| self.files.name_of(file)).flatten()
     }
 
-    /// A crash forgets the pieces of work under way.
+    /// Drops the pending background work at a crash.
     pub fn forget_work(&mut self) {
         self.work_until = Time::ZERO;
     }
 }
 
-/// What is still to come of a crash loop.
+/// The remainder of a crash loop.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CrashLoop {
-    /// How often the process is still to be killed; above zero.
+    /// The number of crashes left. Always positive.
     pub left: u32,
     pub up: Duration,
     pub down: Duration,
@@ -148,7 +148,7 @@ pub(crate) struct Kernel<M, Q, R> {
     pub now: Time,
     /// The number of the last trace event, recorded or not.
     seq: u64,
-    /// The trace event being handled: the cause of what is done now. Zero outside of all events.
+    /// The trace number of the event being handled, which is the cause of any new effect. Zero between events.
     pub current: u64,
     /// The ticket of the queue event being handled.
     pub ticket: u64,
@@ -156,26 +156,26 @@ pub(crate) struct Kernel<M, Q, R> {
     pub nodes: Vec<NodeState<M, Q, R>>,
     clients: Vec<ClientState>,
     pub network: Network,
-    /// Messages that are held, by what holds them.
+    /// Held messages, grouped by hold.
     pub holds: Holds<M, Q, R>,
-    /// Messages that are late because of their links.
-    pub late: Late<M, Q, R>,
-    /// Old messages, for those that are to be delivered again.
+    /// Messages delayed by impaired links.
+    pub late: LateMessages<M, Q, R>,
+    /// Old messages retained for redelivery.
     memory: Memory<M, Q, R>,
     /// How many nodes have an armed crash, and the crash that has just fired.
     armed_crashes: u32,
     pub fired_crash: Option<FiredCrash>,
     pub disk_config: DiskConfig,
-    /// How long processes' own work takes.
+    /// The duration of background work.
     pub work: Latency,
     work_stream: Stream,
     network_stream: Stream,
     damage_stream: Stream,
     pub disk_stream: Stream,
     pub fault_stream: Stream,
-    /// What the streams of the start decided, where that is recorded.
+    /// The decisions drawn at startup, if decisions are recorded.
     clock_decisions: Decisions,
-    /// What was done to the world, where that is recorded.
+    /// The faults applied so far, if decisions are recorded.
     pub applied: Option<Vec<Applied>>,
     pub exposure: Exposure,
     pub digester: Digester,
@@ -186,8 +186,9 @@ pub(crate) struct Kernel<M, Q, R> {
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     pub fn new(config: &WorldConfig, nodes: u16, clients: u16, trace: Recorder) -> Self {
         let stream = |name: StreamName| name.of(config.seed, &config.chance);
-        // Drawn from before anything happens, and never again.
-        let mut clocks = Stream::new(config.seed, "clocks", 0).taped(&config.chance, Topic::Clock, Whom::World);
+        // This stream is used only at startup.
+        let mut clocks =
+            Stream::new(config.seed, "clocks", 0).taped(&config.chance, Topic::Clock, DecisionScope::World);
         let node = |index: u16| {
             clocks.about(Topic::Clock, NodeId(index));
             let clock = Clock::draw(&config.clocks, &mut clocks);
@@ -239,7 +240,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 stream(StreamName::ImpairedLinks),
             ),
             holds: Holds::default(),
-            late: Late::default(),
+            late: LateMessages::default(),
             memory: Memory::new(stream(StreamName::Replay)),
             armed_crashes: 0,
             fired_crash: None,
@@ -251,7 +252,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             disk_stream: stream(StreamName::Disk),
             fault_stream: stream(StreamName::Faults),
             clock_decisions: clocks.recorded().cloned().unwrap_or_default(),
-            applied: (config.chance != Chance::Drawn).then(Vec::new),
+            applied: (config.chance != DecisionSource::Drawn).then(Vec::new),
             exposure: Exposure::default(),
             digester: Digester::new(),
             trace,
@@ -279,7 +280,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.note_caused(at, kind, cause, fields)
     }
 
-    /// Adds an event to the trace, caused by this one.
+    /// Adds an event to the trace with an explicit cause.
     #[inline]
     pub fn note_caused<F: Serialize>(
         &mut self,
@@ -298,7 +299,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.seq
     }
 
-    // --- who is there ---
+    // --- nodes and clients ---
 
     #[inline]
     pub fn node_ids(&self) -> NodeIds {
@@ -323,7 +324,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         &mut self.clients[client.index()].stream
     }
 
-    /// All that was decided so far, where that is recorded.
+    /// Returns all decisions recorded so far.
     pub fn decisions(&self) -> Decisions {
         let recorded = self.stream_names().map(|name| self.stream(name).recorded());
         let all = recorded.chain([Some(&self.clock_decisions)]);
@@ -358,7 +359,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     #[inline]
     fn schedule_timer(&mut self, node: NodeId, deadline: LocalTime, generation: u32) {
         let at = self.nodes[node.index()].clock.true_time(deadline).max(self.now);
-        // The end of time stands for never.
+        // `Time::MAX` means never.
         if at < Time::MAX {
             self.schedule(at, Event::Timer { node, generation });
         }
@@ -380,7 +381,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Takes a node's timer event: true when the process is to be called, with the trace number of what set it.
+    /// Handles a node's timer event. If the process must be called, returns the trace number of the event that set the
+    /// timer.
     pub fn fire_timer(&mut self, node: NodeId, generation: u32) -> Option<u64> {
         let local = self.local_now(node);
         let state = &mut self.nodes[node.index()];
@@ -402,7 +404,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Takes a client's timer event: as [`Kernel::fire_timer`].
+    /// Like [`Kernel::fire_timer`], for a client.
     pub fn fire_client_timer(&mut self, client: ClientId, generation: u32) -> Option<u64> {
         let now = self.now.0;
         let state = &mut self.clients[client.index()];
@@ -416,7 +418,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Changes a node's clock and derives its timer again. Gives whether it has one set.
+    /// Changes a node's clock and reschedules its timer. Returns whether the timer is set.
     pub fn change_clock(&mut self, node: NodeId, change: impl FnOnce(&mut Clock, Time)) -> bool {
         let now = self.now;
         let state = &mut self.nodes[node.index()];

@@ -1,13 +1,13 @@
-//! How long a thing takes: a uniform span, with a bounded long tail in some cases.
+//! Latency distributions: a uniform range with an optional bounded long tail.
 //!
-//! Shared by the network and the disks; who counts a tail as a fault is up to them.
+//! The network and the disks both use them, and each decides whether a tail draw counts as a fault.
 
 use crate::random::{Ratio, Stream};
 use crate::time::Duration;
 use serde::{Deserialize, Serialize};
 
-/// A distribution of latencies: uniform from `min` to `max`, and in the share `tail` of the cases a long tail, from
-/// `max` to `tail_max`.
+/// A latency distribution: uniform from `min` to `max` or, with probability `tail`, a long tail from `max` to
+/// `tail_max`.
 ///
 /// The tail is uniform over octaves: as likely between `max` and twice `max` as between twice and four times, and so on
 /// up to `tail_max`. A tail that is uniform in nanoseconds would hardly ever give a delay that is only somewhat too
@@ -19,7 +19,7 @@ pub struct Latency {
     pub min: Duration,
     /// The longest latency outside the tail, at least `min`.
     pub max: Duration,
-    /// How often the tail is drawn.
+    /// The probability of drawing from the tail.
     pub tail: Ratio,
     /// The longest latency of the tail, at least `max` when `tail` is not zero.
     pub tail_max: Duration,
@@ -41,7 +41,7 @@ impl Latency {
         }
     }
 
-    /// The same with a tail: in the share `ratio` of the cases from the present maximum to `max`.
+    /// Adds a tail from the current maximum to `max`, drawn with probability `ratio`.
     #[must_use]
     pub const fn with_tail(self, ratio: Ratio, max: Duration) -> Self {
         Self {
@@ -51,7 +51,7 @@ impl Latency {
         }
     }
 
-    /// The same without a tail.
+    /// Removes the tail.
     #[must_use]
     pub const fn without_tail(self) -> Self {
         Self::uniform(self.min, self.max)
@@ -62,12 +62,12 @@ impl Latency {
         self.min <= self.max && (self.tail.is_zero() || self.max <= self.tail_max)
     }
 
-    /// Draws a latency, and says whether it came from the tail. It is one decision; undecided, it is the shortest.
+    /// Draws a latency and returns whether it came from the tail. This is one decision, whose neutral default is `min`.
     #[inline]
     pub(crate) fn draw(&self, stream: &mut Stream) -> (Duration, bool) {
         let mut in_tail = None;
         let latency = stream.decide(self.min.0, |stream| {
-            let (latency, is_in_tail) = self.draw_anew(stream);
+            let (latency, is_in_tail) = self.sample(stream);
             in_tail = Some(is_in_tail);
             latency.0
         });
@@ -75,7 +75,7 @@ impl Latency {
     }
 
     #[inline]
-    fn draw_anew(&self, stream: &mut Stream) -> (Duration, bool) {
+    fn sample(&self, stream: &mut Stream) -> (Duration, bool) {
         let usual = stream.duration(self.min, self.max);
         if stream.chance(self.tail) {
             (self.draw_tail(stream), true)
@@ -85,7 +85,7 @@ impl Latency {
     }
 
     fn draw_tail(&self, stream: &mut Stream) -> Duration {
-        // Octaves start at 1 us at least, else a maximum of zero would make all of them empty.
+        // Octaves start at 1 us or more; otherwise a maximum of zero would make them all empty.
         let start = self.max.0.max(1_000).min(self.tail_max.0);
         let octaves = u64::from((self.tail_max.0 / start.max(1)).checked_ilog2().unwrap_or(0)) + 1;
         let low = start << stream.below(octaves);

@@ -1,9 +1,9 @@
-//! A seeded, single-threaded world in which any sans-IO protocol runs, and much goes wrong.
+//! A seeded, single-threaded simulator that runs any sans-IO protocol under injected faults.
 //!
-//! Implement [`Process`] for a protocol and [`Client`] for who uses it, make a [`World`], and step through it: one seed
-//! is one run, and the same seed is the same run, to the last event, on every machine. The world loses, delays,
-//! duplicates and reorders messages, cuts links, tears disks, bends clocks, and kills and pauses processes; it knows
-//! nothing of what they do.
+//! Implement [`Process`] for a protocol and [`Client`] for its clients, create a [`World`], and step through it. The
+//! same seed produces the same run, event for event, on every machine. The world loses, delays, duplicates and reorders
+//! messages, cuts links, tears writes, skews clocks, and kills and pauses processes. It knows nothing about the
+//! protocol itself.
 //!
 //! # Ping-pong
 //!
@@ -14,26 +14,26 @@
 #![doc = include_str!("../examples/ping_pong.rs")]
 //! ```
 //!
-//! A larger one, two-phase commit with a variant that is wrong in one place and is found by a sweep over seeds, is
-//! `tests/two_phase_commit.rs`.
+//! For a larger example, see `tests/two_phase_commit.rs`, where a sweep over seeds finds a bug planted in two-phase
+//! commit.
 //!
-//! # What lies where
+//! # Modules
 //!
-//! | module | is |
+//! | module | contents |
 //! |---|---|
 //! | [`time`], [`id`], [`random`], [`latency`] | points and spans of virtual time, endpoints, named random streams, distributions |
-//! | [`decision`] | what chance decides, written down and given back under keys of its own |
+//! | [`decision`] | random decisions, recorded and replayed under stable keys |
 //! | [`process`], [`client`] | the two traits, and the contexts through which a process or a client acts |
-//! | [`network`], [`disk`], [`clock`] | links and cuts, volatile writes and what crashes leave of them, offset and drift |
-//! | [`fault`], [`exposure`] | faults as data, and how often each class of them really hit something |
-//! | [`config`], [`world`], [`step`] | what a world is made of, the world itself, and what it tells its observer |
-//! | [`digest`], [`trace`] | one value that equal runs share; the whole story, each event with its cause |
+//! | [`network`], [`disk`], [`clock`] | links and cuts, volatile writes and crash behaviour, offset and drift |
+//! | [`fault`], [`exposure`] | faults as data, and how often each class had an effect |
+//! | [`config`], [`world`], [`step`] | the configuration, the world itself, and the result of each step |
+//! | [`digest`], [`trace`] | a hash that identifies a run; a record of every event and its cause |
 //!
 //! # Determinism
 //!
-//! There is one thread, one queue ordered by `(time, ticket)`, and one source of chance, split into named streams
-//! ([`random`]). Nothing reads the machine's clock, iterates an unordered map, or decides by a float. A process must do
-//! likewise; [`World::digest`] shows when one does not.
+//! There is one thread, one queue ordered by `(time, ticket)`, and one source of randomness, split into named streams
+//! ([`random`]). Nothing reads the system clock, iterates an unordered map, or branches on a float. A process must
+//! follow the same rules; [`World::digest`] reveals when one does not.
 
 pub mod client;
 pub mod clock;
@@ -62,11 +62,11 @@ pub mod world;
 pub use client::{Client, ClientContext, ClientOf, NoClient};
 pub use clock::{Clock, ClockConfig};
 pub use config::{ConfigError, WorldConfig};
-pub use decision::{Chance, Decisions, Place, Subject, Topic, Whom};
+pub use decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
 pub use digest::{Digest, Stamp};
 pub use disk::{DiskConfig, DiskError, DiskFault, DiskImage, FileId, SyncToken};
 pub use exposure::{Exposure, FaultClass};
-pub use fault::{Applied, FaultAction, FaultError, Held, OneWay, PlannedFault, Target};
+pub use fault::{Applied, FaultAction, FaultError, HoldFilter, OneWay, PlannedFault, Target};
 pub use file::File;
 pub use id::{ClientId, ClientIds, Endpoint, NodeId, NodeIds};
 pub use latency::Latency;

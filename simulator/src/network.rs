@@ -1,53 +1,52 @@
 //! The network: which messages pass, when they arrive, and in which order.
 //!
-//! Owns links, cuts, and the draws that decide a message's fate. A link goes from one endpoint to another in one
-//! direction and is first-in-first-out, except for messages that a draw lets fall behind: those take an extra delay and
-//! do not hold up the link. Nodes are joined with nodes and with clients, clients only with nodes. It carries no
-//! payloads and schedules nothing; that is for `kernel`. What makes links unlike each other is in
-//! [`links`](LinkConfig), what makes some of them worse for a while in [`impairment`](Impairment).
+//! This module owns links, cuts, and the draws that decide a message's fate. A link is unidirectional and FIFO, except
+//! that a reordered message takes an extra delay without blocking the link. Nodes connect to nodes and clients; clients
+//! connect only to nodes. Payloads and scheduling are left to `kernel`. See [`links`](LinkConfig) for per-link
+//! variation and [`impairment`](Impairment) for temporary degradation.
 
 mod impairment;
 mod links;
 
-use crate::decision::{Topic, Whom};
+use crate::decision::{DecisionScope, Topic};
 use crate::exposure::{Exposure, FaultClass};
 use crate::id::Endpoint;
 use crate::latency::Latency;
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
-use impairment::{Impairments, Load, Passage as Impaired};
-use links::{Links, Passage};
+use impairment::{ImpairedDelivery, Impairments, Load};
+use links::{LinkDelivery, Links};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use impairment::Impairment;
 pub use links::{LinkConfig, Shape};
 
-/// How the network behaves. Loss, duplication and reordering apply to every link, those of clients too unless these are
-/// connections.
+/// Network behaviour. Loss, duplication and reordering apply to every link, including client links unless
+/// `client_connections` is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NetworkConfig {
-    /// From node to node. Its tail counts as the fault `delay-tail`.
+    /// The latency between nodes. Its tail counts as the fault `delay-tail`.
     pub latency: Latency,
-    /// Between clients and nodes, requests and responses alike.
+    /// The latency between clients and nodes, in both directions.
     pub client_latency: Latency,
-    /// Whether clients speak with nodes over connections, as over TCP: in order, and each message once or, where a cut
-    /// or a crash breaks the connection, not at all. Then loss, duplication, reordering, damage, the characters of
-    /// links and memory are of links between nodes alone.
+    /// Whether client links behave like TCP connections: messages arrive in order and exactly once, unless a cut or
+    /// crash breaks the connection. Loss, duplication, reordering, corruption, link profiles and redelivery then apply
+    /// only between nodes.
     #[serde(default, skip_serializing_if = "is_off")]
     pub client_connections: bool,
-    /// How likely a message is lost.
+    /// The probability that a message is lost.
     pub loss: Ratio,
-    /// How likely a message arrives twice.
+    /// The probability that a message arrives twice.
     pub duplicate: Ratio,
     /// The second copy arrives up to this much after the first.
     pub duplicate_delay_max: Duration,
-    /// How likely a message falls behind, so that later ones may overtake it.
+    /// The probability that a message is delayed so that later ones may overtake it.
     pub reorder: Ratio,
-    /// By how much it falls behind at most.
+    /// The maximum extra delay of a reordered message.
     pub reorder_delay_max: Duration,
-    /// What makes links unlike each other, bounds what they carry, and damages it.
+    /// Per-link variation, capacity limits and corruption.
     #[serde(default)]
     pub links: LinkConfig,
 }
@@ -75,7 +74,7 @@ impl Default for NetworkConfig {
 }
 
 impl NetworkConfig {
-    /// The same network without its faults: no loss, duplication, reordering or long tail, and plain links.
+    /// Returns this configuration without faults: plain links, and no loss, duplication, reordering or long tail.
     #[must_use]
     pub fn healed(mut self) -> Self {
         (self.loss, self.duplicate, self.reorder) = (Ratio::ZERO, Ratio::ZERO, Ratio::ZERO);
@@ -94,20 +93,20 @@ pub struct CutId(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DropReason {
-    /// It was lost by chance.
+    /// It was lost at random.
     Loss,
     /// Its link was cut when it was sent or when it would have arrived.
     Partition,
     /// Its receiver was down.
     Crash,
-    /// It, or another that made room for it, did not fit into the queue of its link.
+    /// Its link's queue was full, so it was rejected or evicted.
     Overflow,
     /// Its frame was damaged, and the receiver noticed.
     Corrupt,
 }
 
 impl DropReason {
-    /// The name in traces.
+    /// Returns the name used in traces.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Loss => "loss",
@@ -119,17 +118,17 @@ impl DropReason {
     }
 }
 
-/// What becomes of a message that is being sent.
+/// The fate of a message, as decided when it is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sent {
     /// It arrives, unless a cut or a crash comes first.
     Passes {
         arrival: Time,
-        /// When it arrives instead, as long as its link is impaired.
+        /// The delayed arrival time, which applies while the link stays impaired.
         late: Option<Time>,
-        /// When its second copy arrives, if it has one.
+        /// The arrival time of the duplicate, if any.
         copy: Option<Time>,
-        /// Its number on its link.
+        /// The message's sequence number on its link.
         order: u32,
         /// Whether its frame is damaged on the way.
         damaged: bool,
@@ -137,9 +136,9 @@ pub(crate) enum Sent {
     Dropped(DropReason),
 }
 
-/// What distinguishes a message on its way from the first, sound one of its kind.
+/// How an in-flight message differs from the intact original, if at all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mark {
+pub(crate) enum MessageTag {
     Plain,
     /// A second copy.
     Copy,
@@ -149,7 +148,7 @@ pub(crate) enum Mark {
     Damaged,
 }
 
-impl Mark {
+impl MessageTag {
     pub fn is_copy(self) -> bool {
         matches!(self, Self::Copy | Self::Replayed)
     }
@@ -157,18 +156,18 @@ impl Mark {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Link {
-    /// When the latest message that holds its place in the link arrives.
+    /// The arrival time of the latest in-order message.
     last_arrival: Time,
-    /// How many messages were sent, and the number of the youngest that arrived; both wrap.
+    /// The number of messages sent, and the sequence number of the newest to arrive. Both wrap.
     sent: u32,
     arrived: u32,
-    /// How many cuts block it, and how many of them count as what.
+    /// The number of cuts that block the link, in total and by kind.
     cuts: u32,
     cuts_one_way: u32,
     cuts_around_primary: u32,
 }
 
-/// What a cut is counted as when it stops a message.
+/// Determines the fault class counted when a cut blocks a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CutKind {
     pub one_way: bool,
@@ -177,7 +176,7 @@ pub(crate) struct CutKind {
 
 #[derive(Clone, Debug)]
 struct Cut {
-    /// Sorted, each once.
+    /// Sorted and deduplicated.
     links: Vec<u32>,
     kind: CutKind,
 }
@@ -190,12 +189,12 @@ pub(crate) struct Network {
     clients: u32,
     links: Vec<Link>,
     cuts: BTreeMap<CutId, Cut>,
-    /// Of each link, the cuts that have stopped no message of it yet.
+    /// For each link, the cuts that have not yet blocked a message on it.
     fresh: Vec<BTreeSet<CutId>>,
-    /// The cuts and impairments that hit something.
+    /// The cuts and impairments that have affected a message.
     effective: BTreeSet<CutId>,
-    /// What the links are like, from the first time on that they are not plain.
-    characters: Option<Box<Links>>,
+    /// The link profiles, created when the configuration first becomes non-plain.
+    profiles: Option<Box<Links>>,
     /// The stream that links draw from once they are not plain.
     link_stream: Stream,
     impairments: Impairments,
@@ -213,7 +212,7 @@ impl Network {
             cuts: BTreeMap::new(),
             fresh: vec![BTreeSet::new(); links],
             effective: BTreeSet::new(),
-            characters: None,
+            profiles: None,
             link_stream,
             impairments: Impairments::new(impaired_stream),
         };
@@ -224,35 +223,33 @@ impl Network {
     /// Changes how the network behaves for messages sent from now on.
     pub fn configure(&mut self, config: NetworkConfig) {
         self.config = config;
-        if self.characters.is_none() && !config.links.is_plain() {
+        if self.profiles.is_none() && !config.links.is_plain() {
             let stream = self.link_stream.clone();
-            self.characters = Some(Box::new(Links::new(stream, self.links.len(), &config.links)));
+            self.profiles = Some(Box::new(Links::new(stream, self.links.len(), &config.links)));
         }
     }
 
-    /// What links draw from, plain or not.
+    /// Returns the stream that links draw from, whether or not they are plain.
     pub fn link_stream(&self) -> &Stream {
-        self.characters.as_deref().map_or(&self.link_stream, Links::stream)
+        self.profiles.as_deref().map_or(&self.link_stream, Links::stream)
     }
 
-    /// The same, to be replaced.
     pub fn link_stream_mut(&mut self) -> &mut Stream {
-        self.characters
+        self.profiles
             .as_deref_mut()
             .map_or(&mut self.link_stream, Links::stream_mut)
     }
 
-    /// What impaired links draw from.
+    /// Returns the stream that impaired links draw from.
     pub fn impaired_stream(&self) -> &Stream {
         &self.impairments.stream
     }
 
-    /// The same, to be replaced.
     pub fn impaired_stream_mut(&mut self) -> &mut Stream {
         &mut self.impairments.stream
     }
 
-    /// The index of the link from one endpoint to another; none between clients.
+    /// Returns the index of a link, or `None` between two clients.
     #[inline]
     fn link(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
         let (nodes, clients) = (self.nodes as usize, self.clients as usize);
@@ -272,8 +269,8 @@ impl Network {
             .expect("network: clients are not joined with each other")
     }
 
-    /// Decides what becomes of a message; `size` gives its bytes. From `stream` it takes the same draws whether the
-    /// link is cut or not, and whatever it is like.
+    /// Decides the fate of a message of `size()` bytes. The draws from `stream` do not depend on the link's profile or
+    /// on whether it is cut.
     #[inline]
     pub fn send(
         &mut self,
@@ -291,16 +288,16 @@ impl Network {
         } else {
             &config.client_latency
         };
-        stream.about(Topic::Loss, Whom::Link(from, to));
+        stream.about(Topic::Loss, DecisionScope::Link(from, to));
         let is_connection = !between_nodes && config.client_connections;
         let lost = stream.chance(config.loss) && !is_connection;
         stream.topic(Topic::Delay);
         let (mut delay, in_tail) = latency.draw(stream);
         stream.topic(Topic::Behind);
-        let behind = perhaps(stream, config.reorder, config.reorder_delay_max);
+        let behind = maybe_delay(stream, config.reorder, config.reorder_delay_max);
         let mut behind = behind.filter(|_| !is_connection);
         stream.topic(Topic::Copy);
-        let twice = perhaps(stream, config.duplicate, config.duplicate_delay_max);
+        let twice = maybe_delay(stream, config.duplicate, config.duplicate_delay_max);
         let twice = twice.filter(|_| !is_connection);
         let link = &mut self.links[index];
         if link.cuts > 0 {
@@ -317,11 +314,11 @@ impl Network {
         let order = link.sent.wrapping_add(1);
         let mut is_damaged = false;
         let is_plain = is_connection || config.links.is_plain();
-        if let Some(characters) = self.characters.as_deref_mut().filter(|_| !is_plain) {
-            characters.about(from, to);
+        if let Some(profiles) = self.profiles.as_deref_mut().filter(|_| !is_plain) {
+            profiles.about(from, to);
             let message = (order, if config.links.bandwidth > 0 { size() } else { 0 });
-            match characters.pass(index, message, (now, &config.links), (latency, delay), seen) {
-                Passage::Passes {
+            match profiles.pass(index, message, (now, &config.links), (latency, delay), seen) {
+                LinkDelivery::Passes {
                     delay: in_all,
                     behind: falls_behind,
                     damaged,
@@ -329,7 +326,7 @@ impl Network {
                     (delay, is_damaged) = (in_all, damaged);
                     behind = behind.or(falls_behind.then_some(Duration::ZERO));
                 }
-                Passage::Overflow => return Sent::Dropped(DropReason::Overflow),
+                LinkDelivery::Overflow => return Sent::Dropped(DropReason::Overflow),
             }
         }
         let impaired = if self.impairments.is_empty() {
@@ -344,9 +341,9 @@ impl Network {
             self.impairments.pass(index as u32, (from, to), load, now, done)
         };
         let late_by = match impaired {
-            Some(Impaired::Lost) => return Sent::Dropped(DropReason::Loss),
-            Some(Impaired::Overflow) => return Sent::Dropped(DropReason::Overflow),
-            Some(Impaired::Late(by)) => Some(by),
+            Some(ImpairedDelivery::Lost) => return Sent::Dropped(DropReason::Loss),
+            Some(ImpairedDelivery::Overflow) => return Sent::Dropped(DropReason::Overflow),
+            Some(ImpairedDelivery::Late(by)) => Some(by),
             None => None,
         };
         let arrival = if let Some(extra) = behind {
@@ -367,15 +364,15 @@ impl Network {
         }
     }
 
-    /// Lets a message through that comes to the end of its link, unless the link is cut by now or its queue had no
-    /// room; else says why.
+    /// Checks a message at the end of its link. Returns a reason to drop it if the link is now cut or its queue evicted
+    /// the message.
     #[inline]
     pub fn arrive(
         &mut self,
         from: Endpoint,
         to: Endpoint,
         order: u32,
-        mark: Mark,
+        tag: MessageTag,
         seen: &mut Exposure,
     ) -> Option<DropReason> {
         let index = self.expect_link(from, to);
@@ -383,19 +380,19 @@ impl Network {
             self.count_stopped(index, seen);
             return Some(DropReason::Partition);
         }
-        let characters = self.characters.as_deref_mut().filter(|_| !mark.is_copy());
-        let dropped = characters.is_some_and(|characters| characters.was_dropped(index, order));
+        let profiles = self.profiles.as_deref_mut().filter(|_| !tag.is_copy());
+        let dropped = profiles.is_some_and(|profiles| profiles.was_dropped(index, order));
         dropped.then_some(DropReason::Overflow)
     }
 
-    /// Notes that a message was delivered, and counts it if it is a second copy or out of order.
+    /// Records a delivery, and counts it if the message is a duplicate or out of order.
     #[inline]
-    pub fn delivered(&mut self, from: Endpoint, to: Endpoint, order: u32, mark: Mark, seen: &mut Exposure) {
+    pub fn delivered(&mut self, from: Endpoint, to: Endpoint, order: u32, tag: MessageTag, seen: &mut Exposure) {
         let index = self.expect_link(from, to);
         let link = &mut self.links[index];
-        if mark == Mark::Copy {
+        if tag == MessageTag::Copy {
             seen.add(FaultClass::Duplicate);
-        } else if mark == Mark::Replayed {
+        } else if tag == MessageTag::Replayed {
             seen.add(FaultClass::Replay);
         } else if order.wrapping_sub(link.arrived) > u32::MAX / 2 {
             seen.add(FaultClass::Reorder);
@@ -404,8 +401,8 @@ impl Network {
         }
     }
 
-    /// Blocks the links from each of `from` to each of `to`, and back unless the cut is one-way. A cut of the same name
-    /// is mended first.
+    /// Blocks the links from each of `from` to each of `to`, and back unless the cut is one-way. An existing cut with
+    /// this ID is healed first.
     pub fn cut(&mut self, id: CutId, from: &[Endpoint], to: &[Endpoint], kind: CutKind) {
         self.mend(id);
         let links = self.links_between(from, to, kind.one_way);
@@ -419,7 +416,7 @@ impl Network {
         self.cuts.insert(id, Cut { links, kind });
     }
 
-    /// The links from each of `from` to each of `to`, and back unless one way is meant: sorted, each once.
+    /// Returns the links from each of `from` to each of `to`, and back unless `one_way`, sorted and deduplicated.
     pub fn links_between(&self, from: &[Endpoint], to: &[Endpoint], one_way: bool) -> Vec<u32> {
         let mut links = Vec::new();
         for (&from, &to) in from.iter().flat_map(|from| to.iter().map(move |to| (from, to))) {
@@ -441,7 +438,7 @@ impl Network {
         self.expect_link(from, to) as u32
     }
 
-    /// Unblocks the links of a cut; false when there is none of this name.
+    /// Unblocks the links of a cut. Returns false if no cut has this ID.
     pub fn mend(&mut self, id: CutId) -> bool {
         let Some(cut) = self.cuts.remove(&id) else { return false };
         for index in cut.links {
@@ -463,17 +460,18 @@ impl Network {
         self.config.client_connections && (is_client(from) || is_client(to))
     }
 
-    /// Impairs these links, numbered as in [`Network::links_between`]. What has this name already is to be ended first.
+    /// Impairs `links`, numbered as in [`Network::links_between`]. The caller must first end any impairment with this
+    /// ID.
     pub fn impair(&mut self, id: CutId, links: &[u32], by: Impairment) {
         self.impairments.begin(id, links, by);
     }
 
-    /// Whether there is an impairment of this name.
+    /// Returns whether an impairment with this ID is active.
     pub fn has_impairment(&self, id: CutId) -> bool {
         self.impairments.has(id)
     }
 
-    /// Ends an impairment, or all of them. Gives the links that are sound again.
+    /// Ends one impairment, or all if `id` is `None`. Returns the links that are healthy again.
     pub fn restore(&mut self, id: Option<CutId>) -> Vec<u32> {
         match id {
             Some(id) => self.impairments.end(id),
@@ -481,35 +479,35 @@ impl Network {
         }
     }
 
-    /// Whether there is a cut of this name.
+    /// Returns whether a cut with this ID is active.
     pub fn has_cut(&self, id: CutId) -> bool {
         self.cuts.contains_key(&id)
     }
 
-    /// The cuts and impairments that hit something so far.
+    /// Returns the cuts and impairments that have affected a message.
     pub fn effective(&self) -> &BTreeSet<CutId> {
         &self.effective
     }
 
-    /// Mends all cuts and ends all faults.
+    /// Heals all cuts and ends all faults.
     pub fn heal(&mut self) {
         while let Some((&id, _)) = self.cuts.first_key_value() {
             self.mend(id);
         }
         self.config = self.config.healed();
-        if let Some(characters) = &mut self.characters {
-            characters.clear();
-            // Whatever still creeps along a slow or crowded link holds up nothing that is sent from now on.
+        if let Some(profiles) = &mut self.profiles {
+            profiles.clear();
+            // Messages still in flight on a slow or congested link must not delay those sent from now on.
             self.links.iter_mut().for_each(|link| link.last_arrival = Time::ZERO);
         }
     }
 
-    /// Whether a message from one endpoint to the other would be stopped by a cut now.
+    /// Returns whether a cut currently blocks messages from `from` to `to`.
     pub fn is_cut(&self, from: Endpoint, to: Endpoint) -> bool {
         self.link(from, to).is_none_or(|index| self.links[index].cuts > 0)
     }
 
-    /// Every cut through the link counts.
+    /// Counts a blocked message once for each cut through the link.
     #[cold]
     fn count_stopped(&mut self, index: usize, seen: &mut Exposure) {
         let link = &self.links[index];
@@ -521,9 +519,9 @@ impl Network {
     }
 }
 
-/// A span up to `max` with the probability `ratio`: one decision.
+/// With probability `ratio`, returns a duration of up to `max`. This is a single decision.
 #[inline]
-fn perhaps(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
+fn maybe_delay(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
     let more = stream.decide(0, |stream| {
         let span = stream.chance(ratio).then(|| stream.duration(Duration::ZERO, max));
         span.map_or(0, |span| span.0.saturating_add(1))

@@ -1,8 +1,7 @@
-//! What runs on a node: the [`Process`] trait, what travels between processes, and the [`Context`] through which a
-//! process acts.
+//! The [`Process`] trait, message payloads, and the [`Context`] through which a process acts.
 //!
-//! A process is a plain state machine. It never blocks and reads nothing but its arguments; each method of its context
-//! takes effect in the world's queue at once. What the effects mean is in `kernel`.
+//! A process is a plain state machine. It never blocks and reads only its arguments. Each context method takes effect
+//! on the world's queue immediately; `kernel` implements the effects.
 
 use crate::digest::Stamp;
 use crate::disk::{DiskError, DiskImage, FileId, SyncToken};
@@ -13,38 +12,39 @@ use crate::latency::Latency;
 use crate::random::Stream;
 use crate::serialized;
 use crate::time::{Duration, LocalTime};
-use crate::trace::events::Meaning;
+use crate::trace::events::TypedEvent;
 use serde::Serialize;
 
-/// What travels: messages between nodes, requests, responses.
+/// The content of a message between nodes, a request or a response.
 pub trait Payload: Clone + Serialize {
-    /// What sort of payload it is, for the trace: `append-entries`, say. By default the name of its variant, or of its
-    /// type, as it is serialized.
+    /// Returns the payload's kind for the trace, such as `append-entries`. Defaults to the serialized name of its
+    /// variant or type.
     fn kind(&self) -> &'static str {
         serialized::kind(self)
     }
 
-    /// Folds a fixed encoding of the content into the digest. By default what is serialized.
+    /// Folds a fixed encoding of the content into the digest. Defaults to the serialized content.
     fn stamp(&self, stamp: &mut Stamp<'_>) {
         serialized::stamp(self, stamp);
     }
 
-    /// About how many bytes it takes on the wire, for links of limited bandwidth.
+    /// Returns the approximate wire size in bytes, for bandwidth-limited links.
     fn size(&self) -> u64 {
         64
     }
 
-    /// What a receiver reads from a damaged frame of this payload: `None` when it notices the damage and drops the
-    /// frame, which is what a checksum is for. A protocol with a codec encodes the payload, damages the bytes by draws
-    /// from `stream`, and decodes them. Whatever comes back is delivered and counted by
-    /// [`crate::Exposure::undetected`].
+    /// Returns the payload that a receiver decodes from a corrupted frame, or `None` if it detects the corruption, as a
+    /// checksum should.
+    ///
+    /// A protocol with a codec encodes the payload, corrupts the bytes using `stream`, and decodes them. Any returned
+    /// payload is delivered and counted in [`crate::Exposure::undetected`].
     fn damaged(&self, stream: &mut Stream) -> Option<Self> {
         let _ = stream;
         None
     }
 }
 
-/// A payload that does not exist, for protocols without requests or without responses.
+/// An uninhabited payload, for protocols without requests or responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Never {}
 
@@ -60,57 +60,55 @@ impl Payload for Never {
 
 /// A protocol as a state machine, one instance on each node.
 pub trait Process: Sized {
-    /// What an instance is told at each boot.
+    /// The configuration passed to each boot.
     type Config: Clone;
-    /// What nodes send each other.
+    /// The messages that nodes send each other.
     type Message: Payload;
-    /// What clients send to nodes.
+    /// The requests that clients send to nodes.
     type Request: Payload;
-    /// What nodes answer.
+    /// The responses that nodes send to clients.
     type Response: Payload;
 
-    /// Starts from what the disk really kept: at the start of the world, from an empty disk, and after each crash.
+    /// Starts the process from the durable contents of its disk. Called with an empty disk when the world starts, and
+    /// again after each crash.
     fn boot(config: &Self::Config, disk: &DiskImage<'_>, ctx: &mut Context<'_, Self>) -> Self;
 
-    /// A message arrived.
+    /// Called when a message arrives.
     fn on_message(&mut self, from: NodeId, message: Self::Message, ctx: &mut Context<'_, Self>);
 
-    /// The deadline of [`Context::set_timer`] has come, and is no longer set.
-    /// By default nothing, for a process that sets no timer.
+    /// Called when the timer set by [`Context::set_timer`] fires. The timer is then unset. Does nothing by default.
     fn on_timer(&mut self, ctx: &mut Context<'_, Self>) {
         let _ = ctx;
     }
 
-    /// Chance is another from here on: what the process draws from a generator of its own comes from this seed now.
+    /// Called when the world is reseeded. A process that has its own generator should reseed it from this seed.
     fn reseed(&mut self, _seed: u64) {}
 
-    /// Everything written before that call of [`Context::sync`] is durable. By default nothing, for a process that
-    /// never syncs.
+    /// Called when everything written before the matching [`Context::sync`] call is durable. Does nothing by default.
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Context<'_, Self>) {
         let _ = (token, ctx);
     }
 
-    /// That call of [`Context::sync`] failed. Everything written between the sync before it and that call is in doubt,
-    /// each write kept, lost or torn, and no later sync says anything of it: a process that goes on must have written
-    /// it anew. The usual answer is to stop, and to start again from what the disk really has: see
-    /// [`Context::restart`].
+    /// Called when the matching [`Context::sync`] call fails. Each write between the previous sync and that call may be
+    /// kept, lost or torn. Later syncs do not cover those writes, so a process that continues must repeat them. The
+    /// usual response is to stop and recover from disk: see [`Context::restart`].
     ///
-    /// By default nothing: what waited for that sync waits for ever.
+    /// Does nothing by default, so anything waiting for the sync waits forever.
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Context<'_, Self>) {
         let _ = (token, error, ctx);
     }
 
-    /// A piece of work is done; see [`Context::work`]. By default nothing.
+    /// Called when a piece of [`Context::work`] finishes. Does nothing by default.
     fn on_worked(&mut self, token: u64, ctx: &mut Context<'_, Self>) {
         let _ = (token, ctx);
     }
 
-    /// A client's request arrived. By default nothing, for a protocol without requests.
+    /// Called when a client's request arrives. Does nothing by default.
     fn on_request(&mut self, from: ClientId, request: Self::Request, ctx: &mut Context<'_, Self>) {
         let _ = (from, request, ctx);
     }
 
-    /// Whether this node believes that it is the primary, for faults that aim at the primary.
+    /// Returns whether this node believes it is the primary. Used by faults that target the primary.
     fn is_primary(&self) -> bool {
         false
     }
@@ -118,7 +116,7 @@ pub trait Process: Sized {
 
 pub(crate) type KernelOf<P> = Kernel<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
 
-/// What a process can see and do while it handles an event.
+/// A process's interface to the world while it handles an event.
 pub struct Context<'a, P: Process> {
     kernel: &'a mut KernelOf<P>,
     node: NodeId,
@@ -129,46 +127,46 @@ impl<'a, P: Process> Context<'a, P> {
         Self { kernel, node }
     }
 
-    /// The node that this process runs on.
+    /// Returns the ID of this process's node.
     #[inline]
     pub fn id(&self) -> NodeId {
         self.node
     }
 
-    /// How often a process was started on this node, this time included: what a supervisor counts, and no disk forgets.
+    /// Returns the number of boots on this node, including this one. Like a supervisor's count, it survives disk loss.
     #[inline]
     pub fn boots(&self) -> u32 {
         self.kernel.nodes[self.node.index()].boots
     }
 
-    /// Whether this node's disk was ever taken away: a process that finds its disk empty cannot tell this from a first
-    /// start, and whoever put the new disk in tells it.
+    /// Returns whether this node's disk was ever wiped. An empty disk looks like a first start, so this stands in for
+    /// the operator who replaced the disk.
     pub fn wiped(&self) -> bool {
         self.kernel.nodes[self.node.index()].wiped
     }
 
-    /// The version whose settings this process runs with: 0 until an upgrade says otherwise.
+    /// Returns the version of the settings this process runs with, which is 0 until an upgrade.
     pub fn version(&self) -> u32 {
         self.kernel.nodes[self.node.index()].version
     }
 
-    /// All nodes, this one included.
+    /// Returns the IDs of all nodes, including this one.
     #[inline]
     pub fn nodes(&self) -> NodeIds {
         self.kernel.node_ids()
     }
 
-    /// The reading of this node's own clock.
+    /// Reads this node's local clock.
     #[inline]
     pub fn now(&self) -> LocalTime {
         self.kernel.local_now(self.node)
     }
 
-    /// Sends a message to a node. A message to oneself travels like any other.
+    /// Sends a message to a node. A message to this node itself also goes through the network.
     ///
     /// # Panics
     ///
-    /// When there is no such node.
+    /// Panics if the node does not exist.
     #[inline]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
         self.kernel.send_message(self.node, to, message);
@@ -178,59 +176,60 @@ impl<'a, P: Process> Context<'a, P> {
     ///
     /// # Panics
     ///
-    /// When there is no such client.
+    /// Panics if the client does not exist.
     #[inline]
     pub fn respond(&mut self, client: ClientId, response: P::Response) {
         self.kernel.send_response(self.node, client, response);
     }
 
-    /// Writes to this node's main file. The write is volatile until a later [`Context::sync`] has completed. A write
-    /// that would let the file take more than [`crate::DiskConfig::max_bytes`] halts the world.
+    /// Writes to this node's main file. The write is volatile until a later [`Context::sync`] completes. Growing the
+    /// file beyond [`crate::DiskConfig::max_bytes`] halts the world.
     #[inline]
     pub fn write(&mut self, offset: u64, bytes: &[u8]) {
         self.kernel.write(self.node, FileId::MAIN, offset, bytes);
     }
 
-    /// Reads this node's main file, from `offset` on and at most `len` bytes, as it stands for the process: with what
-    /// it has written and not synced. Fewer bytes come back at the end of the file; what was given up, or cannot be
-    /// read, is zero. While a process boots, the file is what it was given for that, and nothing is read here.
+    /// Reads up to `len` bytes at `offset` from the main file, including unsynced writes. The read stops at the end of
+    /// the file, and discarded or unreadable bytes read as zero. During boot, read from the image passed to `boot`
+    /// instead.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         self.kernel.nodes[self.node.index()].disk.read(offset, len)
     }
 
-    /// Gives up what lies before `end` in this node's main file, as a log does with its oldest segments: it takes no
-    /// space any more, reads as zero, and [`DiskImage::start`] tells a later boot where the file begins. Like a write
-    /// it is volatile until a sync that comes after it has completed, and a crash may lose it, or keep it and lose a
-    /// write that came before it: so what takes the place of the discarded must be durable first. Nothing beyond the
-    /// file's durable end is given up.
+    /// Discards the bytes before `end` in the main file, as a log drops its oldest segments. They then take no space
+    /// and read as zero, and [`DiskImage::start`] tells a later boot where the file begins. Nothing past the durable
+    /// end of the file is discarded.
+    ///
+    /// A discard is volatile until a later sync completes. A crash may lose it, or keep it and lose an earlier write,
+    /// so the data that replaces the discarded bytes must be durable first.
     pub fn discard(&mut self, end: u64) {
         self.kernel.discard(self.node, FileId::MAIN, end);
     }
 
-    /// Starts to make durable all that was written to the main file before this call; [`Process::on_sync`] with the
-    /// same token says when that is done. Syncs of a file complete in the order of their calls.
+    /// Starts a sync of all earlier writes to the main file. [`Process::on_sync`] receives the token on completion. A
+    /// file's syncs complete in call order.
     #[inline]
     pub fn sync(&mut self, token: SyncToken) {
         self.kernel.sync(self.node, FileId::MAIN, token);
     }
 
-    /// One of this node's files, by its name: a snapshot, a manifest, a segment of a log. It is made by the first write
-    /// to it. Each file is synced by itself, as by `fsync`: what [`Context::sync`] covers is the main file, of which
-    /// the methods above speak.
+    /// Returns a handle to one of this node's files, such as a snapshot, manifest or log segment. The first write
+    /// creates the file. As with `fsync`, each file is synced separately: [`Context::sync`] and the methods above apply
+    /// only to the main file.
     ///
     /// ```
     /// # use simulator::{Context, FileId, Process, SyncToken};
     /// const SNAPSHOT: FileId = FileId(1);
     /// const DRAFT: FileId = FileId(2);
     ///
-    /// /// Writes a snapshot beside the old one; when this sync has completed, [`take_its_place`] may follow.
+    /// /// Writes a new snapshot next to the old one. Call [`install`] once this sync completes.
     /// fn draft<P: Process>(ctx: &mut Context<'_, P>, snapshot: &[u8]) {
     ///     ctx.file(DRAFT).write(0, snapshot);
     ///     ctx.file(DRAFT).sync(SyncToken(1));
     /// }
     ///
-    /// /// The old snapshot or the new one is there after a crash, and the new one when this sync has completed.
-    /// fn take_its_place<P: Process>(ctx: &mut Context<'_, P>) {
+    /// /// A crash leaves either the old snapshot or the new one, and only the new one once this sync completes.
+    /// fn install<P: Process>(ctx: &mut Context<'_, P>) {
     ///     ctx.file(DRAFT).rename(SNAPSHOT);
     ///     ctx.file(SNAPSHOT).sync(SyncToken(2));
     /// }
@@ -239,53 +238,52 @@ impl<'a, P: Process> Context<'a, P> {
         File::new(self.kernel, self.node, file)
     }
 
-    /// The names of all files of this node but the main one, in order.
+    /// Returns the names of this node's files in order, excluding the main file.
     pub fn files(&self) -> impl Iterator<Item = FileId> + '_ {
         self.kernel.nodes[self.node.index()].files.ids()
     }
 
-    /// Whether work takes time at present: see [`crate::WorldConfig::work`]. Where it takes none, a process does it at
-    /// once.
+    /// Returns whether background work currently takes time (see [`crate::WorldConfig::work`]). If not, the process
+    /// should do the work inline.
     #[inline]
     pub fn work_takes_time(&self) -> bool {
         self.kernel.work != Latency::default()
     }
 
-    /// Starts a piece of this process's own work, such as applying what was agreed on. [`Process::on_worked`] with the
-    /// same token says when it is done; pieces are done in the order of these calls, and a crash forgets them.
+    /// Starts a piece of background work, such as applying committed entries. [`Process::on_worked`] receives the token
+    /// on completion. Work finishes in call order, and a crash drops it.
     pub fn work(&mut self, token: u64) {
         self.kernel.start_work(self.node, token);
     }
 
-    /// Stops this process after the event being handled, and starts it again from its disk after a while: it handles
-    /// nothing else until then. What it had not synced meets the same fate as at a crash; that it stopped is counted as
-    /// no fault.
+    /// Stops this process after the current event and restarts it from disk after a delay. It handles no events in
+    /// between. Unsynced writes are treated as in a crash, but the stop does not count as a fault.
     pub fn restart(&mut self, after: Duration) {
         self.kernel.exit(self.node, after);
     }
 
-    /// Sets, moves or clears the one timer of this node. A deadline that has passed fires at once, as an event of its
-    /// own.
+    /// Sets, moves or clears this node's single timer. A deadline in the past fires immediately, as a separate event.
     #[inline]
     pub fn set_timer(&mut self, deadline: Option<LocalTime>) {
         self.kernel.set_timer(self.node, deadline);
     }
 
-    /// 64 random bits from this node's own stream, which goes on across crashes.
+    /// Returns 64 random bits from this node's stream, which continues across crashes.
     #[inline]
     pub fn random(&mut self) -> u64 {
         self.kernel.node_stream(self.node).next_u64()
     }
 
-    /// Whether a trace is recorded. It must not change what the process does.
+    /// Returns whether a trace is being recorded. The process's behaviour must not depend on this.
     #[inline]
     pub fn tracing(&self) -> bool {
         self.kernel.trace.on
     }
 
-    /// Adds an event to the trace, caused by the event being handled. `fields` is called only when a trace is recorded;
-    /// it gives an object, or what is written as one. Call this whether or not a trace is recorded: event numbers count
-    /// the calls.
+    /// Adds a trace event caused by the current event.
+    ///
+    /// `fields` returns a value that serializes as an object, and is called only when tracing is on. Call this method
+    /// even when tracing is off, because each call consumes an event number.
     #[inline]
     pub fn trace<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
         if self.kernel.fired_crash.is_some() {
@@ -294,9 +292,9 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.note(Some(Endpoint::Node(self.node)), kind, fields);
     }
 
-    /// Adds an event of the [vocabulary](crate::trace::events) to the trace, on the terms of [`Context::trace`].
+    /// Like [`Context::trace`], for an event of the standard [vocabulary](crate::trace::events).
     #[inline]
-    pub fn tell<M: Meaning>(&mut self, event: impl FnOnce() -> M) {
+    pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) {
         self.trace(M::KIND, event);
     }
 }

@@ -1,26 +1,25 @@
-//! The event queue: what happens next, in a total order.
+//! The totally ordered event queue.
 //!
-//! Owns the order `(time, ticket)`, where a ticket is the number of the event in the order of scheduling, so that
-//! events of one instant happen in the order in which they were scheduled. Heap entries are small; the events
-//! themselves lie still in a slab with a free list, so the steady state allocates nothing. What events mean is for
-//! `kernel` to know.
+//! Events are ordered by `(time, ticket)`. Tickets are assigned sequentially, so events at the same instant run in the
+//! order they were scheduled. Heap entries are small; the events themselves stay in a slab with a free list, so the
+//! steady state does not allocate. `kernel` interprets the events.
 //!
-//! Most events are due soon after they are scheduled, and few others come before them. So the nearest events stand in a
-//! short sorted list, where taking one costs nothing, and only the rest go through the heap.
+//! Most events are due soon after they are scheduled, with few others ahead of them. The nearest events are therefore
+//! kept in a short sorted list that is cheap to pop, and only the rest go through the heap.
 
 use crate::time::Time;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-/// A place in the order of events. Ordered backwards, because the standard heap gives the greatest first.
+/// An event's sort key and slot. The order is reversed because `BinaryHeap` is a max-heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
+struct QueueKey {
     time: u64,
     ticket: u64,
     slot: u32,
 }
 
-impl Ord for Place {
+impl Ord for QueueKey {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         // One wide comparison has no branch to mispredict.
@@ -29,7 +28,7 @@ impl Ord for Place {
     }
 }
 
-impl PartialOrd for Place {
+impl PartialOrd for QueueKey {
     #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
@@ -46,7 +45,7 @@ enum Slot<T> {
 }
 
 const NO_SLOT: u32 = u32::MAX;
-/// The most events in the sorted list.
+/// The maximum number of events in the sorted list.
 const NEAR_MAX: usize = 48;
 
 /// An event that left the queue.
@@ -59,9 +58,9 @@ pub(crate) struct Due<T> {
 /// Events in the order `(time, ticket)`.
 #[derive(Clone, Debug)]
 pub(crate) struct Queue<T> {
-    /// The next event is the last. All of them come before any in the heap.
-    near: Vec<Place>,
-    heap: BinaryHeap<Place>,
+    /// Sorted with the next event last. All of these precede every event in the heap.
+    near: Vec<QueueKey>,
+    heap: BinaryHeap<QueueKey>,
     slots: Vec<Slot<T>>,
     free: u32,
     next_ticket: u64,
@@ -85,7 +84,7 @@ impl<T> Queue<T> {
         self.near.len() + self.heap.len()
     }
 
-    /// What is in it, in no order that means anything; the same for the same past.
+    /// Iterates over the events in an arbitrary but deterministic order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.slots.iter().filter_map(|slot| match slot {
             Slot::Occupied(event) => Some(event),
@@ -93,7 +92,7 @@ impl<T> Queue<T> {
         })
     }
 
-    /// Whether so many more events would fit.
+    /// Returns whether `more` additional events would fit.
     pub fn has_room_for(&self, more: usize) -> bool {
         self.len() + more <= self.bound as usize
     }
@@ -107,7 +106,7 @@ impl<T> Queue<T> {
             .map(|place| Time(place.time))
     }
 
-    /// Schedules an event; false, and nothing done, when the queue is full.
+    /// Schedules an event. Returns false and does nothing if the queue is full.
     #[inline]
     pub fn push(&mut self, time: Time, event: T) -> bool {
         if self.len() >= self.bound as usize {
@@ -116,7 +115,7 @@ impl<T> Queue<T> {
         let slot = self.fill_slot(event);
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        self.insert(Place {
+        self.insert(QueueKey {
             time: time.0,
             ticket,
             slot,
@@ -124,9 +123,9 @@ impl<T> Queue<T> {
         true
     }
 
-    /// Inserts the place with the greatest ticket so far, for which comparing times is enough.
+    /// Inserts a key. It has the greatest ticket so far, so comparing times is enough.
     #[inline]
-    fn insert(&mut self, place: Place) {
+    fn insert(&mut self, place: QueueKey) {
         if self.heap.peek().is_some_and(|first| first.time <= place.time) {
             return self.heap.push(place);
         }
@@ -146,7 +145,7 @@ impl<T> Queue<T> {
     /// Takes the next event.
     #[inline]
     pub fn pop(&mut self) -> Option<Due<T>> {
-        let Place { time, ticket, slot } = self.near.pop().or_else(|| self.heap.pop())?;
+        let QueueKey { time, ticket, slot } = self.near.pop().or_else(|| self.heap.pop())?;
         let vacant = Slot::Vacant { next: self.free };
         let Slot::Occupied(event) = std::mem::replace(&mut self.slots[slot as usize], vacant) else {
             unreachable!("queue: slot {slot} of a queued event is vacant");

@@ -1,21 +1,20 @@
-//! Named random streams and the integer distributions on them: the only source of chance in a world.
+//! Named random streams and integer distributions: the only source of randomness in a world.
 //!
-//! Each stream is ChaCha8 under its own key, BLAKE3 of seed, name and index, so a draw added to one stream shifts no
-//! other and a seed outlives unrelated changes. The distributions are integer code of our own, so a seed means the same
-//! on every platform and under every version of every random crate.
+//! Each stream is ChaCha8 keyed by the BLAKE3 hash of the seed, name and index. Adding a draw to one stream does not
+//! shift the others, so seeds survive unrelated changes. The distributions are implemented here in integer arithmetic,
+//! so a seed means the same on every platform and with every version of the random crates.
 //!
-//! Every call of [`Stream::chance`], [`Stream::below`] and their like takes a draw, whatever its bounds: a ratio of
-//! zero or a range of one value takes one too. So switching one fault off leaves the draws of all others where they
-//! were.
+//! Every call of [`Stream::chance`], [`Stream::below`] and similar methods consumes a draw, even for a zero ratio or a
+//! single-value range. Disabling one fault therefore does not shift the draws of the others.
 
-use crate::decision::{Chance, Decisions, Subject, Tape, Topic, Whom};
+use crate::decision::{DecisionScope, DecisionSource, Decisions, Subject, Tape, Topic};
 use crate::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The generator and the derivation of its keys, as traces name it. A change to either is a new name.
+/// Identifies the generator and its key derivation in traces. Changing either requires a new name.
 pub const RNG: &str = "chacha8/streams-v1";
 
 /// Separates the keys of streams from every other use of BLAKE3.
@@ -32,33 +31,33 @@ const KEY_CONTEXT: &str = "squall simulator 2026 random streams v1";
 #[serde(try_from = "u32", into = "u32")]
 pub struct Ratio(u32);
 
-/// A number of parts per million above one million.
+/// The error for a ratio above one million parts per million.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a ratio of {0} parts per million is above one: write a number from 0 to 1000000")]
 pub struct RatioError(pub u32);
 
 impl Ratio {
-    /// Never.
+    /// Probability 0: never.
     pub const ZERO: Self = Self(0);
-    /// Always.
+    /// Probability 1: always.
     pub const ONE: Self = Self(1_000_000);
 
-    /// A ratio of `ppm` parts per million; what is above one million counts as one million, that is always.
+    /// Creates a ratio from parts per million, clamped to one million.
     pub const fn from_ppm(ppm: u32) -> Self {
         if ppm > 1_000_000 { Self::ONE } else { Self(ppm) }
     }
 
-    /// A ratio of `percent` per cent; what is above 100 counts as 100.
+    /// Creates a ratio from a percentage, clamped to 100.
     pub const fn from_percent(percent: u32) -> Self {
         Self::from_ppm(percent.saturating_mul(10_000))
     }
 
-    /// Parts per million.
+    /// Returns the ratio in parts per million.
     pub const fn ppm(self) -> u32 {
         self.0
     }
 
-    /// Whether this is never.
+    /// Returns whether the probability is zero.
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
@@ -109,7 +108,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// The stream called `name`, number `index` of its kind, of the run with this `seed`.
+    /// Creates the stream identified by `name` and `index` for `seed`.
     pub fn new(seed: u64, name: &str, index: u64) -> Self {
         let mut hasher = blake3::Hasher::new_derive_key(KEY_CONTEXT);
         hasher.update(&seed.to_le_bytes());
@@ -121,22 +120,21 @@ impl Stream {
         }
     }
 
-    /// The same stream, whose decisions are about `topic` and `whom` unless something else is said, and come from where
-    /// `chance` says.
-    pub(crate) fn taped(mut self, chance: &Chance, topic: Topic, whom: Whom) -> Self {
-        self.tape = Tape::new(chance, Subject { topic, whom });
+    /// Sets the source of this stream's decisions and their initial subject.
+    pub(crate) fn taped(mut self, chance: &DecisionSource, topic: Topic, scope: DecisionScope) -> Self {
+        self.tape = Tape::new(chance, Subject { topic, scope });
         self
     }
 
-    /// What follows is about this.
+    /// Sets the subject of subsequent decisions.
     #[inline]
-    pub(crate) fn about(&mut self, topic: Topic, whom: impl Into<Whom>) {
+    pub(crate) fn about(&mut self, topic: Topic, scope: impl Into<DecisionScope>) {
         if let Some(tape) = &mut self.tape {
-            tape.about(topic, whom.into());
+            tape.about(topic, scope.into());
         }
     }
 
-    /// The stream, to be put back by whoever takes it; what stays here until then is worth nothing.
+    /// Moves the stream out. The caller must put it back, and must not use the placeholder in the meantime.
     pub(crate) fn lend(&mut self) -> Self {
         Self {
             generator: self.generator.clone(),
@@ -144,7 +142,7 @@ impl Stream {
         }
     }
 
-    /// Draws what is about another topic, for the same party.
+    /// Runs `draw` under a different topic in the same scope.
     pub fn on<T>(&mut self, topic: Topic, draw: impl FnOnce(&mut Self) -> T) -> T {
         let before = self.tape.as_mut().map(|tape| tape.topic(topic));
         let drawn = draw(self);
@@ -154,7 +152,7 @@ impl Stream {
         drawn
     }
 
-    /// What follows is about this, for the same party as before.
+    /// Sets the topic of subsequent decisions, keeping the scope.
     #[inline]
     pub fn topic(&mut self, topic: Topic) {
         if let Some(tape) = &mut self.tape {
@@ -162,7 +160,8 @@ impl Stream {
         }
     }
 
-    /// One decision, which `draw` makes where it is not given. `neutral` is how it falls out when nobody has decided.
+    /// Makes one decision, calling `draw` unless decisions are supplied. `neutral` is the default for a missing
+    /// decision.
     #[inline]
     pub(crate) fn decide(&mut self, neutral: u64, draw: impl FnOnce(&mut Self) -> u64) -> u64 {
         if self.tape.is_none() {
@@ -187,12 +186,12 @@ impl Stream {
         value
     }
 
-    /// What was written down, apart from what fell out the neutral way.
+    /// Returns the recorded decisions that differ from their neutral default.
     pub(crate) fn recorded(&self) -> Option<&Decisions> {
         self.tape.as_ref().map(|tape| tape.recorded())
     }
 
-    /// The next 64 random bits.
+    /// Returns the next 64 random bits.
     #[inline]
     pub fn next_u64(&mut self) -> u64 {
         match &self.tape {
@@ -201,21 +200,21 @@ impl Stream {
         }
     }
 
-    /// A uniform number below `bound`, without bias (Lemire 2019, "Fast random integer generation in an interval").
+    /// Returns an unbiased uniform number below `bound` (Lemire 2019, "Fast random integer generation in an interval").
     ///
     /// # Panics
     ///
-    /// When `bound` is zero: there is no such number.
+    /// Panics if `bound` is zero.
     #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "random: no number is below zero");
         if self.tape.is_some() {
-            // What is given may have been decided between other bounds.
+            // A supplied decision may have been recorded with different bounds.
             return self.decide(0, |stream| stream.below(bound)).min(bound - 1);
         }
         let mut product = u128::from(self.next_u64()) * u128::from(bound);
         if (product as u64) < bound {
-            // Only here may a draw fall into the incomplete last stripe, so only here is the division paid.
+            // Only this branch can hit the incomplete last stripe, so only it pays for the division.
             let stripe = bound.wrapping_neg() % bound;
             while (product as u64) < stripe {
                 product = u128::from(self.next_u64()) * u128::from(bound);
@@ -224,11 +223,11 @@ impl Stream {
         (product >> 64) as u64
     }
 
-    /// A uniform number from `min` to `max`, both included.
+    /// Returns a uniform number in `min..=max`.
     ///
     /// # Panics
     ///
-    /// When `min` is above `max`.
+    /// Panics if `min > max`.
     #[inline]
     pub fn range(&mut self, min: u64, max: u64) -> u64 {
         assert!(min <= max, "random: the range {min}..={max} is inverted");
@@ -238,17 +237,17 @@ impl Stream {
         }
     }
 
-    /// A uniform span from `min` to `max`, both included.
+    /// Returns a uniform duration in `min..=max`.
     ///
     /// # Panics
     ///
-    /// When `min` is above `max`.
+    /// Panics if `min > max`.
     #[inline]
     pub fn duration(&mut self, min: Duration, max: Duration) -> Duration {
         Duration(self.range(min.0, max.0))
     }
 
-    /// True with the probability `ratio`.
+    /// Returns true with probability `ratio`.
     #[inline]
     pub fn chance(&mut self, ratio: Ratio) -> bool {
         if self.tape.is_some() {
@@ -257,7 +256,7 @@ impl Stream {
         self.below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
     }
 
-    /// One of `items`, each as likely; `None` when there are none.
+    /// Picks an item uniformly, or returns `None` if `items` is empty.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() {
             None
@@ -266,7 +265,7 @@ impl Stream {
         }
     }
 
-    /// Puts `items` into a random order, each as likely (Fisher and Yates).
+    /// Shuffles `items` uniformly (Fisher-Yates).
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.below(last as u64 + 1) as usize);

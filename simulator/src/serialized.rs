@@ -1,5 +1,5 @@
-//! What a payload's own `Serialize` says of it: a name for the trace, and a fixed encoding for the digest. So that a
-//! protocol's messages need neither of them by hand.
+//! Derives a payload's trace name and digest encoding from its `Serialize` impl, so that protocols need not write
+//! either by hand.
 
 use crate::digest::Stamp;
 use serde::ser::{
@@ -8,48 +8,47 @@ use serde::ser::{
 };
 use std::fmt::{self, Display};
 
-/// A type that refuses to be serialized.
+/// The error for a value that cannot be serialized.
 #[derive(Debug)]
-pub(crate) struct Refused(String);
+pub(crate) struct SerializeError(String);
 
-impl Display for Refused {
+impl Display for SerializeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Refused {}
+impl std::error::Error for SerializeError {}
 
-impl Error for Refused {
+impl Error for SerializeError {
     fn custom<T: Display>(message: T) -> Self {
         Self(message.to_string())
     }
 }
 
-/// The name of a value: that of its variant for an enum, that of its type for a struct, each as it is renamed for
-/// serialization.
+/// Returns the serialized name of an enum's variant or a struct's type.
 pub(crate) fn kind(value: &impl Serialize) -> &'static str {
     value.serialize(Name).unwrap_or("message")
 }
 
-/// Folds a value into a digest: every number in its width, a length before each list and text, a number before each
-/// variant.
+/// Folds a value into a digest: numbers at their full width, lists and strings with a length prefix, and variants with
+/// a tag.
 pub(crate) fn stamp(value: &impl Serialize, stamp: &mut Stamp<'_>) {
-    let into = Into { stamp };
+    let into = StampSerializer { stamp };
     value
         .serialize(into)
         .unwrap_or_else(|error| panic!("a payload that cannot be serialized has no digest: {error}"));
 }
 
-/// Finds the name of a value and looks at nothing within it.
+/// A serializer that extracts a value's name and ignores its contents.
 struct Name;
 
-/// Passes over the parts of a named value.
+/// Skips the fields of a named value.
 struct Named(&'static str);
 
 macro_rules! nameless {
     ($($method:ident: $type:ty),* $(,)?) => {
-        $(fn $method(self, _: $type) -> Result<&'static str, Refused> {
+        $(fn $method(self, _: $type) -> Result<&'static str, SerializeError> {
             Ok("message")
         })*
     };
@@ -57,7 +56,7 @@ macro_rules! nameless {
 
 impl Serializer for Name {
     type Ok = &'static str;
-    type Error = Refused;
+    type Error = SerializeError;
     type SerializeSeq = Named;
     type SerializeTuple = Named;
     type SerializeTupleStruct = Named;
@@ -72,23 +71,28 @@ impl Serializer for Name {
         serialize_str: &str, serialize_bytes: &[u8],
     }
 
-    fn serialize_none(self) -> Result<&'static str, Refused> {
+    fn serialize_none(self) -> Result<&'static str, SerializeError> {
         Ok("message")
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<&'static str, Refused> {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<&'static str, SerializeError> {
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Result<&'static str, Refused> {
+    fn serialize_unit(self) -> Result<&'static str, SerializeError> {
         Ok("message")
     }
 
-    fn serialize_unit_struct(self, name: &'static str) -> Result<&'static str, Refused> {
+    fn serialize_unit_struct(self, name: &'static str) -> Result<&'static str, SerializeError> {
         Ok(name)
     }
 
-    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<&'static str, Refused> {
+    fn serialize_unit_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+    ) -> Result<&'static str, SerializeError> {
         Ok(variant)
     }
 
@@ -96,7 +100,7 @@ impl Serializer for Name {
         self,
         name: &'static str,
         value: &T,
-    ) -> Result<&'static str, Refused> {
+    ) -> Result<&'static str, SerializeError> {
         let within = value.serialize(self)?;
         Ok(if within == "message" { name } else { within })
     }
@@ -107,19 +111,19 @@ impl Serializer for Name {
         _: u32,
         variant: &'static str,
         _: &T,
-    ) -> Result<&'static str, Refused> {
+    ) -> Result<&'static str, SerializeError> {
         Ok(variant)
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<Named, Refused> {
+    fn serialize_seq(self, _: Option<usize>) -> Result<Named, SerializeError> {
         Ok(Named("message"))
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Named, Refused> {
+    fn serialize_tuple(self, _: usize) -> Result<Named, SerializeError> {
         Ok(Named("message"))
     }
 
-    fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Named, Refused> {
+    fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Named, SerializeError> {
         Ok(Named(name))
     }
 
@@ -129,15 +133,15 @@ impl Serializer for Name {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Named, Refused> {
+    ) -> Result<Named, SerializeError> {
         Ok(Named(variant))
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Named, Refused> {
+    fn serialize_map(self, _: Option<usize>) -> Result<Named, SerializeError> {
         Ok(Named("message"))
     }
 
-    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Named, Refused> {
+    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Named, SerializeError> {
         Ok(Named(name))
     }
 
@@ -147,34 +151,34 @@ impl Serializer for Name {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Named, Refused> {
+    ) -> Result<Named, SerializeError> {
         Ok(Named(variant))
     }
 }
 
 /// Writes a value into a digest.
-struct Into<'s, 'b> {
+struct StampSerializer<'s, 'b> {
     stamp: &'s mut Stamp<'b>,
 }
 
-impl<'b> Into<'_, 'b> {
-    fn again(&mut self) -> Into<'_, 'b> {
-        Into { stamp: self.stamp }
+impl<'b> StampSerializer<'_, 'b> {
+    fn again(&mut self) -> StampSerializer<'_, 'b> {
+        StampSerializer { stamp: self.stamp }
     }
 }
 
 macro_rules! numbers {
     ($($method:ident: $type:ty => $fold:ident as $as:ty),* $(,)?) => {
-        $(fn $method(self, value: $type) -> Result<(), Refused> {
+        $(fn $method(self, value: $type) -> Result<(), SerializeError> {
             self.stamp.$fold(value as $as);
             Ok(())
         })*
     };
 }
 
-impl Serializer for Into<'_, '_> {
+impl Serializer for StampSerializer<'_, '_> {
     type Ok = ();
-    type Error = Refused;
+    type Error = SerializeError;
     type SerializeSeq = Self;
     type SerializeTuple = Self;
     type SerializeTupleStruct = Self;
@@ -190,50 +194,50 @@ impl Serializer for Into<'_, '_> {
         serialize_char: char => u32 as u32,
     }
 
-    fn serialize_f32(self, value: f32) -> Result<(), Refused> {
+    fn serialize_f32(self, value: f32) -> Result<(), SerializeError> {
         self.stamp.u32(value.to_bits());
         Ok(())
     }
 
-    fn serialize_f64(self, value: f64) -> Result<(), Refused> {
+    fn serialize_f64(self, value: f64) -> Result<(), SerializeError> {
         self.stamp.u64(value.to_bits());
         Ok(())
     }
 
-    fn serialize_str(self, value: &str) -> Result<(), Refused> {
+    fn serialize_str(self, value: &str) -> Result<(), SerializeError> {
         self.stamp.bytes(value.as_bytes());
         Ok(())
     }
 
-    fn serialize_bytes(self, value: &[u8]) -> Result<(), Refused> {
+    fn serialize_bytes(self, value: &[u8]) -> Result<(), SerializeError> {
         self.stamp.bytes(value);
         Ok(())
     }
 
-    fn serialize_none(self) -> Result<(), Refused> {
+    fn serialize_none(self) -> Result<(), SerializeError> {
         self.stamp.u8(0);
         Ok(())
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Refused> {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), SerializeError> {
         self.stamp.u8(1);
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Result<(), Refused> {
+    fn serialize_unit(self) -> Result<(), SerializeError> {
         Ok(())
     }
 
-    fn serialize_unit_struct(self, _: &'static str) -> Result<(), Refused> {
+    fn serialize_unit_struct(self, _: &'static str) -> Result<(), SerializeError> {
         Ok(())
     }
 
-    fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> Result<(), Refused> {
+    fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> Result<(), SerializeError> {
         self.stamp.u32(index);
         Ok(())
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), Refused> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), SerializeError> {
         value.serialize(self)
     }
 
@@ -243,72 +247,84 @@ impl Serializer for Into<'_, '_> {
         index: u32,
         _: &'static str,
         value: &T,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), SerializeError> {
         self.stamp.u32(index);
         value.serialize(self)
     }
 
-    fn serialize_seq(self, len: Option<usize>) -> Result<Self, Refused> {
-        let len = len.ok_or_else(|| Refused("a list of unknown length".to_owned()))?;
+    fn serialize_seq(self, len: Option<usize>) -> Result<Self, SerializeError> {
+        let len = len.ok_or_else(|| SerializeError("a list of unknown length".to_owned()))?;
         self.stamp.u64(len as u64);
         Ok(self)
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Self, Refused> {
+    fn serialize_tuple(self, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Self, Refused> {
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
-    fn serialize_tuple_variant(self, _: &'static str, index: u32, _: &'static str, _: usize) -> Result<Self, Refused> {
+    fn serialize_tuple_variant(
+        self,
+        _: &'static str,
+        index: u32,
+        _: &'static str,
+        _: usize,
+    ) -> Result<Self, SerializeError> {
         self.stamp.u32(index);
         Ok(self)
     }
 
-    fn serialize_map(self, len: Option<usize>) -> Result<Self, Refused> {
+    fn serialize_map(self, len: Option<usize>) -> Result<Self, SerializeError> {
         self.serialize_seq(len)
     }
 
-    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, Refused> {
+    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Self, SerializeError> {
         Ok(self)
     }
 
-    fn serialize_struct_variant(self, _: &'static str, index: u32, _: &'static str, _: usize) -> Result<Self, Refused> {
+    fn serialize_struct_variant(
+        self,
+        _: &'static str,
+        index: u32,
+        _: &'static str,
+        _: usize,
+    ) -> Result<Self, SerializeError> {
         self.stamp.u32(index);
         Ok(self)
     }
 }
 
-/// What has parts is alike in all its shapes: `Named` passes over them, `Into` writes one after another.
+/// Implements the compound serializer traits: `Named` skips the elements, and `StampSerializer` writes them in order.
 macro_rules! parts {
     ($($trait:ident: $method:ident($($key:ident)?)),* $(,)?) => {
         $(
             impl $trait for Named {
                 type Ok = &'static str;
-                type Error = Refused;
+                type Error = SerializeError;
 
-                fn $method<T: Serialize + ?Sized>(&mut self, $($key: &'static str,)? _: &T) -> Result<(), Refused> {
+                fn $method<T: Serialize + ?Sized>(&mut self, $($key: &'static str,)? _: &T) -> Result<(), SerializeError> {
                     $(let _ = $key;)?
                     Ok(())
                 }
 
-                fn end(self) -> Result<&'static str, Refused> {
+                fn end(self) -> Result<&'static str, SerializeError> {
                     Ok(self.0)
                 }
             }
 
-            impl $trait for Into<'_, '_> {
+            impl $trait for StampSerializer<'_, '_> {
                 type Ok = ();
-                type Error = Refused;
+                type Error = SerializeError;
 
-                fn $method<T: Serialize + ?Sized>(&mut self, $($key: &'static str,)? value: &T) -> Result<(), Refused> {
+                fn $method<T: Serialize + ?Sized>(&mut self, $($key: &'static str,)? value: &T) -> Result<(), SerializeError> {
                     $(let _ = $key;)?
                     value.serialize(self.again())
                 }
 
-                fn end(self) -> Result<(), Refused> {
+                fn end(self) -> Result<(), SerializeError> {
                     Ok(())
                 }
             }
@@ -327,34 +343,34 @@ parts! {
 
 impl SerializeMap for Named {
     type Ok = &'static str;
-    type Error = Refused;
+    type Error = SerializeError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, _: &T) -> Result<(), Refused> {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, _: &T) -> Result<(), SerializeError> {
         Ok(())
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, _: &T) -> Result<(), Refused> {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, _: &T) -> Result<(), SerializeError> {
         Ok(())
     }
 
-    fn end(self) -> Result<&'static str, Refused> {
+    fn end(self) -> Result<&'static str, SerializeError> {
         Ok(self.0)
     }
 }
 
-impl SerializeMap for Into<'_, '_> {
+impl SerializeMap for StampSerializer<'_, '_> {
     type Ok = ();
-    type Error = Refused;
+    type Error = SerializeError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Refused> {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), SerializeError> {
         key.serialize(self.again())
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Refused> {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), SerializeError> {
         value.serialize(self.again())
     }
 
-    fn end(self) -> Result<(), Refused> {
+    fn end(self) -> Result<(), SerializeError> {
         Ok(())
     }
 }
@@ -375,7 +391,7 @@ mod tests {
     }
 
     #[derive(Serialize)]
-    struct Envelope(Message);
+    struct Wrapper(Message);
 
     #[derive(Serialize)]
     #[serde(rename = "hello")]
@@ -398,7 +414,7 @@ mod tests {
         assert_eq!([kind(&Message::Ping), kind(&store)], ["ping", "store-value"]);
         assert_eq!([kind(&Message::Ack(1)), kind(&Message::Both(1, 2))], ["ack", "both"]);
         assert_eq!(
-            kind(&Envelope(Message::Ping)),
+            kind(&Wrapper(Message::Ping)),
             "ping",
             "what wraps a message has no name of its own"
         );

@@ -1,4 +1,4 @@
-//! What a world tells its observer: one [`Step`] for each event that it handled, and why it stopped if it had to.
+//! The results of running a world: one [`Step`] per handled event, and the reason for a halt.
 
 use crate::disk::{DiskError, SyncToken};
 use crate::id::{ClientId, Endpoint, NodeId};
@@ -8,11 +8,11 @@ use crate::time::{Duration, Time};
 /// One handled event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// True time.
+    /// The true time of the event.
     pub time: Time,
     /// The number of the event, as in the trace.
     pub seq: u64,
-    /// The node that it happened to, if it happened to one.
+    /// The node at which the event occurred, if any.
     pub node: Option<NodeId>,
     /// What happened.
     pub kind: StepKind,
@@ -23,124 +23,123 @@ pub struct Step {
 pub enum StepKind {
     /// A node handled a message.
     Delivered {
-        /// Its sender.
+        /// The node that sent the message.
         from: NodeId,
     },
-    /// A message, request or response came to its end without being handled. What is lost when it is sent makes no
-    /// step.
+    /// A message, request or response was dropped on arrival. A drop at send time does not produce a step.
     Dropped {
-        /// Its sender.
+        /// The endpoint that sent the message.
         from: Endpoint,
-        /// Who would have received it.
+        /// The intended receiver.
         to: Endpoint,
-        /// Why.
+        /// The cause of the drop.
         reason: DropReason,
     },
     /// A node handled its timer.
     Timer,
-    /// A node was told that a sync has completed.
+    /// A node handled a completed sync.
     Synced {
-        /// Which sync.
+        /// The token passed to the sync.
         token: SyncToken,
     },
-    /// A node was told that a sync has failed.
+    /// A node handled a failed sync.
     SyncFailed {
-        /// Which sync.
+        /// The token passed to the sync.
         token: SyncToken,
-        /// Why.
+        /// The cause of the failure.
         error: DiskError,
     },
-    /// A node was told that a piece of its own work is done.
+    /// A node handled the completion of background work.
     Worked,
     /// A node handled a request.
     Request {
-        /// Who sent it.
+        /// The client that sent the request.
         from: ClientId,
     },
     /// A client handled a response.
     Response {
-        /// Who sent it.
+        /// The node that responded.
         from: NodeId,
-        /// Who handled it.
+        /// The client that received the response.
         client: ClientId,
     },
     /// A client handled its timer.
     ClientTimer {
-        /// Which client.
+        /// The client whose timer fired.
         client: ClientId,
     },
-    /// A process was killed, or stopped of its own accord.
+    /// A process was killed or exited voluntarily.
     Crashed,
     /// A process started again.
     Restarted,
     /// A process was paused.
     Paused,
-    /// A process may go on.
+    /// A process was resumed.
     Resumed,
-    /// A clock was stepped or drifts otherwise.
+    /// A clock was stepped, frozen or thawed, or its drift changed.
     ClockChanged,
-    /// A node that is down has other settings from its next start on.
+    /// A node that is down received new settings for its next start.
     Reconfigured,
-    /// A disk was struck.
-    DiskStruck,
-    /// Nothing is wrong with a disk any more.
+    /// A disk fault was injected.
+    DiskFaulted,
+    /// A disk's temporary faults ended.
     DiskMended,
     /// Links were cut.
     Cut {
-        /// The name of the cut.
+        /// The new cut.
         id: CutId,
     },
-    /// A cut was mended.
+    /// A cut was healed.
     Mended {
-        /// The name of the cut.
+        /// The healed cut.
         id: CutId,
     },
-    /// Links hold messages from now on.
+    /// Links started holding messages.
     Held {
-        /// The name of the hold.
+        /// The new hold.
         id: CutId,
     },
     /// A hold ended.
     Released {
-        /// The name of the hold.
+        /// The released hold.
         id: CutId,
     },
-    /// Links are impaired from now on.
+    /// Links were impaired.
     Impaired {
-        /// The name of the impairment.
+        /// The new impairment.
         id: CutId,
     },
     /// An impairment ended.
     Restored {
-        /// The name of the impairment.
+        /// The impairment that ended.
         id: CutId,
     },
-    /// The network behaves otherwise.
+    /// The network's behaviour changed.
     NetworkChanged,
     /// All faults were ended.
     Healed,
-    /// A fault could do nothing.
+    /// A fault was skipped.
     Skipped {
-        /// Why.
+        /// The reason it could not be applied.
         reason: SkipReason,
     },
 }
 
-/// Why a fault could do nothing.
+/// The reason a fault was skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {
-    /// No live node fits its target.
+    /// No live node matches the target.
     NoTarget,
-    /// As many nodes are down as may be.
+    /// The maximum number of nodes is already down.
     TooManyDown,
     /// The node, or the cut, is not in the state that the fault would change.
     AlreadySo,
-    /// There is nothing yet on the disk that may decay.
+    /// The disk has no settled data that could decay.
     NothingSettled,
 }
 
 impl SkipReason {
-    /// The name in traces.
+    /// Returns the name used in traces.
     pub const fn name(self) -> &'static str {
         match self {
             Self::NoTarget => "no-target",
@@ -151,16 +150,17 @@ impl SkipReason {
     }
 }
 
-/// Why a world cannot go on. It is not the fault of the system under test as such, but it may be its doing.
+/// The reason a world cannot continue. This is not in itself a failure of the system under test, though the system may
+/// have caused it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Halt {
     /// More events are queued than the configuration allows.
     #[error(
-        "the world halted at {at} with {queued} events queued, its bound: the system under test sends more than it handles, \
+        "the world halted at {at} with {queued} events queued, its limit: the system under test sends more than it handles, \
          or raise `max_queued`"
     )]
     QueueFull {
-        /// True time.
+        /// The true time of the halt.
         at: Time,
         /// How many events were queued.
         queued: usize,
@@ -168,16 +168,16 @@ pub enum Halt {
     /// A process wrote more than a disk holds.
     #[error(
         "the world halted at {at}: {node} wrote as far as byte {end}, or kept too much unsynced, and its disk holds \
-         {max_bytes} bytes from where its file begins: give up what is old earlier, or raise `disk.max_bytes`"
+         {max_bytes} bytes from where its file begins: discard old data sooner, or raise `disk.max_bytes`"
     )]
     DiskFull {
-        /// Which node.
+        /// The node that wrote too much.
         node: NodeId,
-        /// True time.
+        /// The true time of the halt.
         at: Time,
         /// One past the last byte of the write.
         end: u64,
-        /// The bound of the disk.
+        /// The disk's capacity in bytes.
         max_bytes: u64,
     },
     /// Events follow one another without time passing.
@@ -185,22 +185,22 @@ pub enum Halt {
         "the world halted at {at} after {events} events in that one instant: a process or client sets its timer to now each time it fires"
     )]
     Livelock {
-        /// True time.
+        /// The true time of the halt.
         at: Time,
-        /// How many events there were.
+        /// The number of events at that instant.
         events: u64,
     },
 }
 
 impl Halt {
-    /// When the world halted.
+    /// Returns the time of the halt.
     pub const fn at(&self) -> Time {
         match self {
             Self::QueueFull { at, .. } | Self::DiskFull { at, .. } | Self::Livelock { at, .. } => *at,
         }
     }
 
-    /// How long the world had run.
+    /// Returns how long the world had run.
     pub const fn after(&self) -> Duration {
         Duration(self.at().0)
     }

@@ -1,7 +1,7 @@
 //! Virtual time: the world's true time, a node's own local time, and spans of either.
 //!
-//! Owns the three newtypes and their arithmetic. How a local clock follows true time is in [`crate::clock`]; nothing
-//! here ever reads the machine's clock.
+//! This module defines the three newtypes and their arithmetic; [`crate::clock`] maps true time to local time. Nothing
+//! here reads the system clock.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -9,7 +9,7 @@ use std::ops::{Add, AddAssign, Mul, Sub};
 
 /// A point in true virtual time: nanoseconds since the start of the world.
 ///
-/// Sums saturate at [`Time::MAX`], some 584 years, which stands for *never*.
+/// Addition saturates at [`Time::MAX`], about 584 years, which means *never*.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Time(pub u64);
@@ -35,9 +35,9 @@ pub struct Duration(pub u64);
 const UNITS: [(u64, &str); 4] = [(1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us"), (1, "ns")];
 
 impl Duration {
-    /// No time at all.
+    /// A duration of zero.
     pub const ZERO: Self = Self(0);
-    /// The longest span, some 584 years.
+    /// The maximum duration, about 584 years.
     pub const MAX: Self = Self(u64::MAX);
 
     /// A span of `nanos` nanoseconds.
@@ -80,22 +80,22 @@ impl Duration {
         self.0 == 0
     }
 
-    /// The sum, or `None` when it does not fit.
+    /// Returns the sum, or `None` on overflow.
     pub fn checked_add(self, other: Self) -> Option<Self> {
         self.0.checked_add(other.0).map(Self)
     }
 
-    /// The difference, or `None` when `other` is longer.
+    /// Returns the difference, or `None` if `other` is longer.
     pub fn checked_sub(self, other: Self) -> Option<Self> {
         self.0.checked_sub(other.0).map(Self)
     }
 
-    /// The product, or `None` when it does not fit.
+    /// Returns the product, or `None` on overflow.
     pub fn checked_mul(self, factor: u64) -> Option<Self> {
         self.0.checked_mul(factor).map(Self)
     }
 
-    /// The difference, zero when `other` is longer.
+    /// Returns the difference, or zero if `other` is longer.
     #[must_use]
     pub const fn saturating_sub(self, other: Self) -> Self {
         Self(self.0.saturating_sub(other.0))
@@ -151,17 +151,17 @@ macro_rules! point_in_time {
                 self.0
             }
 
-            /// The point `span` later, or `None` when it does not fit.
+            /// Returns the time `span` later, or `None` on overflow.
             pub fn checked_add(self, span: Duration) -> Option<Self> {
                 self.0.checked_add(span.0).map(Self)
             }
 
-            /// The span from `earlier` to here, or `None` when `earlier` is later.
+            /// Returns the time elapsed since `earlier`, or `None` if `earlier` is later.
             pub fn checked_since(self, earlier: Self) -> Option<Duration> {
                 self.0.checked_sub(earlier.0).map(Duration)
             }
 
-            /// The span from `earlier` to here, zero when `earlier` is later.
+            /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
             pub const fn since(self, earlier: Self) -> Duration {
                 Duration(self.0.saturating_sub(earlier.0))
             }

@@ -1,13 +1,13 @@
 //! A lazy timer: one deadline, and at most one live event in the queue.
 //!
-//! Most deadlines are moved later long before they come due (each message puts an election off). So a move to later
-//! leaves the queued event alone; when that event comes up early it is queued again for the real deadline, and nobody
-//! is told. Owns that bookkeeping only; deadlines are plain numbers on whatever clock the owner of the timer uses.
+//! Most deadlines are postponed long before they are due: every message postpones an election, for example. Postponing
+//! therefore leaves the queued event alone. When that event fires early, it is silently requeued for the real deadline.
+//! Deadlines are plain numbers on whichever clock the timer's owner uses.
 
 /// What to do with a timer event that left the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fired {
-    /// Nothing: a later event took its place, or the timer was cleared.
+    /// Ignore it: the event was superseded, or the timer was cleared.
     Nothing,
     /// Queue it again, for this deadline and with this generation.
     Early { deadline: u64, generation: u32 },
@@ -15,18 +15,18 @@ pub(crate) enum Fired {
     Due,
 }
 
-/// The one timer of a node or a client.
+/// The single timer of a node or client.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Timer {
     deadline: Option<u64>,
-    /// The deadline of the live event in the queue; never later than `deadline` while both are there.
+    /// The deadline of the live queued event. Never later than `deadline` when both are set.
     queued: Option<u64>,
     /// Marks the live event; events of other generations are dead.
     generation: u32,
 }
 
 impl Timer {
-    /// Sets, moves or clears the deadline; gives the generation for a new event if one must be queued for it.
+    /// Sets, moves or clears the deadline. If a new event must be queued, returns its generation.
     #[inline]
     pub fn set(&mut self, deadline: Option<u64>) -> Option<u32> {
         self.deadline = deadline;
@@ -37,7 +37,7 @@ impl Timer {
         }
     }
 
-    /// Takes the event of `generation`, which came up when the clock read `now`.
+    /// Handles the event of `generation`, which fired when the clock read `now`.
     pub fn fire(&mut self, generation: u32, now: u64) -> Fired {
         if generation != self.generation {
             return Fired::Nothing;
@@ -56,8 +56,8 @@ impl Timer {
         }
     }
 
-    /// After the clock changed: the deadline for which a new event must be queued, and its generation. Whatever was
-    /// queued is dead: on a clock that stood still it may never have been in the queue.
+    /// Returns the deadline and generation of the event to queue after a clock change. The previous event is
+    /// invalidated; on a frozen clock it may never have been queued.
     pub fn requeue(&mut self) -> Option<(u64, u32)> {
         let Some(deadline) = self.deadline else {
             self.clear();
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn what_was_queued_before_the_clock_changed_is_not_relied_upon() {
-        // The clock stands still, so nobody queues an event for this deadline, which is then given up.
+        // The clock is frozen, so no event is queued for this deadline, which is then cleared.
         let mut timer = Timer::default();
         timer.set(Some(10)).unwrap();
         assert_eq!(timer.set(None), None);
@@ -127,7 +127,7 @@ mod tests {
     proptest! {
         #[test]
         fn each_deadline_that_stands_fires_exactly_once_and_on_time(changes in prop::collection::vec((0_u64..10, prop::option::of(0_u64..30)), 1..60)) {
-            // Against a timer that simply knows its deadline.
+            // Compare against a model timer that just stores its deadline.
             let (mut timer, mut deadline, mut now) = (Timer::default(), None, 0);
             let mut queue: Vec<(u64, u32)> = Vec::new();
             for (wait, change) in changes {

@@ -1,11 +1,11 @@
 //! The trace: what happened, event by event, each with the number of the event that caused it.
 //!
-//! Owns the shape of an event, and the recorder that makes a line of JSON of each and keeps it in memory or hands it to
-//! a [`TraceSink`]. The lines before and after the events, and reading all of them back, are in [`mod@format`]. A world
-//! that records no trace pays nothing for it, and its digest is the same.
+//! This module defines the event type and the recorder, which turns each event into a line of JSON and either buffers
+//! it or passes it to a [`TraceSink`]. See [`mod@format`] for the header, the footer and the reader. Tracing costs
+//! nothing when it is off, and never affects the digest.
 //!
-//! Event numbers (`seq`) are handed out whether a trace is recorded or not, so the number in a [`crate::Step`] of an
-//! unrecorded run is the number of the same event in the trace of its repetition.
+//! Event numbers (`seq`) are assigned even when tracing is off, so a [`crate::Step`] of an untraced run has the same
+//! number as its event in a traced rerun.
 //!
 //! | kind | fields | cause |
 //! |---|---|---|
@@ -19,15 +19,14 @@
 //! | `discard` | `before` (the offset) | the event being handled |
 //! | `sync-start`, `sync` | `token` | the event being handled; the `sync-start` |
 //! | `kept`, `lost`, `torn` | `offset`, `len`, `survived` | the crash; `write` names the write |
-//! | `crash`, `pause`, `resume`, `clock` | `target`, and what was asked | none: faults come from outside |
+//! | `crash`, `pause`, `resume`, `clock` | `target` and the action's parameters | none: faults are external |
 //! | `work`, `worked` | `token` | the event being handled; the `work` |
-//! | `cut`, `mend`, `hold-links`, `release`, `network`, `replay-old`, `disk`, `settings`, `heal`, `skip` | what was asked | none |
+//! | `cut`, `mend`, `hold-links`, `release`, `network`, `replay-old`, `disk`, `settings`, `heal`, `skip` | the action's parameters | none |
 //!
-//! [`json_schema`] says the same for programs.
+//! [`json_schema`] is the machine-readable form of this table.
 //!
-//! `from` and `to` are endpoints, as in `"n0"` and `"c0"`. What processes, clients and the harness tell of logs, terms,
-//! votes, operations and verdicts is declared in [`mod@events`]; other kinds are their own, and mean nothing to the
-//! tools.
+//! `from` and `to` are endpoints such as `"n0"` and `"c0"`. [`mod@events`] declares the events that processes, clients
+//! and the harness emit about logs, terms, votes, operations and verdicts. The tools do not interpret any other kind.
 
 pub mod events;
 mod fields;
@@ -49,13 +48,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 
-/// The longest line of a message that is not abbreviated where messages are, in bytes.
+/// The line length in bytes above which a message is abbreviated, if abbreviation is on.
 const WHOLE_MAX: usize = 4 << 10;
 
-/// The keys of an event that its fields may not take.
+/// The keys common to all events, which fields may not use.
 const RESERVED: [&str; 6] = ["seq", "t", "node", "client", "kind", "cause"];
 
-/// One event of a trace. In JSON one flat object; fields whose name is taken get an underscore at their end.
+/// One trace event. Its JSON form is a flat object, in which a field with a reserved name gets a trailing underscore.
 ///
 /// ```
 /// use simulator::trace::TraceEvent;
@@ -70,15 +69,15 @@ pub struct TraceEvent {
     pub seq: u64,
     /// True time in nanoseconds.
     pub t: u64,
-    /// The node where it happened, if it happened at one.
+    /// The node at which the event occurred, if any.
     pub node: Option<u16>,
-    /// The client where it happened, if it happened at one.
+    /// The client at which the event occurred, if any.
     pub client: Option<u16>,
-    /// What happened.
+    /// The kind of event, such as `send` or `timer`.
     pub kind: Cow<'static, str>,
-    /// The event that made it happen, if that was an event.
+    /// The number of the event that caused this one, if any.
     pub cause: Option<u64>,
-    /// What else there is to say.
+    /// The fields specific to this kind.
     pub fields: Fields,
 }
 
@@ -137,11 +136,11 @@ impl<'de> Deserialize<'de> for TraceEvent {
 }
 
 impl TraceEvent {
-    /// The event in a line of a trace. It keeps the line as its fields.
+    /// Parses a trace line. The event keeps the line as the storage for its fields.
     ///
     /// # Errors
     ///
-    /// What is wrong with the line, and in which column.
+    /// Returns the parse error, with its column.
     pub fn of_line(line: &str) -> Result<Self, serde_json::Error> {
         let outline: Outline<'_> = serde_json::from_str(line)?;
         Ok(Self {
@@ -165,7 +164,7 @@ impl TraceEvent {
     }
 }
 
-/// What every event has beside its fields.
+/// The keys common to all events.
 #[derive(Deserialize)]
 struct Outline<'a> {
     seq: u64,
@@ -180,7 +179,7 @@ struct Outline<'a> {
     cause: Option<u64>,
 }
 
-/// A kind without a text of its own, where it is one of those that most events have.
+/// Interns the most common kinds to avoid an allocation.
 fn known(kind: Cow<'_, str>) -> Cow<'static, str> {
     const KINDS: [&str; 24] = [
         "append",
@@ -214,12 +213,12 @@ fn known(kind: Cow<'_, str>) -> Cow<'static, str> {
     }
 }
 
-/// Takes the events of a world while they happen, so that a trace of any length takes no memory: into a file, say.
+/// Receives events as they occur, for example to write them to a file, so that a trace of any length needs no memory.
 ///
-/// A sink sees each event once, in order, and keeps its own account of what goes wrong: the world goes on whatever
-/// happens, for a run does not depend on who writes it down. Give it to [`crate::World::recorded`].
+/// A sink sees each event once, in order. It must track its own errors: the world continues regardless, because a run
+/// must not depend on how it is recorded. Pass the sink to [`crate::World::recorded`].
 pub trait TraceSink: Send {
-    /// Takes one event.
+    /// Records one event.
     fn record(&mut self, event: EventLine<'_>);
 }
 
@@ -228,27 +227,27 @@ pub trait TraceSink: Send {
 pub struct EventLine<'a> {
     /// The number of the event.
     pub seq: u64,
-    /// What happened.
+    /// The kind of event, such as `send` or `timer`.
     pub kind: &'static str,
-    /// All of it as a line of JSON, as it stands in a trace, without the end of the line.
+    /// The whole event as a line of JSON, without the line terminator.
     pub json: &'a str,
 }
 
 impl EventLine<'_> {
-    /// The event itself, its message abbreviated if it is long: as [`format::Reader::abbreviating`] does.
+    /// Parses the event and abbreviates a long message, as [`format::Reader::abbreviating`] does.
     pub fn abbreviated(&self) -> TraceEvent {
         let mut event = self.parsed();
         event.abbreviate_long();
         event
     }
 
-    /// The event itself.
+    /// Parses the event.
     pub fn parsed(&self) -> TraceEvent {
         TraceEvent::of_line(self.json).expect("trace: a line that was just written is an event")
     }
 }
 
-/// Makes lines of events, and keeps them in memory, as many as its bound allows, or gives them to a sink.
+/// Serializes events, and either buffers them up to a limit or passes them to a sink.
 pub(crate) struct Recorder {
     pub on: bool,
     bound: usize,
@@ -260,8 +259,8 @@ pub(crate) struct Recorder {
 }
 
 impl Clone for Recorder {
-    /// A forked world goes its own way from here: it records if the original does, but starts empty. Without the
-    /// original's sink, which belongs to one story.
+    /// A forked world starts with an empty trace. It records only if the original records to memory, because a sink
+    /// belongs to a single run.
     fn clone(&self) -> Self {
         Self::new(self.on && self.sink.is_none(), self.bound)
     }
@@ -280,7 +279,7 @@ impl Recorder {
         }
     }
 
-    /// One that gives all events to a sink.
+    /// Creates a recorder that passes all events to `sink`.
     pub fn to(sink: Box<dyn TraceSink>) -> Self {
         Self {
             sink: Some(sink),

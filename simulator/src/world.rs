@@ -1,7 +1,7 @@
-//! The world: takes the earliest event, hands it to its process or client, and says what happened.
+//! The event loop, which dispatches the earliest event to its process or client and reports the result.
 //!
-//! Owns the processes, the clients and the loop. How faults are applied is in `faults`, what can be seen from outside
-//! in `view`, and what effects turn into in `kernel`.
+//! The world owns the processes and the clients. See `faults` for fault injection, `view` for inspection, and `kernel`
+//! for the handling of effects.
 
 mod faults;
 mod fork;
@@ -13,12 +13,12 @@ use crate::config::{ConfigError, WorldConfig};
 use crate::decision::Topic;
 use crate::digest::Entry;
 use crate::disk::DiskImage;
-use crate::event::{Event, Job, NOBODY, Parcel, Transit, party};
+use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent, party};
 use crate::exposure::FaultClass;
 use crate::fault::PlannedFault;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::kernel::Kernel;
-use crate::network::{DropReason, Mark};
+use crate::network::{DropReason, MessageTag};
 use crate::process::{Context, KernelOf, Payload, Process};
 use crate::step::{Halt, Step, StepKind};
 use crate::time::Time;
@@ -26,7 +26,7 @@ use crate::trace::{Recorder, TraceSink};
 use serde::Serialize;
 use serde_json::json;
 
-/// Instants with more events than this have a process in them that goes round in circles.
+/// More events than this at a single instant indicate a livelock.
 const EVENTS_PER_INSTANT: u64 = 1 << 24;
 
 struct Host<P: Process> {
@@ -35,25 +35,25 @@ struct Host<P: Process> {
     process: Option<P>,
 }
 
-type JobOf<P> = Job<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
+type NodeEventOf<P> = NodeEvent<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
 type EventOf<P> = Event<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
-type TransitOf<P> = Transit<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
+type InFlightMessageOf<P> = InFlightMessage<<P as Process>::Message, <P as Process>::Request, <P as Process>::Response>;
 
 /// A simulated world of nodes that run `P`. See the crate's documentation for a complete example.
 ///
-/// A clone goes on exactly as the original would; only the recorded trace stays behind.
+/// A clone continues exactly as the original would, except that it does not inherit the recorded trace.
 pub struct World<P: Process, C: ClientOf<P> = NoClient<<P as Process>::Request, <P as Process>::Response>> {
     kernel: KernelOf<P>,
     hosts: Vec<Host<P>>,
     clients: Vec<C>,
     plan: Vec<PlannedFault>,
     /// Whether faults of the plan still fire; healing ends them.
-    plan_stands: bool,
-    /// Of each planned fault, whether it struck.
-    struck: Vec<bool>,
+    plan_active: bool,
+    /// For each planned fault, whether it fired.
+    fired: Vec<bool>,
     max_down: u16,
     steps: u64,
-    /// How many events were taken since time last moved.
+    /// The number of events popped since time last advanced.
     in_this_instant: u64,
 }
 
@@ -65,12 +65,12 @@ impl<P: Process + Clone, C: ClientOf<P> + Clone> Clone for World<P, C> {
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// Makes a world of one node for each configuration in `nodes`, boots all of them, in order, and starts all
-    /// clients.
+    /// Creates a world with one node per entry in `nodes`, boots the nodes in order, and starts all clients.
     ///
     /// # Panics
     ///
-    /// When [`WorldConfig::check`] refuses the configuration; call that, or [`World::try_new`], on what a user wrote.
+    /// Panics if [`WorldConfig::check`] rejects the configuration. For user input, call that first or use
+    /// [`World::try_new`].
     pub fn new(config: WorldConfig, nodes: Vec<P::Config>, clients: Vec<C>) -> Self {
         match Self::try_new(config, nodes, clients) {
             Ok(world) => world,
@@ -78,22 +78,22 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    /// As [`World::new`], with an error for a configuration that makes no world.
+    /// Like [`World::new`], but returns an error for an invalid configuration.
     ///
     /// # Errors
     ///
-    /// What [`WorldConfig::check`] says.
+    /// Returns any error from [`WorldConfig::check`].
     pub fn try_new(config: WorldConfig, nodes: Vec<P::Config>, clients: Vec<C>) -> Result<Self, ConfigError> {
         let recorder = Recorder::new(config.trace, config.max_trace);
         Self::with_recorder(config, nodes, clients, recorder)
     }
 
-    /// As [`World::try_new`], with a trace that goes to a sink from the first boot on, while it comes about. What
-    /// [`WorldConfig`] says of traces is not looked at.
+    /// Like [`World::try_new`], but streams the trace to `sink` from the first boot. The trace settings in
+    /// [`WorldConfig`] are ignored.
     ///
     /// # Errors
     ///
-    /// What [`WorldConfig::check`] says.
+    /// Returns any error from [`WorldConfig::check`].
     pub fn recorded(
         config: WorldConfig,
         nodes: Vec<P::Config>,
@@ -119,9 +119,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             kernel,
             hosts,
             clients,
-            struck: vec![false; config.plan.len()],
+            fired: vec![false; config.plan.len()],
             plan: config.plan,
-            plan_stands: true,
+            plan_active: true,
             max_down: config.max_down,
             steps: 0,
             in_this_instant: 0,
@@ -136,13 +136,13 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         Ok(world)
     }
 
-    /// Handles one event; `None` when there is none left, or the world has halted.
+    /// Handles one event. Returns `None` if no event is left or the world has halted.
     pub fn step(&mut self) -> Option<Step> {
         self.step_until(Time::MAX)
     }
 
-    /// Handles one event if one is due at `until` or before. When none is, time moves on to `until` (if that is not
-    /// [`Time::MAX`]) and there is no step.
+    /// Handles one event due at or before `until`. If there is none, advances time to `until` (unless that is
+    /// [`Time::MAX`]) and returns `None`.
     pub fn step_until(&mut self, until: Time) -> Option<Step> {
         while self.kernel.halt.is_none() {
             if let Some(fired_crash) = self.kernel.fired_crash.take() {
@@ -168,7 +168,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         None
     }
 
-    /// Handles all events that are due at `until` or before, and moves time on to `until`. Gives the number of steps.
+    /// Handles all events due at or before `until`, and advances time to `until`. Returns the number of steps.
     pub fn run_until(&mut self, until: Time) -> u64 {
         let before = self.steps;
         while self.step_until(until).is_some() {}
@@ -177,7 +177,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     // --- the loop ---
 
-    /// Moves time on to an event.
+    /// Advances time to an event.
     #[inline]
     fn enter(&mut self, time: Time, ticket: u64) {
         let kernel = &mut self.kernel;
@@ -200,16 +200,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         kernel.ticket = ticket;
     }
 
-    /// Takes an event that left the queue; no step when it turns out to be void or has to wait.
+    /// Dispatches a popped event. Returns `None` if the event is stale or must wait.
     #[inline]
     fn take(&mut self, event: EventOf<P>) -> Option<Step> {
         match event {
-            Event::Arrival(transit) => self.take_arrival(transit),
-            Event::Late { link, number } => {
-                let transit = self.kernel.late.take(link, number)?;
-                self.take_arrival(transit)
+            Event::Message(in_flight) => self.take_message(in_flight),
+            Event::LateMessage { link, number } => {
+                let in_flight = self.kernel.late.take(link, number)?;
+                self.take_message(in_flight)
             }
-            Event::Timer { node, generation } => self.admit(node, Job::Timer { generation }),
+            Event::Timer { node, generation } => self.admit(node, NodeEvent::Timer { generation }),
             Event::SyncDone {
                 node,
                 incarnation,
@@ -231,7 +231,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             } => {
                 let current = self.kernel.nodes[node.index()].incarnation == incarnation;
                 current
-                    .then(|| self.admit(node, Job::Worked { token, cause }))
+                    .then(|| self.admit(node, NodeEvent::Worked { token, cause }))
                     .flatten()
             }
             Event::DiskFreed { node, stalls } => self.take_disk_freed(node, stalls),
@@ -246,121 +246,121 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     #[inline]
-    fn take_arrival(&mut self, transit: TransitOf<P>) -> Option<Step> {
-        let (from, to) = transit.parcel.ends();
+    fn take_message(&mut self, in_flight: InFlightMessageOf<P>) -> Option<Step> {
+        let (from, to) = in_flight.message.ends();
         let Kernel { network, exposure, .. } = &mut self.kernel;
-        if let Some(reason) = network.arrive(from, to, transit.order, transit.mark, exposure) {
-            return Some(self.drop_transit(&transit, reason));
+        if let Some(reason) = network.arrive(from, to, in_flight.order, in_flight.tag, exposure) {
+            return Some(self.drop_in_flight(&in_flight, reason));
         }
-        let mut transit = transit;
+        let mut in_flight = in_flight;
         if !self.kernel.holds.is_empty() {
-            match self.kernel.try_hold(transit) {
+            match self.kernel.try_hold(in_flight) {
                 Ok(()) => return None,
-                Err(passes) => transit = passes,
+                Err(passes) => in_flight = passes,
             }
         }
-        if transit.mark == Mark::Damaged {
-            match self.kernel.read_damaged(transit) {
-                Ok(read) => transit = read,
-                Err(refused) => return Some(self.drop_transit(&refused, DropReason::Corrupt)),
+        if in_flight.tag == MessageTag::Damaged {
+            match self.kernel.read_damaged(in_flight) {
+                Ok(read) => in_flight = read,
+                Err(refused) => return Some(self.drop_in_flight(&refused, DropReason::Corrupt)),
             }
         }
         match to {
             Endpoint::Node(node) if !self.kernel.nodes[node.index()].listens() => {
-                Some(self.drop_transit(&transit, DropReason::Crash))
+                Some(self.drop_in_flight(&in_flight, DropReason::Crash))
             }
-            Endpoint::Node(node) if !self.is_ready(node) => self.admit(node, Job::Parcel(transit)),
-            // Past `admit`, which would copy the message twice.
-            Endpoint::Node(_) | Endpoint::Client(_) => Some(self.handle_parcel(transit)),
+            Endpoint::Node(node) if !self.is_ready(node) => self.admit(node, NodeEvent::Message(in_flight)),
+            // Bypass `admit`, which would copy the message twice.
+            Endpoint::Node(_) | Endpoint::Client(_) => Some(self.handle_message(in_flight)),
         }
     }
 
     #[cold]
-    fn drop_transit(&mut self, transit: &TransitOf<P>, reason: DropReason) -> Step {
-        let (from, to) = transit.parcel.ends();
-        let seq = self.kernel.drop_parcel(&transit.parcel, transit.cause, reason);
+    fn drop_in_flight(&mut self, in_flight: &InFlightMessageOf<P>, reason: DropReason) -> Step {
+        let (from, to) = in_flight.message.ends();
+        let seq = self.kernel.drop_message(&in_flight.message, in_flight.cause, reason);
         self.step_at(seq, to.node(), StepKind::Dropped { from, to, reason })
     }
 
-    /// Whether a node handles an event at once.
+    /// Returns whether a node can handle an event immediately.
     #[inline]
     fn is_ready(&self, node: NodeId) -> bool {
         let state = &self.kernel.nodes[node.index()];
         !state.exiting && !state.paused && state.waiting.is_empty()
     }
 
-    /// Handles an event of a node, or lets it wait if the node is paused or still catching up.
+    /// Handles a node's event, or adds it to the backlog if the node is paused or still catching up.
     #[inline]
-    fn admit(&mut self, node: NodeId, job: JobOf<P>) -> Option<Step> {
+    fn admit(&mut self, node: NodeId, event: NodeEventOf<P>) -> Option<Step> {
         if self.is_ready(node) {
-            return self.handle(node, job);
+            return self.handle(node, event);
         }
         let state = &mut self.kernel.nodes[node.index()];
         if !state.exiting {
-            state.waiting.push_back(job);
+            state.waiting.push_back(event);
             self.kernel.exposure.add(FaultClass::Pause);
         }
         None
     }
 
-    /// Handles the first of the events that waited for a node, and comes back for the next.
+    /// Handles the first event in a node's backlog, and schedules the next.
     fn drain(&mut self, node: NodeId) -> Option<Step> {
         let state = &mut self.kernel.nodes[node.index()];
         if state.paused || state.exiting {
             return None;
         }
-        let job = state.waiting.pop_front()?;
+        let event = state.waiting.pop_front()?;
         if !state.waiting.is_empty() {
             self.kernel.schedule(self.kernel.now, Event::Drain { node });
         }
-        self.handle(node, job)
+        self.handle(node, event)
     }
 
     #[inline]
-    fn handle(&mut self, node: NodeId, job: JobOf<P>) -> Option<Step> {
-        match job {
-            Job::Parcel(transit) => Some(self.handle_parcel(transit)),
-            Job::Timer { generation } => self.handle_timer(node, generation),
-            Job::Synced { token, error, cause } => Some(self.handle_synced(node, token, error, cause)),
-            Job::Worked { token, cause } => Some(self.handle_worked(node, token, cause)),
+    fn handle(&mut self, node: NodeId, event: NodeEventOf<P>) -> Option<Step> {
+        match event {
+            NodeEvent::Message(in_flight) => Some(self.handle_message(in_flight)),
+            NodeEvent::Timer { generation } => self.handle_timer(node, generation),
+            NodeEvent::Synced { token, error, cause } => Some(self.handle_synced(node, token, error, cause)),
+            NodeEvent::Worked { token, cause } => Some(self.handle_worked(node, token, cause)),
         }
     }
 
     #[inline]
-    fn handle_parcel(&mut self, transit: TransitOf<P>) -> Step {
-        let Transit {
-            parcel,
+    fn handle_message(&mut self, in_flight: InFlightMessageOf<P>) -> Step {
+        let InFlightMessage {
+            message,
             cause,
             order,
-            mark,
-        } = transit;
-        let (from, to) = parcel.ends();
+            tag,
+        } = in_flight;
+        let (from, to) = message.ends();
         let kernel = &mut self.kernel;
-        kernel.network.delivered(from, to, order, mark, &mut kernel.exposure);
-        let (entry, kind) = match parcel {
-            Parcel::Message { .. } => (Entry::Deliver, "deliver"),
-            Parcel::Request { .. } => (Entry::Request, "request"),
-            Parcel::Response { .. } => (Entry::Response, "response"),
+        kernel.network.delivered(from, to, order, tag, &mut kernel.exposure);
+        let (entry, kind) = match message {
+            Message::Peer { .. } => (Entry::Deliver, "deliver"),
+            Message::Request { .. } => (Entry::Request, "request"),
+            Message::Response { .. } => (Entry::Response, "response"),
         };
         let mut stamp = kernel
             .digester
             .entry(entry, kernel.now.0, kernel.ticket, party(to), party(from));
-        match &parcel {
-            Parcel::Message { message, .. } => message.stamp(&mut stamp),
-            Parcel::Request { request, .. } => request.stamp(&mut stamp),
-            Parcel::Response { response, .. } => response.stamp(&mut stamp),
+        match &message {
+            Message::Peer { message, .. } => message.stamp(&mut stamp),
+            Message::Request { request, .. } => request.stamp(&mut stamp),
+            Message::Response { response, .. } => response.stamp(&mut stamp),
         }
-        let seq = self.begin(Some(to), kind, Some(cause), || parcel.fields().of_copy(mark.is_copy()));
-        match parcel {
-            Parcel::Message { from, to, message } => {
+        let seq = self.begin(Some(to), kind, Some(cause), || message.fields().of_copy(tag.is_copy()));
+        match message {
+            Message::Peer { from, to, message } => {
                 self.with_process(to, |process, ctx| process.on_message(from, message, ctx));
                 self.step_at(seq, Some(to), StepKind::Delivered { from })
             }
-            Parcel::Request { from, to, request } => {
+            Message::Request { from, to, request } => {
                 self.with_process(to, |process, ctx| process.on_request(from, request, ctx));
                 self.step_at(seq, Some(to), StepKind::Request { from })
             }
-            Parcel::Response { from, to, response } => {
+            Message::Response { from, to, response } => {
                 let ctx = &mut ClientContext::new(&mut self.kernel, to);
                 self.clients[to.index()].on_response(from, response, ctx);
                 self.step_at(seq, None, StepKind::Response { from, client: to })
@@ -373,7 +373,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let kernel = &mut self.kernel;
         kernel
             .digester
-            .entry(Entry::Timer, kernel.now.0, kernel.ticket, node.0, NOBODY);
+            .entry(Entry::Timer, kernel.now.0, kernel.ticket, node.0, NO_ENDPOINT);
         let local = kernel.local_now(node);
         let seq = self.begin(
             Some(node.into()),
@@ -390,7 +390,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (kernel.now.0, kernel.ticket);
         kernel
             .digester
-            .entry(Entry::Worked, now, ticket, node.0, NOBODY)
+            .entry(Entry::Worked, now, ticket, node.0, NO_ENDPOINT)
             .u64(token);
         let seq = self.begin(Some(node.into()), "worked", Some(cause), || json!({ "token": token }));
         self.with_process(node, |process, ctx| process.on_worked(token, ctx));
@@ -402,7 +402,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let kernel = &mut self.kernel;
         kernel
             .digester
-            .entry(Entry::ClientTimer, kernel.now.0, kernel.ticket, client.0, NOBODY);
+            .entry(Entry::ClientTimer, kernel.now.0, kernel.ticket, client.0, NO_ENDPOINT);
         let seq = self.begin(Some(client.into()), "timer", (cause > 0).then_some(cause), || ());
         self.clients[client.index()].on_timer(&mut ClientContext::new(&mut self.kernel, client));
         Some(self.step_at(seq, None, StepKind::ClientTimer { client }))
@@ -410,7 +410,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     // --- shared by events and faults ---
 
-    /// Numbers the event that is handled from now on, and records it.
+    /// Numbers and records an event, and makes it the current one.
     #[inline]
     fn begin<F: Serialize>(
         &mut self,
@@ -460,10 +460,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         self.kernel
             .digester
-            .entry(Entry::Boot, now, ticket, node.0, NOBODY)
+            .entry(Entry::Boot, now, ticket, node.0, NO_ENDPOINT)
             .u64(bytes);
         let seq = self.begin(Some(node.into()), kind, cause, || json!({ "bytes": bytes }));
-        // The disk is lent to the process while it boots from it; it may write to it only after that.
+        // The process borrows the image while it boots. Its writes reach the image only afterwards.
         let host = &mut self.hosts[node.index()];
         let image = self.kernel.nodes[node.index()].disk.take_image();
         let process = P::boot(

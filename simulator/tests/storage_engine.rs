@@ -1,10 +1,9 @@
-//! A small storage engine on several files, as real ones are built: a log in segments, and a snapshot that takes the
-//! place of the one before.
+//! A small but realistic multi-file storage engine, with a segmented log and a snapshot that is replaced by renaming.
 //!
-//! A client counts, and each number is acknowledged when its record is durable. Every few numbers the engine begins
-//! another segment, writes a snapshot beside the old one, syncs it, renames it, syncs that, and removes the segments
-//! for which it stands. Whatever crashes leave, no acknowledged number may be missing. Each [`Shortcut`] leaves out one
-//! of these steps; the sweep passes over the careful engine and finds each of the others.
+//! A client counts, and each number is acknowledged once its record is durable. Every few numbers the engine starts a
+//! new segment, writes a new snapshot, syncs it, renames it, syncs again, and removes the segments it covers. No crash
+//! may lose an acknowledged number. Each [`Shortcut`] omits one step; the sweep passes for the correct engine and
+//! catches every shortcut.
 
 use simulator::{
     Client, ClientContext, ClientId, Context, DiskImage, Duration, FaultAction, FileId, Latency, Never, NodeId,
@@ -14,9 +13,9 @@ use simulator::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shortcut {
     None,
-    /// The snapshot gets its name before its bytes are durable.
+    /// The snapshot is renamed before its contents are durable.
     RenamesUnsynced,
-    /// Old segments go when the snapshot is written, and not when it is in its place.
+    /// Old segments are removed when the snapshot is written, before it is in place.
     RemovesEarly,
     /// Numbers are acknowledged when they are written.
     AnswersUnsynced,
@@ -29,12 +28,12 @@ impl Payload for Number {}
 
 const SNAPSHOT: FileId = FileId(1);
 const DRAFT: FileId = FileId(2);
-/// The first segment of the log; those that follow have the numbers after it.
+/// The file ID of the first log segment. Later segments count up from it.
 const SEGMENTS: u16 = 10;
-/// A snapshot stands for at least so many numbers more than the one before.
+/// The minimum count of numbers between snapshots.
 const SNAPSHOT_EVERY: u64 = 5;
 
-/// What a sync is for; numbers from the log are their own tokens.
+/// Sync tokens for the snapshot steps. A log sync uses its number as the token.
 const DRAFTED: SyncToken = SyncToken(u64::MAX);
 const PLACED: SyncToken = SyncToken(u64::MAX - 1);
 
@@ -42,16 +41,16 @@ struct Engine {
     shortcut: Shortcut,
     last: u64,
     segment: u16,
-    /// The segment in which the last number stands.
+    /// The segment that holds the last number.
     holds: FileId,
-    /// Up to where the snapshot goes that is there, or is being made.
+    /// The last number covered by the current or in-progress snapshot.
     snapshot: u64,
     is_making: bool,
 }
 
 type Ctx<'a> = Context<'a, Engine>;
 
-/// A number with a checksum; nothing but what was written reads as one.
+/// Encodes a number with a checksum, so that only a complete record is valid.
 fn record(number: u64) -> [u8; 16] {
     let mut bytes = [0; 16];
     bytes[..8].copy_from_slice(&number.to_le_bytes());
@@ -132,8 +131,7 @@ impl Process for Engine {
             segment.write(end, &record(number));
             (self.last, self.holds) = (number, FileId(self.segment));
         }
-        // Of one that comes again the record may still be on its way to the disk. What an earlier life found there is
-        // durable.
+        // The record of a retried number may not be synced yet. Records recovered at boot are durable.
         let is_durable = !ctx.file(self.holds).exists();
         if is_durable || self.shortcut == Shortcut::AnswersUnsynced {
             ctx.respond(from, Number(self.last));
@@ -159,7 +157,7 @@ impl Process for Engine {
     }
 }
 
-/// Counts, and asks again where no answer comes.
+/// A client that counts, and retries on timeout.
 struct Counter {
     acknowledged: u64,
 }
@@ -185,7 +183,7 @@ impl Client for Counter {
     }
 }
 
-/// A run with some twenty crashes; whether a number was missing after one, and how many were counted.
+/// Runs with about twenty crashes. Returns whether a number was lost, and how many were counted.
 fn run(shortcut: Shortcut, seed: u64) -> (bool, u64) {
     let mut config = WorldConfig::new(seed);
     config.network.client_latency = Latency::fixed(Duration::from_micros(100));

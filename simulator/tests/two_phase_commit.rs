@@ -1,9 +1,9 @@
-//! Bringing a protocol of one's own: two-phase commit, nothing of Raft, under the same world and the same faults.
+//! An example of a custom protocol: two-phase commit, in the same world and under the same faults as Raft.
 //!
-//! Node 0 coordinates, the others take part. A transaction commits only when all have promised to, on disk; the
-//! coordinator's decision is durable before anybody hears of it, and one that it does not remember was aborted.
-//! [`Setup::hasty`] breaks exactly that: the decision is sent beside its own sync. The sweep passes over the correct
-//! protocol and finds the hasty one.
+//! Node 0 is the coordinator and the others are participants. A transaction commits only after all have durably
+//! promised to commit. The coordinator makes its decision durable before announcing it, and presumes that unknown
+//! transactions aborted. [`Setup::hasty`] breaks this by sending the decision while it is still syncing. The sweep
+//! passes for the correct protocol and catches the hasty one.
 
 use simulator::{
     Client, ClientContext, ClientId, Context, DiskImage, Duration, FaultAction, Latency, LocalTime, Never, NodeId,
@@ -18,7 +18,7 @@ enum Message {
     Prepare(Tx),
     Vote(Tx, bool),
     Decision(Tx, bool),
-    /// What became of it?
+    /// Asks for a transaction's outcome.
     Ask(Tx),
 }
 
@@ -87,7 +87,7 @@ struct Setup {
     hasty: bool,
 }
 
-/// A record of the log, which starts empty and is never cut short.
+/// A record of the log, which starts empty and is never truncated.
 #[derive(Clone, Copy)]
 enum Record {
     Promised,
@@ -100,20 +100,20 @@ struct Node {
     setup: Setup,
     /// One past the last record.
     end: u64,
-    /// What waits for a sync, by its token.
+    /// The messages waiting for a sync, by token.
     syncing: BTreeMap<u64, Message>,
-    /// Coordinator: votes for yes, and since when a transaction is undecided.
+    /// Coordinator: the yes votes and start time of each undecided transaction.
     pending: BTreeMap<Tx, (BTreeSet<NodeId>, LocalTime)>,
-    /// Participant: what it promised and does not know the outcome of.
+    /// Participant: the promised transactions whose outcome is unknown.
     in_doubt: BTreeSet<Tx>,
-    /// What is decided, and at participants done.
+    /// The decided transactions. A participant has also applied them.
     outcomes: BTreeMap<Tx, bool>,
 }
 
 type Ctx<'a> = Context<'a, Node>;
 
 impl Node {
-    /// Writes a record; the message is to be acted on when it is durable.
+    /// Writes a record, and handles `then` once it is durable.
     fn log(&mut self, record: Record, tx: Tx, then: Message, ctx: &mut Ctx<'_>) {
         let mut bytes = [record as u8 + 1, 0, 0, 0, 0];
         bytes[1..].copy_from_slice(&tx.to_le_bytes());
@@ -255,8 +255,8 @@ impl Process for Node {
     }
 }
 
-/// Runs one seed; the number of transactions that a participant carried out, or the one that two carried out
-/// differently.
+/// Runs one seed. Returns the number of transactions that a participant applied, or one on which two participants
+/// disagree.
 fn run(setup: Setup, seed: u64) -> Result<usize, Tx> {
     let mut config = WorldConfig::new(seed);
     config.network.latency = Latency::uniform(Duration::from_millis(1), Duration::from_millis(15));

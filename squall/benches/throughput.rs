@@ -1,22 +1,21 @@
-//! How much simulation and checking a CPU-second buys. `make bench` runs it; `cargo bench -p squall-cli -- QUICK` with
-//! any argument that is not a flag runs a tenth of each part.
+//! Measures simulation and checking throughput. Run it with `make bench`. Any non-flag argument, as in
+//! `cargo bench -p squall-cli -- QUICK`, runs a tenth of each part.
 //!
-//! Every figure is per second of CPU time of this process, so that a busy machine does not matter much. What is
-//! measured:
+//! All figures are per second of this process's CPU time, so load on the machine has little effect. The parts are:
 //!
-//! - *idle*: nothing but elections and heartbeats of `raft-core` in the simulator's world: simulated seconds. Election
-//!   timeouts of 150 to 300 ms, a heartbeat every 50 ms, latencies of 1 to 10 ms, writes durable at once, nothing
-//!   checked; the digest of the run is taken, as always.
-//! - *replication*: the same with 64 outstanding proposals of 64 bytes at the leader: messages delivered, and entries
-//!   committed. With up to 64 entries in a message, which is the default, and with one.
+//! - *idle*: simulated seconds of `raft-core` doing only elections and heartbeats. Election timeouts are 150 to 300 ms,
+//!   heartbeats 50 ms apart, latencies 1 to 10 ms, and writes durable immediately. Nothing is checked, but the run's
+//!   digest is computed as always.
+//! - *replication*: messages delivered and entries committed in the same setup, with 64 outstanding 64-byte proposals
+//!   at the leader. It runs with up to 64 entries per message (the default) and with one.
 //! - *checked*: whole runs of `storm` with five nodes and 30 s of faults, with every check of `squall run`.
-//! - *linearizability*: the histories of such runs, checked again and again: operations.
+//! - *linearizability*: operations checked, using the histories of those runs repeatedly.
 
-// A benchmark is about the time that passes, and divides.
+// Benchmarks measure real time and compute rates.
 #![allow(clippy::float_arithmetic, missing_docs)]
 
 use raft_core::{Config, DurableState, Input, NodeId, Outcome, Output, Raft, RequestId, Time};
-use raft_kv::Envelope;
+use raft_kv::RaftMessage;
 use simulator::{
     ClientId, Context, DiskImage, Duration, Latency, LocalTime, NetworkConfig, Never, Process, StepKind, SyncToken,
     World, WorldConfig,
@@ -25,10 +24,10 @@ use squall::run::{RunOptions, run};
 use squall::scenario::{self, Scenario};
 use std::sync::Arc;
 
-/// A core and nothing else: writes are durable at once, applying does nothing.
+/// A bare core: writes are durable immediately and applying is a no-op.
 struct Bare {
     raft: Raft,
-    /// How many proposals the leader keeps under way, and what they hold.
+    /// The number of proposals that the leader keeps in flight.
     outstanding: u64,
     payload: Arc<[u8]>,
     in_flight: u64,
@@ -46,7 +45,7 @@ type Ctx<'a> = Context<'a, Bare>;
 
 impl Process for Bare {
     type Config = BareConfig;
-    type Message = Envelope;
+    type Message = RaftMessage;
     type Request = Never;
     type Response = Never;
 
@@ -67,7 +66,7 @@ impl Process for Bare {
         }
     }
 
-    fn on_message(&mut self, _from: simulator::NodeId, message: Envelope, ctx: &mut Ctx<'_>) {
+    fn on_message(&mut self, _from: simulator::NodeId, message: RaftMessage, ctx: &mut Ctx<'_>) {
         self.input(Input::Message(message.0), ctx);
     }
 
@@ -118,7 +117,7 @@ impl Bare {
         ctx.set_timer(self.raft.next_deadline().map(|at| LocalTime(at.0)));
     }
 
-    /// Fills up the proposals under way; returns whether there were any to make.
+    /// Tops up the in-flight proposals. Returns whether it made any.
     fn propose(&mut self, now: Time) -> bool {
         let leads = self.raft.role() == raft_core::Role::Leader;
         let missing = if leads { self.outstanding - self.in_flight } else { 0 };
@@ -136,7 +135,7 @@ impl Bare {
     }
 
     fn send(message: raft_core::Message, ctx: &mut Ctx<'_>) {
-        ctx.send(simulator::NodeId(message.to.0 as u16), Envelope(message));
+        ctx.send(simulator::NodeId(message.to.0 as u16), RaftMessage(message));
     }
 }
 
@@ -167,7 +166,7 @@ fn cpu_time() -> u64 {
     time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
-/// The median over five repetitions of `amounts` per CPU-second.
+/// Returns the median rate per CPU-second of each count, over five repetitions.
 fn per_cpu_second<const N: usize>(mut repetition: impl FnMut() -> [u64; N]) -> [f64; N] {
     let mut rates: [Vec<f64>; N] = std::array::from_fn(|_| Vec::new());
     for _ in 0..5 {

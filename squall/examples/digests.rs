@@ -1,6 +1,6 @@
-//! The digests of a few seeds of every built-in scenario, as `tests/digests.txt` keeps them.
+//! Generates `tests/digests.txt`: the digests of a few seeds of every built-in scenario.
 //!
-//! After a change that is meant to change what runs do:
+//! Run this after an intentional change in behaviour:
 //!
 //! ```sh
 //! cargo run -p squall-cli --example digests > squall/tests/digests.txt
@@ -9,7 +9,7 @@
 use raft_kv::{builtin, find};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Builtin, Scenario, parse};
-use squall::sweep::{Group, Observer, Progress, Seeds, Sweep};
+use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress};
 use std::fmt::Write;
 use std::sync::atomic::AtomicBool;
 
@@ -43,7 +43,7 @@ fn of_scenarios(scenarios: &[Builtin]) -> String {
     text
 }
 
-/// One line for a thousand seeds of the swarm, shortened to six seconds of faults each: their digests folded into one.
+/// Returns one line with the combined digest of a thousand swarm seeds, each limited to six seconds of faults.
 pub fn thousand() -> String {
     let overrides = [("time.chaos".to_owned(), "6s".to_owned())];
     let swarm = find("swarm").expect("a built-in scenario");
@@ -51,7 +51,7 @@ pub fn thousand() -> String {
     format!("swarm 0..1000 {:#018x}\n", folded(&swarm, 1000, 2))
 }
 
-/// The digests of the first seeds of a scenario, folded in the order of the seeds, on so many threads.
+/// Folds the digests of a scenario's first `count` seeds in seed order, using `jobs` threads.
 pub fn folded(scenario: &Scenario, count: u64, jobs: usize) -> u64 {
     let sweep = Sweep {
         scenarios: std::slice::from_ref(scenario),
@@ -69,8 +69,8 @@ pub fn folded(scenario: &Scenario, count: u64, jobs: usize) -> u64 {
 
 struct Silent;
 
-impl Observer for Silent {
-    fn progress(&mut self, _: &Progress) {}
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
     fn found(&mut self, group: &Group) {
         eprintln!("seed {:?}: {}", group.seed, group.failure);
     }

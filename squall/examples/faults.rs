@@ -1,5 +1,5 @@
-//! The table of faults, as `squall/FAULTS.md` keeps it: what each class counts, what sets it off, which tests show it
-//! happen and not happen, and which scenarios fail when it never fires.
+//! Generates `squall/FAULTS.md`: what each fault class counts, what triggers it, which tests cover it when on and off,
+//! and which scenarios fail if it never fires.
 //!
 //! ```sh
 //! cargo run -p squall-cli --example faults > squall/FAULTS.md
@@ -12,7 +12,7 @@ use squall::scenario::{Scenario, parse};
 use squall::swarm::CLASSES;
 use std::fmt::Write;
 
-/// A test in `simulator/src/world/tests` that shows a class happen.
+/// Returns the name of a test in `simulator/src/world/tests` that demonstrates the class.
 pub const fn shown_by(class: FaultClass) -> &'static str {
     match class {
         FaultClass::Loss => "loss_loses",
@@ -64,20 +64,20 @@ pub const fn shown_by(class: FaultClass) -> &'static str {
     }
 }
 
-/// The tests that show that nothing of any class happens where all of them are off: of messages, and of disks.
+/// The tests showing that no message or disk fault occurs when all classes are off.
 pub const OFF: [&str; 2] = [
     "without_faults_nothing_is_exposed",
     "with_no_fault_of_disks_nothing_happens_to_them",
 ];
 
-/// The whole file.
+/// Renders the whole file.
 pub fn file() -> String {
     let scenarios: Vec<Scenario> = builtin()
         .iter()
         .map(|of| parse(of.name, of.text, &[], &raft_kv::known()).expect("a built-in scenario is valid"))
         .collect();
     let mut text = "# Faults\n\n\
-        What can be done to a cluster, class by class. `squall list faults` says the same. Each class counts its effects, not its\n\
+        The faults that can be injected, by class. `squall list faults` says the same. Each class counts its effects, not its\n\
         intentions. In brackets: the kind of value, and the default; every setting is described in full by `squall list settings`\n\
         and `squall schema scenario`.\n\n\
         A sweep of the scenarios in the last column fails when the class never fires in it (`[expect] fired`); `swarm` names all\n\
@@ -101,9 +101,9 @@ pub fn file() -> String {
     }
     let _ = write!(
         text,
-        "\nThat nothing of all this happens where it is off: `{}`, `{}`, and for the service `none_of_them_happens_where_it_is_off`.\n\n\
+        "\nTests that disabled faults never occur: `{}`, `{}`, and for the service `none_of_them_happens_where_it_is_off`.\n\n\
          ## What a swarm draws from\n\n\
-         Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws how hard it strikes.\n\n\
+         Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\n\
          | class | what it does |\n|---|---|\n",
         OFF[0], OFF[1]
     );

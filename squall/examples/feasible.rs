@@ -1,20 +1,19 @@
-//! Whether the harness itself raises alarms: random valid settings of the built-in scenarios, and random scenarios of
-//! faults, ten seeds each. No bug is planted, so whatever fails is looked at: a liveness alarm is run again with ten
-//! times the time, and one that is cured by it was no alarm but impatience.
+//! Checks the harness for false alarms, using random valid settings of the built-in scenarios and random fault
+//! scenarios, with ten seeds each. No bug is planted, so every failure is suspect. A liveness failure is rerun with ten
+//! times the time, and counts as a false alarm if it then passes.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example feasible -- SETTINGS FAULTS [FIRST]    # make feasible: 200 and 500, from 0 on
 //! ```
 //!
-//! Everything is a function of the numbers. Exits with 1 if there was a false alarm, a panic, another failure, or a run
-//! of more than a minute.
+//! The arguments determine all cases. Exits with 1 on a false alarm, a panic, any other failure, or a run longer than a
+//! minute.
 
 use raft_kv::builtin;
 use simulator::Stream;
 use squall::clock::Stopwatch;
-use squall::run::{RunOptions, RunReport};
+use squall::run::{RunOptions, RunReport, guarded};
 use squall::scenario::{Scenario, parse};
-use squall::sweep::attempt;
 use squall::verdict::FailureKind;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -31,7 +30,7 @@ struct Case {
     set: Vec<(String, String)>,
 }
 
-/// Words and numbers, drawn.
+/// Draws random words and numbers.
 struct Draws(Stream);
 
 impl Draws {
@@ -43,14 +42,14 @@ impl Draws {
         self.0.below(100) < percent
     }
 
-    /// Around `from` to `to`, each order of magnitude as likely.
+    /// Draws a roughly log-uniform number between `from` and `to`.
     fn octaves(&mut self, from: u64, to: u64) -> u64 {
         let octaves = (to / from.max(1)).max(1).ilog2() + 1;
         let low = from.max(1) << self.0.below(u64::from(octaves));
         self.0.range(low, low * 2).min(to)
     }
 
-    /// A duration in microseconds, or a range from it up.
+    /// Draws a duration in microseconds, or a range that starts at one.
     fn span(&mut self, from_us: u64, to_us: u64) -> String {
         let low = self.octaves(from_us, to_us);
         if self.is(50) {
@@ -107,7 +106,7 @@ fn settings(number: u64) -> Case {
     }
 }
 
-/// A random scenario of faults.
+/// Generates a random fault scenario.
 fn faults(number: u64) -> Case {
     let mut draws = Draws(Stream::new(number, "faults", 0));
     let mut text = "schema = \"squall-scenario/1\"\nname = \"random\"\n".to_owned();
@@ -280,7 +279,7 @@ impl Counts {
 
     fn run(&mut self, case: &Case, scenario: &Scenario, seed: u64) {
         let watch = Stopwatch::start();
-        let report = attempt(scenario, seed, RunOptions::default());
+        let report = guarded(scenario, seed, RunOptions::default());
         let took = watch.elapsed();
         self.runs += 1;
         self.slowest = self.slowest.max(took);
@@ -309,7 +308,7 @@ impl Counts {
             *self.others.entry(failure.signature).or_default() += 1;
             return said("failed", &report);
         }
-        let again = attempt(&patient(scenario), seed, RunOptions::default());
+        let again = guarded(&patient(scenario), seed, RunOptions::default());
         if again.failure.is_none() {
             self.false_alarms += 1;
             said("FALSE ALARM", &report);

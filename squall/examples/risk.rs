@@ -1,18 +1,16 @@
-//! Whether the forecast of a campaign holds: how many failures that nobody has seen as many runs again will show.
+//! Validates a campaign's forecast of how many new failures will appear if the number of runs is doubled.
 //!
-//! Each run has one of the planted bugs, a built-in scenario and a seed of its own, all drawn, so that there are many
-//! failures of very unlike frequencies, and somebody knows them all. The first half of each campaign makes the
-//! forecast, the second half is held against it.
+//! Each run draws a planted bug, a built-in scenario and a seed, which yields many known failures with very different
+//! frequencies. The first half of each campaign makes the forecast, and the second half is checked against it.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example risk -- CAMPAIGNS RUNS    # RUNS in each half; prints the table of docs/campaigns.md
 //! ```
 
 use simulator::Stream;
-use squall::campaign::risk::Seen;
-use squall::run::RunOptions;
+use squall::campaign::risk::Frequencies;
+use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
-use squall::sweep::attempt;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
@@ -28,7 +26,7 @@ fn half(draws: &mut Stream, scenarios: &[Scenario], runs: u64) -> Counts {
             bug: Some(bug),
             ..RunOptions::default()
         };
-        if let Some(failure) = attempt(scenario, draws.next_u64(), options).failure {
+        if let Some(failure) = guarded(scenario, draws.next_u64(), options).failure {
             *counts.entry(failure.signature).or_default() += 1;
         }
     }
@@ -54,7 +52,7 @@ fn main() -> ExitCode {
             .keys()
             .filter(|signature| !first.contains_key(*signature))
             .count() as u64;
-        let seen = Seen {
+        let seen = Frequencies {
             runs,
             counts: first.into_values().collect(),
         };

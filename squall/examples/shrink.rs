@@ -1,7 +1,7 @@
-//! How small the failures of planted bugs become, as the table of `squall/SHRINKING.md`.
+//! Generates the table in `squall/SHRINKING.md`, which shows how far the failures of planted bugs shrink.
 //!
-//! For each bug the first failure of a sweep over all built-in scenarios from seed 0 is shrunk on two threads. A bug
-//! that a sweep does not find within [`SEEDS`] seeds of each is told, and has no row.
+//! For each bug, this sweeps all built-in scenarios from seed 0 and shrinks the first failure on two threads. A bug
+//! that is not found within [`SEEDS`] seeds per scenario is reported and gets no row.
 //!
 //! ```sh
 //! cargo run --release -p squall-cli --example shrink -- 60          # all rows, at most 60 s each
@@ -12,15 +12,15 @@ use raft_kv::builtin;
 use squall::capsule::{Capsule, Size};
 use squall::scenario::{Scenario, parse};
 use squall::shrink::{Options, Shrunk, shrink};
-use squall::sweep::{Group, Observer, Progress, Seeds, Sweep, sweep};
+use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, sweep};
 use squall::system::PlantedBug;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// Seeds of each scenario in which a failure is looked for.
+/// The number of seeds per scenario to search for a failure.
 const SEEDS: u64 = 200;
 
-/// The bugs of the table: some of each part of the algorithm and of each kind of failure.
+/// The bugs in the table, covering each part of the algorithm and each kind of failure.
 const BUGS: [&str; 22] = [
     "L2", "E2", "R4", "M1", "S1", "D1", "R9", "E7", "L1", "R5", "R6", "S2", "S6", "X1", "M6", "E12", "R14", "E4", "L4",
     "R13", "X2", "D8",
@@ -28,8 +28,8 @@ const BUGS: [&str; 22] = [
 
 struct Silent;
 
-impl Observer for Silent {
-    fn progress(&mut self, _: &Progress) {}
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
     fn found(&mut self, _: &Group) {}
 }
 
@@ -95,7 +95,7 @@ fn found(scenarios: &[Scenario], bug: &'static PlantedBug) -> Option<Capsule> {
     capsule.map_err(|error| println!("| {} | {error} |", bug.id)).ok()
 }
 
-/// One row; gives ten times the factor by which the events have become fewer.
+/// Prints one row. Returns the reduction factor in events, multiplied by ten.
 fn row(bug: &PlantedBug, shrunk: &Shrunk) -> u64 {
     let Shrunk {
         before,

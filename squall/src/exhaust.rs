@@ -1,4 +1,4 @@
-//! `squall exhaust`: every run of a few nodes of `raft-core`, searched to the end.
+//! `squall exhaust`: an exhaustive search over the runs of a few `raft-core` nodes.
 
 use exhaust::{Bounds, Ending, Progress, Repeats, Search};
 use raft_kv::scope::{QUOTA_NAMES, Scope, sentence};
@@ -6,29 +6,31 @@ use serde_json::{Value, json};
 use squall::checker::properties::Violation;
 use squall::clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use squall::clock::Stopwatch;
-use squall::command::{self, BAD, GOOD, Outcome, OwnCommand, Surroundings, grouped, parse_size, parse_time, span};
+use squall::command::{
+    self, BAD, CommandContext, CommandOutcome, CustomCommand, GOOD, grouped, parse_size, parse_time, span,
+};
 use squall::system::PlantedBug;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-/// How many states are looked at, once something is found, for a shorter way to something.
+/// The maximum number of states to search for a shorter counterexample, once one has been found.
 const STATES_FOR_SHORTER: u64 = 1_000_000;
 
 /// The command for `squall::main_with`.
-pub const COMMAND: OwnCommand = OwnCommand { arguments, carry_out };
+pub const COMMAND: CustomCommand = CustomCommand { arguments, carry_out };
 
-const ABOUT: &str = "Search every run of a few nodes of raft-core to the end: none is wrong, or here is how";
+const ABOUT: &str = "Exhaustively search the runs of a few raft-core nodes for a property violation";
 
 const EXAMPLES: &str = "\
 Examples:
   squall exhaust                                   two nodes, two terms, one entry, one crash
   squall exhaust --nodes 3 --terms 1 --crashes 0   three nodes, and a million states
-  squall exhaust --bug D1                          the shortest way to what a planted bug breaks
-  squall exhaust --nodes 3 --time 10m              as far as ten minutes lead
+  squall exhaust --bug D1                          the shortest run that exposes a planted bug
+  squall exhaust --nodes 3 --time 10m              search for at most ten minutes
 
-Messages may get lost, come late, out of order and again, as often as they can: no flag bounds that, unless --duplicates does.
+Messages may be lost, delayed, reordered and duplicated without limit, unless --duplicates bounds duplication.
 
-Exit code 0 if no run within the bounds is wrong, 100 if one is, 98 if the search stopped before its end.";
+Exit code 0 if no run within the bounds violates a property, 100 if one does, 98 if the search stopped early.";
 
 fn arguments() -> Command {
     let number =
@@ -48,43 +50,24 @@ fn arguments() -> Command {
         number("nodes", "2", 1..=5, "Nodes, all of which vote"),
         number("terms", "2", 1..=100, "The highest term that a node enters"),
         number("entries", "1", 0..=100, "Entries that clients propose"),
-        number(
-            "crashes",
-            "1",
-            0..=100,
-            "Crashes, each with a start from what the disk has",
-        ),
-        number(
-            "writes",
-            "2",
-            1..=100,
-            "Writes that a node may have under way before its disk does one",
-        ),
+        number("crashes", "1", 0..=100, "Crashes, each followed by a restart from disk"),
+        number("writes", "2", 1..=100, "Writes that a node may have in flight at once"),
         number(
             "heartbeats",
             "0",
             0..=100,
-            "Heartbeat intervals of leaders, beside what a new leader sends",
+            "Heartbeat intervals, not counting the heartbeats sent on election",
         ),
-        number("reads", "0", 0..=100, "Reads that clients ask leaders for"),
-        number("transfers", "0", 0..=100, "Orders to a leader to hand over"),
-        unset(
-            "duplicates",
-            "N",
-            "How often a message arrives again; any number of times if not given",
-        )
-        .value_parser(value_parser!(u8)),
-        unset(
-            "snapshots",
-            "N",
-            "Take a snapshot after so many entries, and compact the log",
-        )
-        .value_parser(value_parser!(u8).range(1..)),
+        number("reads", "0", 0..=100, "Reads that clients send to leaders"),
+        number("transfers", "0", 0..=100, "Leadership transfer requests"),
+        unset("duplicates", "N", "Duplicate deliveries per run; unlimited by default").value_parser(value_parser!(u8)),
+        unset("snapshots", "N", "Take a snapshot every N entries, and compact the log")
+            .value_parser(value_parser!(u8).range(1..)),
         flag("pre-vote", "Ask for pre-votes before elections"),
-        flag("check-quorum", "Ignore candidates while a leader is heard"),
-        unset("depth", "N", "The most steps of a run").value_parser(value_parser!(u32)),
+        flag("check-quorum", "Ignore candidates while a leader is active"),
+        unset("depth", "N", "The maximum number of steps in a run").value_parser(value_parser!(u32)),
         unset("time", "TIME", "Stop after this time").value_parser(parse_time),
-        unset("memory", "SIZE", "Stop when the process has so much memory")
+        unset("memory", "SIZE", "Stop when the process uses this much memory")
             .default_value("4GiB")
             .value_parser(parse_size),
         unset(
@@ -101,11 +84,11 @@ fn parse_bug(name: &str) -> Result<&'static PlantedBug, String> {
     if Scope::has(bug) {
         Ok(bug)
     } else {
-        Err("this one is in the service around the core, which is not searched; use `squall run --bug`".to_owned())
+        Err("this bug is in the service around the core, which is not searched; use `squall run --bug`".to_owned())
     }
 }
 
-fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome {
+fn carry_out(arguments: &ArgMatches, context: &CommandContext<'_>) -> CommandOutcome {
     let scope = scope(arguments);
     let bounds = Bounds {
         quotas: scope.quotas(),
@@ -120,17 +103,17 @@ fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome
         arguments.get_one::<u64>("memory"),
     );
     let watch = Stopwatch::start();
-    let mut told = Duration::ZERO;
+    let mut last_notice = Duration::ZERO;
     let mut stopped_by = "--depth";
-    let mut goes_on = |progress: &Progress| {
+    let mut keep_going = |progress: &Progress| {
         let elapsed = watch.elapsed();
-        if elapsed > told + Duration::from_secs(10) {
-            told = elapsed;
+        if elapsed > last_notice + Duration::from_secs(10) {
+            last_notice = elapsed;
             let (states, depth) = (grouped(progress.states), progress.depth);
-            surroundings.notice(&format_args!("{states} states, runs of {depth} steps"));
+            context.notice(&format_args!("{states} states, runs of {depth} steps"));
         }
         let reasons = [
-            (surroundings.is_interrupted(), "a signal"),
+            (context.is_interrupted(), "a signal"),
             (time.is_some_and(|time| elapsed >= *time), "--time"),
             (memory.is_some_and(|most| memory_used() >= Some(*most)), "--memory"),
         ];
@@ -139,9 +122,9 @@ fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome
         reason.is_none()
     };
     let mut search = Search::new(&scope, bounds);
-    let mut ending = search.run(&mut goes_on);
+    let mut ending = search.run(&mut keep_going);
     let mut path: Vec<String> = search.path().iter().map(sentence).collect();
-    let progress = search.told();
+    let progress = search.progress();
     drop(search);
     let mut is_shortest = false;
     if matches!(ending, Ending::Violated(_)) {
@@ -151,9 +134,9 @@ fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome
             ..bounds
         };
         let mut search = Search::new(&scope, shorter);
-        let found = search.run(|progress| progress.states < STATES_FOR_SHORTER && goes_on(progress));
+        let found = search.run(|progress| progress.states < STATES_FOR_SHORTER && keep_going(progress));
         is_shortest = match &found {
-            Ending::Stopped { .. } => Some(search.told().depth) == shorter.depth,
+            Ending::Stopped { .. } => Some(search.progress().depth) == shorter.depth,
             Ending::Complete | Ending::Violated(_) => true,
         };
         if matches!(found, Ending::Violated(_)) {
@@ -161,7 +144,7 @@ fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome
             ending = found;
         }
     }
-    let result = Told {
+    let result = SearchReport {
         scope,
         bounds,
         progress,
@@ -170,10 +153,10 @@ fn carry_out(arguments: &ArgMatches, surroundings: &Surroundings<'_>) -> Outcome
         wall: watch.elapsed(),
         cpu: watch.cpu(),
         stopped_by,
-        is_interrupted: surroundings.is_interrupted(),
+        is_interrupted: context.is_interrupted(),
         ending,
     };
-    Outcome {
+    CommandOutcome {
         ending: result.ended(),
         json: result.json(),
         text: result.text(),
@@ -198,7 +181,7 @@ fn scope(arguments: &ArgMatches) -> Scope {
     }
 }
 
-/// The memory of this process in bytes, where the system tells.
+/// Returns the resident memory of this process in bytes, if the operating system reports it.
 fn memory_used() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
@@ -206,13 +189,13 @@ fn memory_used() -> Option<u64> {
     Some(kib * 1024)
 }
 
-/// What is told of a search.
-struct Told {
+/// The result of a search, ready to be printed.
+struct SearchReport {
     scope: Scope,
     bounds: Bounds,
     progress: Progress,
     path: Vec<String>,
-    /// No shorter run breaks anything.
+    /// Whether no shorter run violates a property.
     is_shortest: bool,
     wall: Duration,
     cpu: Option<Duration>,
@@ -221,7 +204,7 @@ struct Told {
     ending: Ending<Box<Violation>>,
 }
 
-impl Told {
+impl SearchReport {
     fn ended(&self) -> command::Ending {
         match self.ending {
             Ending::Complete => command::Ending::Passed,
@@ -231,14 +214,14 @@ impl Told {
         }
     }
 
-    /// What a run may have, in words.
+    /// Describes the bounds of the search.
     fn within(&self) -> String {
         let Scope { nodes, terms, .. } = self.scope;
         let mut parts = vec![counted(nodes as u64, "nodes"), counted(terms, "terms")];
         let quotas = QUOTA_NAMES.iter().zip(self.bounds.quotas).filter(|(_, most)| *most > 0);
         parts.extend(quotas.map(|(what, most)| counted(most.into(), what)));
         parts.push(format!(
-            "{} under way at a node",
+            "{} in flight per node",
             counted(self.scope.writes as u64, "writes")
         ));
         if let Some(depth) = self.bounds.depth {
@@ -266,7 +249,7 @@ impl Told {
         parts.join(", ")
     }
 
-    /// What the bounds kept out.
+    /// Returns the number of steps that each bound pruned.
     fn kept_out(&self) -> Vec<(&'static str, u64)> {
         let beyond = ("terms or writes", self.progress.beyond);
         let over_quota = QUOTA_NAMES.into_iter().zip(self.progress.over_quota);
@@ -338,7 +321,7 @@ impl Told {
             let _ = writeln!(text, "\n{}\n", violation.message);
         }
         let _ = writeln!(text, "within    {}", self.within());
-        // What a run may not have at all needs no count.
+        // Omit the counts for quotas of zero.
         let may_be = |(what, _): &(&str, u64)| {
             let most = QUOTA_NAMES
                 .iter()
@@ -351,11 +334,11 @@ impl Told {
             .map(|(what, times)| format!("{} by {what}", grouped(times)))
             .collect();
         if !kept_out.is_empty() {
-            let _ = writeln!(text, "kept out  steps: {}", kept_out.join(", "));
+            let _ = writeln!(text, "pruned    steps: {}", kept_out.join(", "));
         }
         let _ = writeln!(text, "searched  {states} states in {}", span(self.wall.as_nanos()));
         if let (Some(bug), false) = (self.scope.bug, matches!(self.ending, Ending::Violated(_))) {
-            let _ = writeln!(text, "planted   {} shows by: {}", bug.id, bug.exposed_by);
+            let _ = writeln!(text, "planted   {} is exposed by: {}", bug.id, bug.exposed_by);
         }
         let _ = match &self.ending {
             Ending::Complete => writeln!(
@@ -376,7 +359,7 @@ impl Told {
             ),
             Ending::Stopped { frontier } => writeln!(
                 text,
-                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: nothing is wrong with {states} states, up to {depth} steps away; more lie beyond {} of them",
+                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: no violation in {states} states, up to {depth} steps away; more lie beyond {} of them",
                 self.stopped_by,
                 grouped(*frontier)
             ),

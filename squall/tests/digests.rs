@@ -1,4 +1,4 @@
-//! Every seed is the same run as ever: the digests of a few seeds of each built-in scenario, against a kept list.
+//! Checks that seeds still produce the same runs, by comparing a few digests per built-in scenario with a stored list.
 
 #[path = "../examples/digests.rs"]
 #[expect(dead_code, reason = "the example's `main` writes the list")]
@@ -15,7 +15,7 @@ fn the_seeds_are_the_runs_that_they_were() {
         .collect();
     assert!(
         now == kept,
-        "{} of {} runs are other runs than before, for example\n  {}\nIf that is meant, write the list anew:\n  \
+        "{} of {} runs have changed, for example\n  {}\nIf that is intended, regenerate the list:\n  \
          cargo run -p squall-cli --example digests > squall/tests/digests.txt",
         changed.len(),
         now.lines().count(),

@@ -1,11 +1,11 @@
-//! What a run takes of memory: on Linux, which tells the peak of a process.
+//! Tests a run's memory use on Linux, which reports a process's peak.
 #![cfg(target_os = "linux")]
 
 use raft_kv::find;
 use squall::run::{RunOptions, run};
 use squall::scenario::parse;
 
-/// The most resident memory that this process ever had, in KiB.
+/// Returns this process's peak resident memory, in KiB.
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();

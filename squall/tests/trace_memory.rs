@@ -1,12 +1,11 @@
-//! What a trace takes of memory, counted by the allocator: nothing that grows with it, neither written nor read.
+//! Uses allocator counts to check that writing or reading a trace takes memory independent of its length.
 
 use raft_kv::find;
 use simulator::trace::format::{self, Reader, Trace, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceEvent, TraceSink};
 use squall::explain::{Question, explain};
-use squall::run::RunOptions;
+use squall::run::{RunOptions, guarded_with_sink};
 use squall::scenario::{Scenario, parse};
-use squall::sweep::attempt_recorded;
 use squall::timeline::Timeline;
 use squall::view::{SIZE_MAX, page};
 use std::collections::BTreeMap;
@@ -16,12 +15,12 @@ use std::sync::{Arc, Mutex};
 
 const MIB: u64 = 1 << 20;
 
-/// The most bytes that were taken from the allocator at one time while `code` ran.
+/// Returns the peak number of bytes allocated while `code` ran.
 fn peak(code: impl FnOnce()) -> u64 {
     allocation_counter::measure(code).bytes_max
 }
 
-/// Counts what it is told and forgets it.
+/// A sink that counts events and discards them.
 struct Counting(Arc<AtomicU64>);
 
 impl TraceSink for Counting {
@@ -46,7 +45,7 @@ fn storm() -> Scenario {
 fn a_trace_that_goes_to_a_sink_takes_no_memory_however_long_it_is() {
     let scenario = storm();
     let run = |sink| {
-        let report = attempt_recorded(&scenario, 7, RunOptions::default(), sink);
+        let report = guarded_with_sink(&scenario, 7, RunOptions::default(), sink);
         assert_eq!(report.failure, None);
     };
     let plain = peak(|| run(None));
@@ -60,7 +59,7 @@ fn a_trace_that_goes_to_a_sink_takes_no_memory_however_long_it_is() {
     );
 }
 
-/// A trace of so many events, made while it is read.
+/// A trace of a given length that is generated as it is read.
 struct Endless {
     line: Vec<u8>,
     read: usize,
@@ -140,7 +139,7 @@ impl TraceSink for First {
     }
 }
 
-/// Of so many events a sweep makes a story and a page by itself.
+/// The maximum number of events for which a sweep automatically produces a story and a page.
 const SHOWN_UNASKED: usize = 50_000;
 
 #[test]
@@ -148,7 +147,7 @@ fn what_a_sweep_shows_of_a_failure_unasked_is_made_in_64_mib() {
     let held = Arc::new(Mutex::new(Vec::new()));
     let mut shown = 0;
     let taken = peak(|| {
-        attempt_recorded(
+        guarded_with_sink(
             &storm(),
             7,
             RunOptions::default(),

@@ -1,18 +1,18 @@
-//! What is said of a run is what there was.
+//! Checks that reports about a run match what really happened.
 //!
-//! A probe looks at the live world after each step: what each node is, holds and acts under, who is down, paused and
-//! cut off. What the page, `explain` and the exports read from the trace is held against that, step by step: it is told
-//! by other code than it is checked by.
+//! A probe inspects the live world after each step: every node's role, log and configuration, and which nodes are down,
+//! paused or cut off. The page, `explain` and the exports derive the same facts from the trace, through independent
+//! code, and are checked against the probe step by step.
 //!
-//! The slices here run with every `cargo test`; `make truth` runs one hundred seeds of every scenario and a failure of
-//! every planted bug.
+//! A small sample runs with every `cargo test`. `make truth` runs one hundred seeds of every scenario and one failure
+//! of every planted bug.
 
 #[path = "truth/held.rs"]
 mod held;
 #[path = "truth/said.rs"]
 mod said;
 
-use held::looked_at;
+use held::run_with_probe;
 use squall::run::RunReport;
 use squall::scenario::{self, Scenario};
 use squall::system::PlantedBug;
@@ -30,19 +30,19 @@ struct Subject {
     scenario: String,
     seed: u64,
     bug: Option<&'static PlantedBug>,
-    /// Whether the page and the exports are made of it, which takes its time.
+    /// Whether to check the page and the exports too, which is slow.
     thorough: bool,
 }
 
-/// What is wrong with what is said of a run; nothing if all is right.
+/// Runs the subject and returns its report and any discrepancies.
 fn checked(subject: &Subject) -> (RunReport, Vec<String>) {
     let scenario = builtin(&subject.scenario);
-    let (report, seen) = looked_at(&scenario, subject.seed, subject.bug);
+    let (report, seen) = run_with_probe(&scenario, subject.seed, subject.bug);
     let wrong = said::wrong(&report, &seen, &subject.scenario, subject.thorough);
     (report, wrong)
 }
 
-/// Checks all, on as many threads as there are processors; gives how many failed, and every wrong word.
+/// Checks all subjects with one thread per CPU. Returns the number of failing runs and all discrepancies.
 #[expect(
     clippy::disallowed_methods,
     reason = "each run has its own world; only the runs are dealt out to threads"
@@ -56,7 +56,7 @@ fn all_of(subjects: &[Subject], jobs: usize) -> (usize, Vec<String>) {
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     let Some(subject) = subjects.get(number) else { break };
-                    // Whoever waits for hours, or has to stop, knows what has been checked.
+                    // Report progress, since this can take hours or be interrupted.
                     if number > 0 && number % 100 == 0 {
                         println!("{number} of {} runs were begun", subjects.len());
                     }
@@ -102,8 +102,7 @@ fn assert_true(wrong: &[String]) {
 
 #[test]
 fn what_is_said_of_passing_runs_is_true() {
-    // Each of these has something that others have not: crashes of disks, members that change, snapshots, leases, slow
-    // state machines.
+    // Each scenario adds something: disk crashes, membership changes, snapshots, leases or slow state machines.
     let names = [
         "storm",
         "membership-churn",
@@ -133,7 +132,7 @@ fn no_divergence_is_shown_of_the_storms_that_were_said_to_have_one() {
     }
 }
 
-/// Failures of planted bugs that are soon found: scenario, seed, bug.
+/// Quickly reproduced failures of planted bugs, as (scenario, seed, bug).
 #[cfg_attr(not(feature = "bugs"), expect(dead_code, reason = "only planted bugs fail"))]
 const FOUND: [(&str, u64, &str); 5] = [
     ("leader-isolation", 1, "L2"),
@@ -169,7 +168,7 @@ fn setting(name: &str, default: u64) -> u64 {
         .unwrap_or(default)
 }
 
-/// One hundred seeds of every scenario; `TRUTH_FIRST`, `TRUTH_SEEDS` and `TRUTH_JOBS` say otherwise.
+/// Runs one hundred seeds of every scenario. `TRUTH_FIRST`, `TRUTH_SEEDS` and `TRUTH_JOBS` override the defaults.
 #[test]
 #[ignore = "takes an hour or so: make truth"]
 fn what_is_said_of_one_hundred_seeds_of_every_scenario_is_true() {

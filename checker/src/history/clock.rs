@@ -1,11 +1,11 @@
-//! What the times of a history count, for those who read them.
+//! The unit of a history's timestamps, and how to format them.
 //!
-//! Owns how a time looks in words. No verdict depends on it: for the checker times are numbers in one order.
+//! No verdict depends on the unit: the checker only compares timestamps.
 
-/// What one step of a history's clock is.
+/// The duration of one tick of a history's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Clock {
-    /// A step of its own: events are counted, or nobody knows.
+    /// A logical tick: timestamps count events, or the unit is unknown.
     #[default]
     Counter,
     /// A nanosecond.
@@ -16,16 +16,16 @@ pub enum Clock {
     Milliseconds,
 }
 
-/// From this time on, a clock that is not known otherwise is taken to count nanoseconds: it is a millisecond.
+/// A clock of unknown unit that reaches this value (one millisecond) is assumed to count nanoseconds.
 const NANOSECONDS_FROM: u64 = 1_000_000;
 /// The years 2014 to 2036, in milliseconds since 1970.
 const EPOCH_MILLISECONDS: std::ops::Range<u64> = 1_400_000_000_000..2_100_000_000_000;
-/// In milliseconds; as nanoseconds a tenth of a second, in which nobody records a history.
+/// About a day in milliseconds. In nanoseconds it would be a tenth of a second, too short for a real history.
 const DAY_OR_SO: u64 = 100_000_000;
 
 impl Clock {
-    /// What the times from `earliest` to `latest` probably count: nanoseconds, unless they are so small that they count
-    /// events, or are milliseconds since 1970 of our days, all within a day or so.
+    /// Guesses the unit of timestamps that range from `earliest` to `latest`. The guess is nanoseconds, unless they are
+    /// small enough to be event counts or look like recent Unix milliseconds spanning at most about a day.
     pub fn guess(earliest: u64, latest: u64) -> Self {
         if EPOCH_MILLISECONDS.contains(&earliest) && latest - earliest < DAY_OR_SO {
             Clock::Milliseconds
@@ -41,7 +41,7 @@ impl Clock {
         self != Clock::Counter
     }
 
-    /// A time as a number: of seconds where the clock is known, to the last digit.
+    /// Formats a time without its unit: in seconds at full precision if the clock is known.
     pub fn number(self, time: u64) -> String {
         let digits = match self {
             Clock::Counter => return time.to_string(),
@@ -56,12 +56,12 @@ impl Clock {
         format!("{}{point}{fraction}", time / one)
     }
 
-    /// The same with its unit: `1.5 s`.
+    /// Formats a time with its unit: `1.5 s`.
     pub fn time(self, time: u64) -> String {
         self.number(time) + self.unit()
     }
 
-    /// From one time to another, or without an end: `[1.5, 2] s`.
+    /// Formats an interval, which may be open-ended: `[1.5, 2] s`.
     pub fn interval(self, from: u64, to: Option<u64>) -> String {
         let from = self.number(from);
         match to {

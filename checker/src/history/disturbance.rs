@@ -1,34 +1,35 @@
-//! What was done to the system while clients used it, as far as a recorder told: the faults of Jepsen's nemesis.
+//! Faults recorded in a history, such as those of Jepsen's nemesis.
 //!
-//! Owns when each fault began and ended. No verdict depends on it; it stands beside the operations in a refusal.
+//! Tracks when each fault began and ended. Faults never affect a verdict; a refusal shows them next to the operations.
 
 use std::fmt;
 
-/// Most disturbances that a history keeps; later ones are left out.
+/// The maximum number of disturbances in a history. Later ones are dropped.
 pub const DISTURBANCES_MAX: usize = 10_000;
 
-/// Most characters of a name that are kept.
+/// Names are truncated to this many characters.
 const NAME_CHARS_MAX: usize = 60;
 
-/// A fault, on the clock of the history.
+/// A fault, timed by the history's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disturbance {
-    /// What it was, in the words of the recorder: `start-partition`.
+    /// The recorder's name for the fault, such as `start-partition`.
     pub name: String,
-    /// When it began.
+    /// The time at which the fault began.
     pub from: u64,
-    /// When it ended; `None` when nobody said. The same as `from` for what is over at once, or of unknown nature.
+    /// The time at which the fault ended, if recorded. Equals `from` for instantaneous faults and those of unknown
+    /// kind.
     pub until: Option<u64>,
 }
 
 impl Disturbance {
-    /// Whether it goes on at some moment of `from..=until`.
+    /// Returns whether the fault is active at any time in `from..=until`.
     pub fn touches(&self, from: u64, until: u64) -> bool {
         self.from <= until && self.until.is_none_or(|end| end >= from)
     }
 }
 
-/// As `start-partition [12, 40]`; without an end, `start-partition [12, …`.
+/// Formats as `start-partition [12, 40]`, or `start-partition [12, …` if the fault has no end.
 impl fmt::Display for Disturbance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.until {
@@ -38,8 +39,8 @@ impl fmt::Display for Disturbance {
     }
 }
 
-/// Adds an event `name` at `time` to `disturbances`: `start…` begins what `stop…` ends. A recorder that writes each
-/// event down as it begins and once more as it is done means one.
+/// Records the event `name` at `time`. A `start…` event begins a fault and the matching `stop…` ends it. An event that
+/// is logged twice, on invocation and on completion, counts once.
 pub(super) fn add(disturbances: &mut Vec<Disturbance>, name: &str, time: u64) {
     let name: String = name.chars().take(NAME_CHARS_MAX).collect();
     let is_start = name.starts_with("start");

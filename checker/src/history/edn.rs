@@ -1,10 +1,9 @@
-//! A reader of EDN, as Clojure prints it: nil, booleans, integers, strings, keywords, vectors, lists, sets and maps,
-//! with comments and commas as space. A record (`#jepsen.history.Op{…}`) is the map that it is, a tagged list that
-//! stands for a set is one, and what has metadata is read without. Other forms (floats, ratios, integers beyond 64
-//! bits, characters, regexes, vars, symbolic and tagged values, symbols) are kept as [`Form::Other`], so that a history
-//! may carry them in fields that nobody looks at.
+//! A parser for EDN as Clojure prints it: nil, booleans, integers, strings, keywords, vectors, lists, sets and maps.
+//! Comments and commas are whitespace. A record (`#jepsen.history.Op{…}`) is read as a map, a list tagged as a set is
+//! read as a set, and metadata is dropped. Other forms (floats, ratios, integers beyond 64 bits, characters, regexes,
+//! vars, symbolic and tagged values, symbols) become [`Form::Other`], so a history may have them in ignored fields.
 //!
-//! Owns the syntax alone; what the maps of a Jepsen history mean is in [`jepsen`](super::jepsen).
+//! This module handles only syntax. [`jepsen`](super::jepsen) interprets the maps of a Jepsen history.
 
 use std::borrow::Cow;
 
@@ -13,7 +12,7 @@ use super::{HistoryError, Place};
 
 pub use super::stream::FORM_BYTES_MAX;
 
-/// Deepest nesting of one form.
+/// The maximum nesting depth of a form.
 pub const DEPTH_MAX: usize = 64;
 
 /// One EDN value.
@@ -25,17 +24,17 @@ pub enum Form<'t> {
     Boolean(bool),
     /// A 64-bit integer.
     Integer(i64),
-    /// A string, its escapes undone.
+    /// An unescaped string.
     Text(Cow<'t, str>),
     /// A keyword, without its colon.
     Keyword(&'t str),
     /// A vector or a list.
     Sequence(Vec<Form<'t>>),
-    /// A set, in the order of the file.
+    /// A set, in file order.
     Set(Vec<Form<'t>>),
-    /// A map, in the order of the file.
+    /// A map, in file order.
     Map(Vec<(Form<'t>, Form<'t>)>),
-    /// Anything else, as it stands; a number as others that equal it.
+    /// Any other form, verbatim. Numbers are normalized so that equal numbers have the same text.
     Other(Cow<'t, str>),
 }
 
@@ -44,12 +43,12 @@ pub enum Form<'t> {
 pub struct Reader<'t> {
     text: &'t str,
     at: usize,
-    /// Where `text` begins.
+    /// The position of `text` in the file.
     start: Place,
 }
 
 impl<'t> Reader<'t> {
-    /// A reader of `text`, which begins at `start` of a file; a byte order mark at its beginning is skipped.
+    /// Creates a reader for `text`, which begins at `start` in its file. Skips a leading byte order mark.
     ///
     /// # Errors
     ///
@@ -69,32 +68,31 @@ impl<'t> Reader<'t> {
         })
     }
 
-    /// Goes on at this byte of the text.
+    /// Moves to byte offset `at`.
     pub(super) fn skip_to(&mut self, at: usize) {
         self.at = at;
     }
 
-    /// Whether nothing of the text is left.
     pub(super) fn is_at_end(&self) -> bool {
         self.at == self.text.len()
     }
 
-    /// All of the text.
+    /// Returns the whole text, including the part already read.
     pub(super) fn text(&self) -> &'t str {
         self.text
     }
 
-    /// Byte of the next form, once space was skipped.
+    /// Returns the current byte offset, which is that of the next form once whitespace has been skipped.
     pub fn offset(&self) -> usize {
         self.at
     }
 
-    /// The place of a byte offset.
+    /// Converts a byte offset to a position in the file.
     pub fn place(&self, offset: usize) -> Place {
         place_after(self.start, &self.text.as_bytes()[..offset])
     }
 
-    /// An error at a byte offset.
+    /// Creates a syntax error at a byte offset.
     pub(super) fn syntax(&self, offset: usize, what: impl Into<String>) -> HistoryError {
         HistoryError::Syntax {
             place: self.place(offset),
@@ -109,7 +107,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// The first character of the next form, after space, commas, comments and discarded forms; `None` at the end.
+    /// Skips whitespace, commas, comments and discarded forms, and returns the next character, or `None` at the end.
     ///
     /// # Errors
     ///
@@ -137,11 +135,11 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// Takes `expected` if it is next.
+    /// Consumes `expected` if it is the next character, and returns whether it was.
     ///
     /// # Errors
     ///
-    /// As [`peek`](Self::peek).
+    /// See [`peek`](Self::peek).
     pub fn take(&mut self, expected: char) -> Result<bool, HistoryError> {
         let is_next = self.peek()? == Some(expected);
         if is_next {
@@ -154,7 +152,7 @@ impl<'t> Reader<'t> {
     ///
     /// # Errors
     ///
-    /// When there is none, it is malformed, or nested deeper than [`DEPTH_MAX`].
+    /// When the form is missing, malformed, or nested deeper than [`DEPTH_MAX`].
     pub fn read(&mut self) -> Result<Form<'t>, HistoryError> {
         self.form(0)
     }
@@ -163,7 +161,7 @@ impl<'t> Reader<'t> {
         if depth > DEPTH_MAX {
             return Err(self.syntax(
                 self.at,
-                format!("forms are nested deeper than {DEPTH_MAX}; this is no history"),
+                format!("forms are nested deeper than {DEPTH_MAX}; this is not a history"),
             ));
         }
         let Some(first) = self.peek_at(depth)? else {
@@ -176,7 +174,7 @@ impl<'t> Reader<'t> {
             '"' => self.string(),
             ']' | ')' | '}' => Err(self.syntax(
                 self.at,
-                format!("`{first}` closes nothing that is open here; check the brackets"),
+                format!("`{first}` has no matching opening bracket; check the brackets"),
             )),
             '#' => self.dispatch(depth),
             '\\' => self.character(),
@@ -226,20 +224,20 @@ impl<'t> Reader<'t> {
         Ok(Form::Map(entries))
     }
 
-    /// `#{…}`, `#tag form` and the like.
+    /// Reads a form that starts with `#`, such as `#{…}` or `#tag form`.
     fn dispatch(&mut self, depth: usize) -> Result<Form<'t>, HistoryError> {
         let start = self.at;
         self.at += 1;
         match self.text[self.at..].chars().next() {
             Some('{') => return Ok(Form::Set(self.sequence('}', depth)?)),
-            // A symbolic value, `##Inf` or `##NaN`, and a var: `#'jepsen.core/run!`.
+            // A symbolic value (`##Inf`, `##NaN`) or a var (`#'jepsen.core/run!`).
             Some('#' | '\'') => {
                 self.at += 1;
                 self.token()?;
             }
-            // A regex: a backslash stands for itself and what follows.
+            // A regex, whose escapes are kept verbatim.
             Some('"') => self.regex()?,
-            // Metadata, as it was written of old.
+            // The legacy syntax for metadata.
             Some('^') => {
                 self.at += 1;
                 self.form(depth + 1)?;
@@ -252,9 +250,9 @@ impl<'t> Reader<'t> {
                 match self.form(depth + 1)? {
                     Form::Map(entries) if tag.contains('.') => return Ok(Form::Map(entries)),
                     Form::Sequence(items) | Form::Set(items) if is_set(tag) => return Ok(Form::Set(items)),
-                    // A key with its value, as `jepsen.independent` writes them.
+                    // A key-value pair from `jepsen.independent`.
                     Form::Sequence(items) if is_pair(tag) => return Ok(Form::Sequence(items)),
-                    // A map in the order of its entries, each `[key value]`.
+                    // An ordered map, written as `[key value]` entries.
                     Form::Sequence(entries) if tag.ends_with("/map") => match entries_of(entries) {
                         Ok(map) => return Ok(Form::Map(map)),
                         Err(entries) => return Ok(Form::Sequence(entries)),
@@ -319,7 +317,7 @@ impl<'t> Reader<'t> {
                         Some((_, other)) => {
                             return Err(self.syntax(
                                 start + offset,
-                                format!("`\\{other}` is no escape; write `\\\\` for a backslash"),
+                                format!("`\\{other}` is not a valid escape; write `\\\\` for a backslash"),
                             ));
                         }
                         None => break,
@@ -337,7 +335,7 @@ impl<'t> Reader<'t> {
 
     fn unicode(&self, chars: &mut std::str::CharIndices<'_>, offset: usize) -> Result<char, HistoryError> {
         let mut unit = self.code_unit(chars, offset)?;
-        // Beyond the first 65,536 a character is written as two of them.
+        // Characters above U+FFFF are written as surrogate pairs.
         if (0xd800..0xdc00).contains(&unit) && chars.as_str().starts_with("\\u") {
             chars.nth(1);
             let low = self.code_unit(chars, offset)?;
@@ -345,8 +343,12 @@ impl<'t> Reader<'t> {
                 unit = 0x1_0000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
             }
         }
-        char::from_u32(unit)
-            .ok_or_else(|| self.syntax(offset, "this `\\u` names no character; write the character itself"))
+        char::from_u32(unit).ok_or_else(|| {
+            self.syntax(
+                offset,
+                "this `\\u` is not a valid character; write the character itself",
+            )
+        })
     }
 
     fn code_unit(&self, chars: &mut std::str::CharIndices<'_>, offset: usize) -> Result<u32, HistoryError> {
@@ -379,8 +381,8 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// Integers beyond 64 bits are kept as they stand, but for a `+` or an `N` that say nothing; floats as the shortest
-/// text that is the same number.
+/// Parses a number or symbol. Integers beyond 64 bits keep their text, minus any `+` or `N`. Floats are normalized to
+/// the shortest text that round-trips.
 pub(super) fn number_or_symbol(token: &str) -> Form<'_> {
     let digits = token.strip_suffix('N').unwrap_or(token);
     let unsigned = digits.strip_prefix(['-', '+']).unwrap_or(digits);
@@ -395,12 +397,12 @@ pub(super) fn number_or_symbol(token: &str) -> Form<'_> {
     }
 }
 
-/// Whether what has this tag is a key with its value.
+/// Returns whether `tag` marks a key-value pair.
 fn is_pair(tag: &str) -> bool {
     tag.ends_with("/tuple") || tag.ends_with(".Tuple") || tag.ends_with("MapEntry")
 }
 
-/// The entries of a map that was written as a list of pairs; the list if it is none.
+/// Converts a list of pairs to map entries. Returns the list unchanged if any item is not a pair.
 fn entries_of(pairs: Vec<Form<'_>>) -> Result<Vec<(Form<'_>, Form<'_>)>, Vec<Form<'_>>> {
     let is_pair = |form: &Form<'_>| matches!(form, Form::Sequence(pair) if pair.len() == 2);
     if !pairs.iter().all(is_pair) {
@@ -413,12 +415,12 @@ fn entries_of(pairs: Vec<Form<'_>>) -> Result<Vec<(Form<'_>, Form<'_>)>, Vec<For
     Ok(pairs.into_iter().filter_map(entry).collect())
 }
 
-/// Whether a tag says that the list behind it is a set, as `#ordered/set` does.
+/// Returns whether `tag` marks the following list as a set, as `#ordered/set` does.
 fn is_set(tag: &str) -> bool {
     tag == "set" || tag.ends_with("/set") || tag.ends_with("-set") || tag.ends_with("Set")
 }
 
-/// Up to three octal digits, of which `first` is the first: as Clojure prints control characters.
+/// Reads an escape of up to three octal digits starting with `first`, which is how Clojure prints control characters.
 fn character_of_octal(first: char, chars: &mut std::str::CharIndices<'_>) -> char {
     let mut code = first.to_digit(8).expect("an octal digit");
     for _ in 0..2 {

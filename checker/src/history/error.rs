@@ -1,16 +1,16 @@
-//! What can be wrong with a history file, for the person who has to correct it.
+//! Errors in history files, worded for the person who has to fix the file.
 
 use std::fmt;
 use std::io;
 
-/// Where in a file. Displays as `line 3, column 14 (byte 233)`.
+/// A position in a file. Displays as `line 3, column 14 (byte 233)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// Line, from 1.
+    /// The 1-based line number.
     pub line: u64,
-    /// Byte in the line, from 1.
+    /// The 1-based byte offset in the line.
     pub column: u64,
-    /// Byte in the file, from 0.
+    /// The 0-based byte offset in the file.
     pub byte: u64,
 }
 
@@ -29,52 +29,52 @@ impl fmt::Display for Place {
     }
 }
 
-/// Why a history cannot be read: what, where, and what to do.
+/// An error reading a history. The message says what is wrong, where, and how to fix it.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HistoryError {
     /// The file cannot be read.
     #[error("the history cannot be read: {0}; check the path and its permissions")]
     Io(#[from] io::Error),
-    /// There is nothing in the file.
+    /// The file is empty.
     #[error("the history is empty: it holds no operation; check that the recorder ran and that the file was flushed")]
     Empty,
-    /// The file begins like neither format.
+    /// The start of the file matches no known format.
     #[error(
         "at {place}: not a history: it begins with {found:?}; expected JSON Lines ({{\"client\":1,\"op\":\"read\",…}}) or Jepsen EDN \
          ([{{:process 0, :type :invoke, …}}])"
     )]
     UnknownFormat {
-        /// The first character that is not space.
+        /// The position of the first non-whitespace character.
         place: Place,
-        /// That character.
+        /// The first non-whitespace character.
         found: char,
     },
-    /// Bytes that are not text.
+    /// The file is not UTF-8 text.
     #[error("at {place}: byte 0x{found:02x} is not UTF-8 text; if the file is compressed, decompress it first")]
     NotText {
-        /// The first such byte.
+        /// The position of the first invalid byte.
         place: Place,
-        /// The byte.
+        /// The first invalid byte.
         found: u8,
     },
-    /// A line beyond the bound.
+    /// A line exceeds the length limit.
     #[error("line {line} is longer than {max} bytes; write one operation per line, or shorten its values")]
     LineTooLong {
-        /// The line, from 1.
+        /// The 1-based line number.
         line: u64,
-        /// The bound, in bytes.
+        /// The limit, in bytes.
         max: usize,
     },
-    /// More than a history holds.
+    /// The history exceeds a size limit.
     #[error("at {place}: the history is too large: {what}; split it by key or by time and check the parts")]
     TooLarge {
-        /// Where the bound is passed.
+        /// The position at which the limit is exceeded.
         place: Place,
-        /// The bound.
+        /// A description of the limit.
         what: &'static str,
     },
-    /// The file ends in the middle of something.
+    /// The file ends unexpectedly.
     #[error(
         "at {place}: the file ends in the middle of {what}; it was probably cut off while it was written: record it again, or \
          remove the incomplete end"
@@ -82,25 +82,25 @@ pub enum HistoryError {
     Truncated {
         /// The end of the file.
         place: Place,
-        /// What is incomplete.
+        /// The incomplete construct, such as "a string".
         what: &'static str,
     },
     /// The text is not JSON or EDN, or a field has the wrong name, type or range.
     #[error("at {place}: {what}")]
     Syntax {
-        /// Where.
+        /// The position of the error.
         place: Place,
-        /// What is wrong, and what to do.
+        /// What is wrong, and how to fix it.
         what: String,
     },
     /// An operation returns before it is called.
     #[error("at {place}: the operation returns at {returned}, before its call at {call}; check the recorder's clock")]
     ReturnBeforeCall {
-        /// Its line.
+        /// The position of the operation.
         place: Place,
-        /// When it was called.
+        /// The invocation time.
         call: u64,
-        /// When it returned.
+        /// The response time.
         returned: u64,
     },
     /// One client has two operations in flight.
@@ -109,25 +109,25 @@ pub enum HistoryError {
          client does one thing at a time: give concurrent sessions different client numbers"
     )]
     Overlap {
-        /// The later call.
+        /// The position of the later operation.
         place: Place,
-        /// The client.
+        /// The client that invoked both operations.
         client: u32,
-        /// When the later one was called.
+        /// The invocation time of the later operation.
         call: u64,
-        /// When the earlier one returned.
+        /// The response time of the earlier operation.
         returned: u64,
-        /// The line of the earlier one.
+        /// The line of the earlier operation.
         other: u64,
     },
-    /// Events of a process that do not pair up.
+    /// The invocations and completions of a process do not pair up.
     #[error("at {place}: process {process} {what}")]
     Pairing {
-        /// The event.
+        /// The position of the unmatched event.
         place: Place,
-        /// The process.
+        /// The process that the event belongs to.
         process: i64,
-        /// What is wrong, and what to do.
+        /// What is wrong, and how to fix it.
         what: String,
     },
 }

@@ -1,14 +1,14 @@
-//! Tells the file formats apart by their content. Owns nothing of either format.
+//! Detects the format of a history file from its content.
 
 use std::io::{BufRead, Cursor, Read};
 
-use super::independent::LOOK_BYTES_MAX as KEYS_LOOK_BYTES_MAX;
+use super::independent::KEYS_LOOK_BYTES_MAX;
 use super::{History, HistoryError, Keys, Place, jepsen, jsonl, porcupine};
 
-/// Most bytes looked at to tell the formats apart; beyond that much leading space no history begins.
+/// The maximum number of bytes examined to detect the format. More leading whitespace than this is an error.
 const LOOK_BYTES_MAX: usize = 1 << 16;
 
-/// What a line of a log begins with, or has behind its date.
+/// The log levels, which appear at the start of a log line or after its date.
 const LEVELS: [&[u8]; 4] = [b"INFO", b"WARN", b"ERROR", b"DEBUG"];
 
 /// A file format of histories.
@@ -24,35 +24,35 @@ pub enum Format {
     JepsenEdn,
     /// Lines of Jepsen's log: [`jepsen`](super::jepsen).
     JepsenLog,
-    /// Lines of Jepsen's `history.txt`, process, type, function and value: [`jepsen`](super::jepsen).
+    /// Jepsen's `history.txt`, with a process, type, function and value per line: [`jepsen`](super::jepsen).
     JepsenText,
-    /// Operations as Porcupine keeps them, in JSON.
+    /// Porcupine's operations, in JSON.
     Porcupine,
 }
 
 impl Format {
-    /// Whether operations stand whole, with their keys and times, rather than as events.
+    /// Returns whether the format stores whole operations, with keys and times, rather than separate events.
     pub fn has_operations(self) -> bool {
         matches!(self, Format::JsonLines | Format::JsonArray | Format::Porcupine)
     }
 }
 
 impl History {
-    /// Reads a history in any format, told apart by its content. It is streamed: one line or one form of it is in
-    /// memory at a time.
+    /// Reads a history, detecting the format from its content. The input is streamed one line or form at a time.
     ///
     /// # Errors
     ///
-    /// See [`HistoryError`]; reading stops at the first.
+    /// Returns the first [`HistoryError`] encountered.
     pub fn read(reader: impl BufRead) -> Result<History, HistoryError> {
         History::read_with(reader, Keys::Auto).map(|(history, _)| history)
     }
 
-    /// As [`read`](Self::read), and the format; `keys` says where the keys of a Jepsen file are. JSON Lines name them.
+    /// Like [`read`](Self::read), but also returns the format. `keys` says where a Jepsen file stores its keys; JSON
+    /// Lines has a field for them.
     ///
     /// # Errors
     ///
-    /// See [`HistoryError`]; reading stops at the first.
+    /// Returns the first [`HistoryError`] encountered.
     pub fn read_with(mut reader: impl BufRead, keys: Keys) -> Result<(History, Format), HistoryError> {
         let mut head = Vec::new();
         let format = loop {
@@ -93,7 +93,7 @@ impl History {
     }
 }
 
-/// What the first object of a JSON file says it is; more of it is read into `head` until that has its end.
+/// Determines the format of a JSON file from its first object, reading into `head` until that object is complete.
 fn json_format(format: Format, head: &mut Vec<u8>, reader: &mut impl BufRead) -> Result<Format, HistoryError> {
     loop {
         match jsonl::first_object(head) {
@@ -103,14 +103,15 @@ fn json_format(format: Format, head: &mut Vec<u8>, reader: &mut impl BufRead) ->
             Some(_) => return Ok(Format::JsonArray),
             None => {}
         }
-        // Whatever is wrong is said when it is read.
+        // The parser will report any error.
         if head.len() > LOOK_BYTES_MAX || reader.by_ref().take(1 << 14).read_to_end(head)? == 0 {
             return Ok(format);
         }
     }
 }
 
-/// The format that `head` begins in; `None` while only space has been seen. `ended`: nothing follows.
+/// Detects the format from `head`, or returns `None` if more input is needed. `ended` means that `head` is the whole
+/// file.
 fn detect(head: &[u8], ended: bool) -> Result<Option<Format>, HistoryError> {
     let is_space = |byte: &u8| byte.is_ascii_whitespace() || *byte == b',';
     let start = if head.starts_with(b"\xef\xbb\xbf") { 3 } else { 0 };
@@ -141,7 +142,7 @@ fn detect(head: &[u8], ended: bool) -> Result<Option<Format>, HistoryError> {
         name if name.is_ascii_alphabetic() && jepsen::is_event(first_line(&head[first..])) => {
             Ok(Some(Format::JepsenText))
         }
-        // Today's logs begin with the date.
+        // Modern logs begin with the date.
         found if found.is_ascii_digit() => match head[first..].iter().position(|&byte| byte == b'\n') {
             Some(end) if is_dated(&head[first..first + end]) => Ok(Some(Format::JepsenLog)),
             _ if jepsen::is_event(first_line(&head[first..])) => Ok(Some(Format::JepsenText)),
@@ -163,7 +164,7 @@ fn detect(head: &[u8], ended: bool) -> Result<Option<Format>, HistoryError> {
     }
 }
 
-/// What `text` has before its first newline, as far as it is text.
+/// Returns the first line of `text`, or an empty string if it is not UTF-8.
 fn first_line(text: &[u8]) -> &str {
     let end = text.iter().position(|&byte| byte == b'\n').unwrap_or(text.len());
     std::str::from_utf8(&text[..end]).unwrap_or_default()
@@ -183,7 +184,7 @@ fn is_dated(line: &[u8]) -> bool {
     date && LEVELS.iter().any(has)
 }
 
-/// The place behind `bytes`, which begin at `start`.
+/// Returns the position just after `bytes`, which begin at `start`.
 pub(super) fn place_after(start: Place, bytes: &[u8]) -> Place {
     let lines = bytes.iter().filter(|&&byte| byte == b'\n').count() as u64;
     let column = match bytes.iter().rposition(|&byte| byte == b'\n') {

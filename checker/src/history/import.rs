@@ -1,58 +1,57 @@
-//! What a reader of histories made of a file beside the operations: what it left out, and how it took the values.
+//! A summary of an import: what the parser dropped from the file, and how it interpreted the values.
 //!
-//! Owns the counts and their words. A reader that leaves something out says so here, so that a verdict is never about
-//! less than it seems to be.
+//! Parsers record every omission here, so that a verdict never covers less than it appears to.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use super::Operation;
 
-/// Most names of fields that were passed over that are kept.
+/// The maximum number of distinct ignored field names to record.
 const PASSED_NAMES_MAX: usize = 16;
 
-/// The version that a read of a register has shown.
+/// The register version that a read observed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReadVersion {
-    /// The place of the read among the operations, or of what follows it where it is none of them.
+    /// The index of the read among the operations or, if it was dropped, of the next operation.
     pub(super) place: usize,
     pub(super) version: i64,
-    /// The read, where it has shown nil: without the version that says nothing, so it is not among the operations.
+    /// The read itself if it returned nil. Such a read is uninformative without its version, so it was dropped.
     pub(super) nil: Option<Operation>,
 }
 
-/// What a history was made of. Nothing was left out of JSON Lines, or of a history that was built by calls.
+/// A summary of how a history was imported. No operations are dropped from JSON Lines or from histories built in code.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Import {
-    /// Whether the values of the file were `[key value]`, and each key is an object of its own.
+    /// Whether the file's values were `[key value]` pairs, each key being an independent object.
     pub has_keys_in_values: bool,
-    /// How many reads returned nil: what they saw is not known, so they constrain nothing.
+    /// The number of reads that returned nil. Their results are unknown, so they constrain nothing.
     pub nil_reads: usize,
-    /// Those reads.
+    /// The reads that returned nil.
     pub(super) nil: Vec<Operation>,
-    /// Clients that have a name in the file which does not end in their number here, by that.
+    /// The clients whose name in the file does not end in their assigned number, sorted by number.
     pub client_names: Vec<(u32, String)>,
-    /// Versions of registers, `[version value]`, that no operation has.
+    /// The number of register versions (`[version value]`) stripped from operations.
     pub versions: usize,
-    /// The versions that reads have shown, in the order of the file.
+    /// The versions that reads observed, in file order.
     pub(super) read_versions: Vec<ReadVersion>,
-    /// Requests that say nothing of what there is now: for an earlier revision, say, or to compact.
+    /// The number of requests that do not concern the current state, such as compactions and reads of old revisions.
     pub other_requests: usize,
-    /// Events of processes without a number, the nemesis: they are no operations.
+    /// The number of nemesis events, which are not operations.
     pub nemesis_events: usize,
-    /// Operations that failed, so did not happen; in the order of the file.
+    /// The operations that failed and therefore did not happen, in file order.
     pub failed: Vec<Operation>,
-    /// Events by their places, which are the times of this history, with the times that the file gives them in
-    /// nanoseconds, as far as it does.
+    /// Maps event positions, which serve as this history's times, to the file's nanosecond timestamps where it has
+    /// them.
     pub(super) times: Vec<(u64, u64)>,
-    /// Fields that say nothing about an operation, so were passed over.
+    /// The number of fields ignored because they do not describe an operation.
     pub passed_fields: usize,
-    /// How many of them had each name; of sixteen names at most.
+    /// The number of ignored fields by name, for at most sixteen names.
     pub passed_names: BTreeMap<String, usize>,
 }
 
 impl Import {
-    /// Counts a field that was passed over.
+    /// Counts an ignored field.
     pub(super) fn pass(&mut self, name: &str) {
         self.passed_fields += 1;
         if let Some(count) = self.passed_names.get_mut(name) {
@@ -62,13 +61,13 @@ impl Import {
         }
     }
 
-    /// Whether anything of the file is not among the operations.
+    /// Returns whether the import dropped anything from the file.
     pub fn leaves_out(&self) -> bool {
         self.nil_reads + self.versions + self.other_requests + self.nemesis_events + self.failed.len() > 0
     }
 }
 
-/// What was left out, as `2 failed operations, 1 read of nil`; empty when that is nothing.
+/// Lists the omissions, as in `2 failed operations, 1 read of nil`. Writes nothing if there are none.
 impl fmt::Display for Import {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counts = [
@@ -77,10 +76,10 @@ impl fmt::Display for Import {
             (self.versions, "version of a value", "versions of values"),
             (
                 self.other_requests,
-                "request about nothing that there is now",
-                "requests about nothing that there is now",
+                "request not about the current state",
+                "requests not about the current state",
             ),
-            (self.nemesis_events, "event of the nemesis", "events of the nemesis"),
+            (self.nemesis_events, "nemesis event", "nemesis events"),
         ];
         let mut separator = "";
         for (count, one, many) in counts {

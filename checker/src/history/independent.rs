@@ -1,15 +1,15 @@
-//! Where the keys of a Jepsen file are: `jepsen.independent` runs a test on many objects at once and writes
-//! `[key value]` for each `:value`, and a test of registers with versions `[version value]`.
+//! Detects where a Jepsen file stores its keys. `jepsen.independent` tests many objects at once and writes each
+//! `:value` as `[key value]`, while tests of versioned registers write `[version value]`.
 //!
-//! It shows in what is invoked: who reads does not know the value yet, and says `[key nil]`. Owns the choice, which is
-//! made from the beginning of a file, before its first operation is taken.
+//! Invocations reveal the layout: a read does not know its value yet, so it is invoked with `[key nil]`. The layout is
+//! detected from the start of the file, before any operation is imported.
 
 use super::edn::Form;
 
-/// Where the keys of a Jepsen file are.
+/// Where a Jepsen file stores its keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keys {
-    /// Told by the file: in the values if reads are invoked as `[key nil]`.
+    /// Detect from the file: keys are in the values if reads are invoked as `[key nil]`.
     #[default]
     Auto,
     /// Each `:value` is `[key value]`.
@@ -18,28 +18,28 @@ pub enum Keys {
     None,
 }
 
-/// Most bytes of a file that are looked at to tell.
-pub(super) const LOOK_BYTES_MAX: usize = 4 << 20;
+/// The maximum number of bytes examined to detect the layout.
+pub(super) const KEYS_LOOK_BYTES_MAX: usize = 4 << 20;
 
-/// How the values of a file are put together.
+/// The layout of a file's values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Shape {
     pub(super) has_keys: bool,
     pub(super) has_versions: bool,
-    /// Whether a map is a value: reads are invoked without the names of registers.
+    /// Whether maps are plain values, which is the case when reads are invoked without register names.
     pub(super) has_maps: bool,
 }
 
-/// What the invocations so far have shown.
+/// Infers a [`Shape`] from invocations.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Evidence {
-    /// By an operation that takes a value.
+pub(super) struct ShapeDetector {
+    /// Whether the arguments of some operation suggest that values contain keys.
     likely: bool,
     decided: Option<Shape>,
 }
 
-impl Evidence {
-    /// Looks at one invocation; whether that decides it.
+impl ShapeDetector {
+    /// Examines one invocation, and returns whether the layout is now known.
     pub(super) fn invocation(&mut self, function: &str, value: &Form<'_>) -> bool {
         let shape = |has_keys, has_versions| {
             Some(Shape {

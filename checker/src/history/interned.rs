@@ -1,7 +1,7 @@
 //! Interning: every distinct text and list of a history is stored once, so that an operation is a small `Copy` record
 //! and equal values compare as integers.
 //!
-//! Owns the two tables. What a value is, is in `value`.
+//! This module holds the two tables. Values are defined in `value`.
 
 use std::hash::BuildHasher;
 
@@ -10,36 +10,34 @@ use rustc_hash::FxBuildHasher;
 
 use super::value::{Atom, List, Value};
 
-/// The name of a text inside one [`History`](super::History): equal texts of a history have equal names.
+/// Identifies a string within one [`History`](super::History). Equal strings have equal IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TextId(u32);
 
 impl TextId {
-    /// The empty text, which every history knows.
+    /// The empty string, which is interned in every history.
     pub const EMPTY: TextId = TextId(0);
 
-    /// The text at `index` of its history.
     pub(super) fn at(index: u32) -> Self {
         TextId(index)
     }
 
-    /// Index among the texts of its history.
+    /// Returns the index into the history's string table.
     pub(crate) fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// The name of a list inside one [`History`](super::History): equal lists of a history have equal names.
+/// Identifies a list within one [`History`](super::History). Equal lists have equal IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ListId(u32);
 
 impl ListId {
-    /// The list at `index` of its history.
     pub(super) fn at(index: u32) -> Self {
         ListId(index)
     }
 
-    /// Index among the lists of its history.
+    /// Returns the index into the history's list table.
     pub(super) fn index(self) -> usize {
         self.0 as usize
     }
@@ -60,7 +58,7 @@ impl Interned {
         }
     }
 
-    /// The atom of `value`, or `None` when there is no room for it.
+    /// Interns `value`. Returns `None` if the tables are full.
     pub(super) fn intern(&mut self, value: Value<'_>) -> Option<Atom> {
         Some(match value {
             Value::Null => Atom::Null,
@@ -77,7 +75,7 @@ impl Interned {
         })
     }
 
-    /// The atom of `value`, or `None` for one that holds an unknown text or list.
+    /// Looks up `value`. Returns `None` if it contains a string or list that is not interned.
     pub(super) fn find(&self, value: Value<'_>) -> Option<Atom> {
         Some(match value {
             Value::Null => Atom::Null,
@@ -101,7 +99,7 @@ impl Interned {
         }
     }
 
-    /// How many different texts there are.
+    /// Returns the number of distinct strings.
     pub(super) fn texts(&self) -> usize {
         self.texts.ends.len()
     }
@@ -115,24 +113,24 @@ impl Interned {
     }
 }
 
-/// Shorter lists do not look for one whose items they can share.
+/// The minimum length at which lists share storage.
 const SHARED_MIN: usize = 4;
 
 /// Every distinct list of a history, stored once in one buffer.
 ///
-/// The reads of a list that grows are prefixes of each other. They share their items, so that their memory is linear in
-/// the length of the list and not quadratic.
+/// Reads of a growing list are prefixes of each other. They share storage, so memory use is linear rather than
+/// quadratic in the length of the list.
 #[derive(Clone, Debug, Default)]
 struct Lists {
     items: Vec<Atom>,
     /// The start and the end of each list in `items`.
     spans: Vec<(u32, u32)>,
     index: HashTable<u32>,
-    /// The latest list that begins with some items, by their hash. A collision only costs the sharing.
+    /// Maps the hash of a prefix to the latest list with that prefix. A collision only prevents sharing.
     growing: HashMap<u64, Growing, FxBuildHasher>,
 }
 
-/// A list in [`Lists::items`] with room behind it.
+/// A list in [`Lists::items`] with spare capacity after it.
 #[derive(Clone, Copy, Debug, Default)]
 struct Growing {
     start: usize,
@@ -141,7 +139,7 @@ struct Growing {
 }
 
 impl Lists {
-    /// The name of the list of `items`, or `None` when all lists together would exceed 2^32 items.
+    /// Interns `items`. Returns `None` if all lists together would exceed 2^32 items.
     fn intern(&mut self, items: &[Atom]) -> Option<ListId> {
         if let Some(known) = self.find(items) {
             return Some(known);
@@ -157,7 +155,7 @@ impl Lists {
         Some(ListId(id))
     }
 
-    /// Finds or makes a place for `items`, and returns its start.
+    /// Finds or allocates storage for `items`, and returns its start.
     fn store(&mut self, items: &[Atom]) -> usize {
         let (start, length) = (self.items.len(), items.len());
         // Lists of lists are transactions and maps, which do not grow.
@@ -225,7 +223,7 @@ impl Texts {
         texts
     }
 
-    /// The name of `text`, or `None` when all texts together would exceed 4 GiB.
+    /// Interns `text`. Returns `None` if all strings together would exceed 4 GiB.
     fn intern(&mut self, text: &str) -> Option<TextId> {
         let hash = hash(text);
         let Texts { buffer, ends, index } = self;
@@ -255,7 +253,7 @@ fn hash(text: &str) -> u64 {
     FxBuildHasher.hash_one(text)
 }
 
-/// Where the thing called `id` stands, of things one after another that end at `ends`.
+/// Returns the range of item `id`, given the end offsets of consecutive items.
 fn span(ends: &[u32], id: u32) -> std::ops::Range<usize> {
     let start = if id == 0 { 0 } else { ends[id as usize - 1] };
     start as usize..ends[id as usize] as usize

@@ -1,7 +1,7 @@
-//! Histories: what the clients of a system asked, what they were told, and when.
+//! Histories: the invocations and responses that a system's clients observed, with their times.
 //!
-//! Owns the operations and their text, and nothing of their meaning: a history does not know which model it will be
-//! held against. Reading and writing files is in [`jsonl`], [`edn`] and [`jepsen`]; [`History::read`] tells them apart.
+//! A history stores operations and their values, and is independent of the model it is checked against. [`jsonl`],
+//! [`edn`] and [`jepsen`] implement the file formats, and [`History::read`] detects which one to use.
 
 mod clock;
 mod disturbance;
@@ -40,14 +40,14 @@ use interned::Interned;
 pub(crate) use record::PackedAtom;
 use record::{KeyTable, Record, Run};
 
-/// Most operations in one history: what a 32-bit [`OperationId`] can name, less one.
+/// The maximum number of operations in a history: one less than the largest 32-bit [`OperationId`].
 pub const OPERATIONS_MAX: usize = u32::MAX as usize - 1;
 
 /// The operations of a run, in the order in which they were added.
 ///
-/// Times are unsigned integers on one clock that all clients share (virtual nanoseconds, or a counter of events): an
-/// operation that returned at a *smaller* time than another was called precedes it; otherwise, equal times included,
-/// the two are concurrent. Finer times therefore make a sharper check and never a wrong one.
+/// Times are unsigned integers on a clock shared by all clients, such as virtual nanoseconds or an event counter. One
+/// operation precedes another if it returned *strictly* before the other was invoked. Otherwise they are concurrent,
+/// even if the times are equal. A finer clock therefore makes the check stricter, but never wrong.
 ///
 /// An operation that is never completed has an *unknown outcome*: it may take effect at any moment after its call, or
 /// never.
@@ -68,9 +68,9 @@ pub const OPERATIONS_MAX: usize = u32::MAX as usize - 1;
 pub struct History {
     records: Vec<Record>,
     keys: KeyTable,
-    /// Values of answers that found no room in their records.
+    /// Response values that do not fit in their records.
     elsewhere: Vec<Atom>,
-    /// The least and the greatest integer among the arguments.
+    /// The minimum and maximum integer argument.
     integers: Option<(i64, i64)>,
     values: Interned,
     disturbances: Vec<Disturbance>,
@@ -85,7 +85,7 @@ impl Default for History {
 }
 
 impl History {
-    /// An empty history.
+    /// Creates an empty history.
     pub fn new() -> Self {
         History {
             records: Vec::new(),
@@ -113,14 +113,14 @@ impl History {
     ///
     /// # Panics
     ///
-    /// When `id` is of another history, is complete already, or returns before its call; or when the history exceeds 4
-    /// GiB of distinct text.
+    /// When `id` belongs to a different history, is already complete, or returns before its call, or when the history
+    /// exceeds 4 GiB of distinct text.
     pub fn complete(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) {
         self.try_complete(id, time, output)
             .expect("a history holds at most 4 GiB of text");
     }
 
-    /// As [`invoke`](Self::invoke); `None` when the history is full.
+    /// Like [`invoke`](Self::invoke), but returns `None` if the history is full.
     fn try_invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> Option<OperationId> {
         let id = OperationId::new(self.records.len())?;
         let record = self.record(client, time, op)?;
@@ -128,14 +128,14 @@ impl History {
         Some(id)
     }
 
-    /// Says what `id`, which has not returned, was asked in truth; `None` when the history is full.
-    fn try_ask_instead(&mut self, id: OperationId, op: Op<Value<'_>>) -> Option<()> {
+    /// Replaces the request of the pending operation `id`. Returns `None` if the history is full.
+    fn try_replace_op(&mut self, id: OperationId, op: Op<Value<'_>>) -> Option<()> {
         let Record { client, call, .. } = self.records[id.index()];
         self.records[id.index()] = self.record(client, call, op)?;
         Some(())
     }
 
-    /// An operation of unknown outcome, its values stored; `None` when there is no room for them.
+    /// Interns the values of `op` and builds a pending record. Returns `None` if the history is full.
     fn record(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> Option<Record> {
         let op = self.intern_op(op)?;
         let key = self.keys.place(op.key());
@@ -148,7 +148,7 @@ impl History {
         Some(Record::new(client, time, key, op))
     }
 
-    /// As [`complete`](Self::complete); `None` when the history is full.
+    /// Like [`complete`](Self::complete), but returns `None` if the history is full.
     fn try_complete(&mut self, id: OperationId, time: u64, output: Output<Value<'_>>) -> Option<()> {
         let output = self.intern_output(output)?;
         let record = &mut self.records[id.index()];
@@ -165,30 +165,30 @@ impl History {
         Some(())
     }
 
-    /// `op` with its values stored; `None` when there is no room for them.
+    /// Interns the values of `op`. Returns `None` if the history is full.
     pub(crate) fn intern_op(&mut self, op: Op<Value<'_>>) -> Option<Op<Atom>> {
         op.try_map(|value| self.values.intern(value))
     }
 
-    /// `output` with its value stored; `None` when there is no room for it.
+    /// Interns the value of `output`. Returns `None` if the history is full.
     pub(crate) fn intern_output(&mut self, output: Output<Value<'_>>) -> Option<Output<Atom>> {
         output.try_map(|value| self.values.intern(value))
     }
 
-    /// Whether the times of this history are the places of events whose own times are known, in nanoseconds.
+    /// Returns whether this history's times are event positions for which nanosecond timestamps are also known.
     pub fn has_event_times(&self) -> bool {
         let times = &self.import.times;
         !times.is_empty() && times.is_sorted_by_key(|(_, time)| *time)
     }
 
-    /// Moves the call of `id` to up to `by` earlier: by the times of the events, where these are known, and else by its
-    /// own.
+    /// Moves the invocation of `id` earlier by up to `by`, measured in event timestamps if known and in history time
+    /// otherwise.
     pub(crate) fn call_earlier(&mut self, id: OperationId, by: u64, has_event_times: bool) {
         let call = &mut self.records[id.index()].call;
         let times = &self.import.times;
         let at = times.partition_point(|(place, _)| place < call);
         *call = match times.get(at).filter(|_| has_event_times) {
-            // All that had returned before then stays before it.
+            // Operations that returned before the new time still precede this one.
             Some((_, time)) => {
                 let since = times.partition_point(|(_, other)| *other < time.saturating_sub(by));
                 times[since].0.min(*call)
@@ -197,7 +197,7 @@ impl History {
         };
     }
 
-    /// Keeps the operations that `keep`, one flag for each; the others get their identifiers.
+    /// Keeps the operations whose flag in `keep` is set. This changes their IDs.
     fn retain(&mut self, keep: &[bool]) {
         assert_eq!(keep.len(), self.records.len(), "one flag for each operation");
         let mut flags = keep.iter();
@@ -205,8 +205,8 @@ impl History {
             .retain(|_| *flags.next().expect("as many flags as operations"));
     }
 
-    /// The same operations, where reads of a register answer with `[version, value]`, as far as the file that this was
-    /// read from told the versions; reads of nil that have one are among them.
+    /// Returns a copy in which register reads return `[version, value]` wherever the source file recorded a version.
+    /// Reads of nil that have a version are restored.
     #[must_use]
     pub fn with_versions(&self) -> History {
         let mut import = self.import.clone();
@@ -214,7 +214,7 @@ impl History {
         import.versions -= reads.len();
         import.nil_reads -= reads.iter().filter(|read| read.nil.is_some()).count();
         let mut history = History {
-            // The failed operations among what was left out name them.
+            // The failed operations in `import` refer to these values.
             values: self.values.clone(),
             disturbances: self.disturbances.clone(),
             import,
@@ -260,23 +260,23 @@ impl History {
         history
     }
 
-    /// What was done to the system meanwhile, in the order in which it began: nothing, but where a Jepsen file tells.
+    /// Returns the recorded faults in order of their start. Only Jepsen files have any.
     pub fn disturbances(&self) -> &[Disturbance] {
         &self.disturbances
     }
 
-    /// What the times count; [`Clock::Counter`] unless somebody has said otherwise.
+    /// Returns the unit of the timestamps, which defaults to [`Clock::Counter`].
     pub fn clock(&self) -> Clock {
         self.clock
     }
 
-    /// Says what the times count. It changes how they are shown and nothing else.
+    /// Sets the unit of the timestamps. This only affects how they are displayed.
     pub fn set_clock(&mut self, clock: Clock) {
         self.clock = clock;
     }
 
-    /// Takes the reads of nil that were left out of a Jepsen file for reads of null, and adds them behind the other
-    /// operations. Knossos lets nil match any value, but many tests record a key that is absent that way.
+    /// Restores the reads of nil dropped from a Jepsen file, appending them as reads of null. Knossos lets nil match
+    /// any value, but many tests use it to record an absent key.
     pub fn keep_nil_reads(&mut self) {
         self.import.nil_reads = 0;
         self.import.read_versions.retain(|read| read.nil.is_none());
@@ -287,43 +287,43 @@ impl History {
         }
     }
 
-    /// The earliest call; 0 in an empty history.
+    /// Returns the earliest invocation time, or 0 if the history is empty.
     pub fn earliest(&self) -> u64 {
         self.events().min().unwrap_or(0)
     }
 
-    /// The latest call or return; 0 in an empty history.
+    /// Returns the latest invocation or response time, or 0 if the history is empty.
     pub fn latest(&self) -> u64 {
         self.events().max().unwrap_or(0)
     }
 
-    /// What the file that this was read from has beside the operations.
+    /// Returns a summary of how the source file was imported.
     pub fn import(&self) -> &Import {
         &self.import
     }
 
-    /// All operations; the index of each is its [`OperationId`].
+    /// Iterates over all operations in [`OperationId`] order.
     pub fn operations(&self) -> impl DoubleEndedIterator<Item = Operation> + ExactSizeIterator + Clone + use<'_> {
         self.records.iter().map(|record| self.whole(record))
     }
 
-    /// One operation.
+    /// Returns the operation `id`.
     #[inline]
     pub fn operation(&self, id: OperationId) -> Operation {
         self.whole(&self.records[id.index()])
     }
 
-    /// The operations `ids`, to be looked at one after another.
+    /// Gathers the operations `ids` for sequential access.
     pub(crate) fn run(&self, ids: &[OperationId]) -> Run<'_> {
         Run::new(self, &self.records, ids)
     }
 
-    /// The least and the greatest integer among the arguments of all operations, if there is one.
+    /// Returns the minimum and maximum integer argument of any operation.
     pub(crate) fn integers(&self) -> Option<(i64, i64)> {
         self.integers
     }
 
-    /// As [`operation`](Self::operation), for the few places where nothing takes longer.
+    /// Like [`operation`](Self::operation), but always inlined, for the hottest loops.
     #[inline(always)]
     pub(crate) fn at_hand(&self, id: OperationId) -> Operation {
         self.whole(&self.records[id.index()])
@@ -334,24 +334,24 @@ impl History {
         record.operation(self.keys.atoms(), &self.elsewhere)
     }
 
-    /// When `id` was called.
+    /// Returns the invocation time of `id`.
     #[inline]
     pub(crate) fn call(&self, id: OperationId) -> u64 {
         self.records[id.index()].call
     }
 
-    /// When `id` returned, if it did.
+    /// Returns the response time of `id`, if it completed.
     #[inline]
     pub(crate) fn returned(&self, id: OperationId) -> Option<u64> {
         self.records[id.index()].returned()
     }
 
-    /// How many operations there are.
+    /// Returns the number of operations.
     pub fn len(&self) -> usize {
         self.records.len()
     }
 
-    /// For each operation the place of its key among [`keys`](Self::keys).
+    /// Iterates over the index of each operation's key in [`keys`](Self::keys).
     pub(crate) fn key_places(&self) -> impl Iterator<Item = u32> + use<'_> {
         self.records.iter().map(|record| record.key)
     }
@@ -361,28 +361,28 @@ impl History {
         self.records[id.index()].row()
     }
 
-    /// Whether `value` may be one of the arguments or the answer of `id`; not when it is another.
+    /// Returns `false` only if `value` is neither an argument nor the response of `id`.
     pub(crate) fn mentions(&self, id: OperationId, value: Atom) -> bool {
         self.records[id.index()].mentions(value, &self.elsewhere)
     }
 
-    /// When `id` was called and when it returned, in turn for all operations.
+    /// Iterates over the invocation and response times of each operation in turn.
     pub(crate) fn events(&self) -> impl Iterator<Item = u64> + use<'_> {
         let moments = |record: &Record| [Some(record.call), record.returned()].into_iter().flatten();
         self.records.iter().flat_map(moments)
     }
 
-    /// The place of the key of `id` among [`keys`](Self::keys).
+    /// Returns the index of the key of `id` in [`keys`](Self::keys).
     pub(crate) fn key_place(&self, id: OperationId) -> u32 {
         self.records[id.index()].key
     }
 
-    /// All keys of operations, and perhaps of some that were dropped.
+    /// Returns all keys, possibly including those of dropped operations.
     pub(crate) fn keys(&self) -> &[Atom] {
         self.keys.atoms()
     }
 
-    /// All identifiers, in order.
+    /// Iterates over all operation IDs in order.
     pub fn ids(&self) -> impl Iterator<Item = OperationId> + use<> {
         (0..self.records.len()).map(|index| OperationId::new(index).expect("bounded by OPERATIONS_MAX"))
     }
@@ -397,13 +397,13 @@ impl History {
         self.records.is_empty()
     }
 
-    /// How many operations have an unknown outcome.
+    /// Returns the number of operations with an unknown outcome.
     pub fn unknown_outcomes(&self) -> usize {
         self.records.iter().filter(|record| record.returned().is_none()).count()
     }
 
-    /// How many operations have an unknown outcome, and how many have done what they were asked, or have answered a
-    /// question: all that returned and were not refused.
+    /// Returns the number of operations with an unknown outcome, and the number that succeeded. A `contains` that
+    /// returned `false` counts as a success.
     pub(crate) fn outcomes(&self) -> (usize, usize) {
         let asks = OpInfo::find("contains");
         let (mut unknown, mut succeeded) = (0, 0);
@@ -417,22 +417,22 @@ impl History {
         (unknown, succeeded)
     }
 
-    /// The text that `id` names.
+    /// Returns the interned string `id`.
     pub fn text(&self, id: TextId) -> &str {
         self.values.text(id)
     }
 
-    /// The items of the list that `id` names.
+    /// Returns the items of the interned list `id`.
     pub fn list(&self, id: ListId) -> &[Atom] {
         self.values.list(id)
     }
 
-    /// How many different texts there are.
+    /// Returns the number of distinct strings.
     pub(crate) fn texts(&self) -> usize {
         self.values.texts()
     }
 
-    /// The value that `atom` stands for.
+    /// Resolves `atom` to its value.
     pub fn value(&self, atom: Atom) -> Value<'_> {
         self.values.value(atom)
     }
@@ -442,12 +442,12 @@ impl History {
         self.values.find(value)
     }
 
-    /// One operation in words, without client and times: `append "x" "b"`, `read "x" -> "ab"`, `cas "x" 1 -> 2: ok`.
+    /// Formats an operation without its client and times: `append "x" "b"`, `read "x" -> "ab"`, `cas "x" 1 -> 2: ok`.
     pub fn describe(&self, id: OperationId) -> String {
         self.describe_as(&self.operation(id))
     }
 
-    /// As [`describe`](Self::describe), of an operation as it was known at some moment.
+    /// Like [`describe`](Self::describe), but for a snapshot of an operation, such as before it completed.
     pub(crate) fn describe_as(&self, operation: &Operation) -> String {
         operation::describe(self, operation)
     }

@@ -1,6 +1,6 @@
-//! The name that somebody probably meant.
+//! "Did you mean" suggestions.
 
-/// Of `names`, the one that is the same as `word` but for few letters: a third of them at most.
+/// Returns the name closest to `word`, if they differ in at most a third of its letters.
 pub(crate) fn nearest<'n>(word: &str, names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
     let most = word.chars().count() / 3;
     let letters = |word: &str| {
@@ -9,14 +9,14 @@ pub(crate) fn nearest<'n>(word: &str, names: impl Iterator<Item = &'n str>) -> O
         letters
     };
     let own = letters(word);
-    // Letters that changed places are one slip.
+    // Any reordering of letters counts as one typo.
     let slips = |name: &str| if letters(name) == own { 1 } else { distance(word, name) };
     let near = names.map(|name| (slips(name), name));
     let near = near.filter(|&(distance, _)| distance <= most);
     near.min_by_key(|&(distance, _)| distance).map(|(_, name)| name)
 }
 
-/// How many letters must be changed, put in or taken out (Levenshtein 1965); of long words only the beginning counts.
+/// Returns the edit distance (Levenshtein 1965) between the first 32 characters of each word.
 fn distance(one: &str, other: &str) -> usize {
     let other: Vec<char> = other.chars().take(32).collect();
     let mut row: Vec<usize> = (0..=other.len()).collect();

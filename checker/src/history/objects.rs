@@ -1,6 +1,6 @@
-//! The objects of a JSON file, one in memory at a time: in an array, or one after another, whatever the lines are.
+//! Streams the objects of a JSON file, whether in an array or concatenated, regardless of line breaks.
 //!
-//! Owns where they begin and end; what they hold is for a parser of JSON.
+//! This module finds the object boundaries and leaves the contents to the JSON parser.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -15,23 +15,23 @@ use super::jsonl::is_exact;
 use super::stream::FORM_BYTES_MAX;
 use super::{HistoryError, Place, value};
 
-/// Bytes that are read at once.
+/// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;
 
-/// What is left of a file.
+/// A streaming reader of JSON objects.
 pub(super) struct Objects<'r, R> {
     source: &'r mut R,
-    /// Read, and not used before `at`.
+    /// The read buffer. The bytes before `at` have been consumed.
     bytes: Vec<u8>,
     at: usize,
     /// Where `at` is in the file.
     place: Place,
     is_whole: bool,
-    frame: Frame,
+    frame: JsonFrame,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Frame {
+enum JsonFrame {
     Before,
     Bare,
     In,
@@ -46,17 +46,17 @@ impl<'r, R: BufRead> Objects<'r, R> {
             at: 0,
             place: Place::START,
             is_whole: false,
-            frame: Frame::Before,
+            frame: JsonFrame::Before,
         }
     }
 
-    /// The next object and where it begins; `None` at the end.
+    /// Returns the next object and its position, or `None` at the end of the file.
     pub(super) fn next(&mut self) -> Result<Option<(Place, &[u8])>, HistoryError> {
         loop {
             let Some(&next) = self.bytes.get(self.at) else {
                 if self.is_whole {
                     return match self.frame {
-                        Frame::In => Err(self.truncated("the array of operations")),
+                        JsonFrame::In => Err(self.truncated("the array of operations")),
                         _ => Ok(None),
                     };
                 }
@@ -64,24 +64,24 @@ impl<'r, R: BufRead> Objects<'r, R> {
                 continue;
             };
             match (self.frame, next) {
-                (Frame::Before, 0xef) if self.bytes[self.at..].starts_with(b"\xef\xbb\xbf") => self.skip(3),
+                (JsonFrame::Before, 0xef) if self.bytes[self.at..].starts_with(b"\xef\xbb\xbf") => self.skip(3),
                 (_, next) if next.is_ascii_whitespace() => self.skip(1),
-                (Frame::Before, b'[') => {
-                    self.frame = Frame::In;
+                (JsonFrame::Before, b'[') => {
+                    self.frame = JsonFrame::In;
                     self.skip(1);
                 }
-                (Frame::In, b',') => self.skip(1),
-                (Frame::In, b']') => {
-                    self.frame = Frame::After;
+                (JsonFrame::In, b',') => self.skip(1),
+                (JsonFrame::In, b']') => {
+                    self.frame = JsonFrame::After;
                     self.skip(1);
                 }
-                (Frame::Before | Frame::Bare | Frame::In, b'{') => break,
-                (Frame::After, _) => return Err(self.wrong("something follows the end of the array; remove it")),
+                (JsonFrame::Before | JsonFrame::Bare | JsonFrame::In, b'{') => break,
+                (JsonFrame::After, _) => return Err(self.wrong("something follows the end of the array; remove it")),
                 _ => return Err(self.wrong("an object is expected here: one for each operation or event")),
             }
         }
-        if self.frame == Frame::Before {
-            self.frame = Frame::Bare;
+        if self.frame == JsonFrame::Before {
+            self.frame = JsonFrame::Bare;
         }
         let length = loop {
             match length_of(&self.bytes[self.at..]) {
@@ -133,7 +133,7 @@ impl<'r, R: BufRead> Objects<'r, R> {
     }
 }
 
-/// How long the object is that `bytes` begin with; `None` when it does not end in them.
+/// Returns the length of the object at the start of `bytes`, or `None` if it is incomplete.
 fn length_of(bytes: &[u8]) -> Option<usize> {
     let (mut depth, mut is_text, mut is_escaped) = (0u32, false, false);
     for (at, byte) in bytes.iter().enumerate() {
@@ -155,18 +155,17 @@ fn length_of(bytes: &[u8]) -> Option<usize> {
     None
 }
 
-/// The same as a form of EDN: names of fields are texts.
+/// Parses JSON into an EDN form. Field names become strings.
 pub(super) fn form(text: &str) -> Result<Form<'_>, serde_json::Error> {
     let mut form = serde_json::from_str::<Json<'_>>(text)?.0;
     restore(&mut form, &mut HugeNumbers { text, at: 0 });
     Ok(form)
 }
 
-/// Stands for a number of which the parser of JSON takes different ones for the same, until it is read again. Nothing
-/// else is empty.
+/// A placeholder for a number that the JSON parser would round, until it is reparsed. No other `Form::Other` is empty.
 const HUGE: Form<'static> = Form::Other(Cow::Borrowed(""));
 
-/// Puts the numbers in their places; a form has them in the order of the text.
+/// Replaces each placeholder with its exact number. Forms preserve source order, so the two sequences line up.
 fn restore<'t>(form: &mut Form<'t>, numbers: &mut HugeNumbers<'t>) {
     match form {
         Form::Sequence(items) => items.iter_mut().for_each(|item| restore(item, numbers)),
@@ -176,7 +175,7 @@ fn restore<'t>(form: &mut Form<'t>, numbers: &mut HugeNumbers<'t>) {
     }
 }
 
-/// The numbers of a text in JSON that [`is_exact`] refuses, as EDN has them.
+/// Yields, as EDN forms, the numbers in a JSON text for which [`is_exact`] is false.
 struct HugeNumbers<'t> {
     text: &'t str,
     at: usize,
@@ -224,7 +223,7 @@ impl<'de: 't, 't> Deserialize<'de> for Json<'t> {
     }
 }
 
-// The parser of JSON has a bound of its own on how deep a value is nested.
+// The JSON parser has its own nesting limit.
 const _: () = assert!(DEPTH_MAX <= 128);
 
 struct JsonVisitor;

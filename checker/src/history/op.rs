@@ -1,51 +1,51 @@
-//! What a client can ask, and what it can be told: one table of operations, from which the type, the names in files and
-//! the words of reports follow.
+//! Requests and responses. A single table of operations generates the [`Op`] type and the names used in files and
+//! reports.
 //!
-//! Which of them a model accepts, and what they do, is in [`crate::models`].
+//! [`crate::models`] defines which operations each model accepts and what they do.
 
 use super::{OwnedValue, Value};
 
-/// One row of the table: an operation as files name it.
+/// The name and signature of an operation: one row of [`OPERATIONS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpInfo {
-    /// The name.
+    /// The name used in files and messages.
     pub name: &'static str,
     /// The names of its arguments after the key: `value`, or `from` and `to`.
     pub arguments: &'static [&'static str],
-    /// Whether it may be answered with nothing but its having returned.
+    /// Whether the response may be a bare acknowledgement.
     pub answers_ok: bool,
-    /// Whether it may be answered with yes or no.
+    /// Whether the response may be a boolean.
     pub answers_done: bool,
-    /// Whether it may be answered with a value.
+    /// Whether the response may be a value.
     pub answers_value: bool,
 }
 
-/// Most arguments of an operation, the key apart.
+/// The maximum number of arguments of an operation, excluding the key.
 pub(super) const ARGUMENTS_MAX: usize = 2;
 
 macro_rules! operations {
     ($($(#[doc = $about:literal])* $variant:ident $function:ident $name:literal
         ($($(#[doc = $meaning:literal])* $argument:ident),*) $($answer:ident)|+;)*) => {
-        /// What a client asked. `V` is [`Value`] on the way in and [`Atom`](super::Atom) inside a history.
+        /// A client's request. `V` is [`Value`] on input and [`Atom`](super::Atom) inside a history.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Op<V> {
             $($(#[doc = $about])* $variant {
-                /// The object that the operation is about; objects are checked one by one.
+                /// The object that the operation acts on. Each object is checked independently.
                 key: V,
                 $($(#[doc = $meaning])* $argument: V,)*
             },)*
         }
 
-        /// The places of the rows.
+        /// The index of each operation in the table.
         enum Row { $($variant,)* }
 
-        /// Every operation, in the order of the type.
+        /// Every operation, in the order of the variants of [`Op`].
         pub const OPERATIONS: &[OpInfo] = &[$(OpInfo {
             name: $name,
             arguments: &[$(stringify!($argument)),*],
-            answers_ok: Answer::contains(&[$(Answer::$answer),+], Answer::Ok),
-            answers_done: Answer::contains(&[$(Answer::$answer),+], Answer::Done),
-            answers_value: Answer::contains(&[$(Answer::$answer),+], Answer::Value),
+            answers_ok: OutputKind::contains(&[$(OutputKind::$answer),+], OutputKind::Ok),
+            answers_done: OutputKind::contains(&[$(OutputKind::$answer),+], OutputKind::Done),
+            answers_value: OutputKind::contains(&[$(OutputKind::$answer),+], OutputKind::Value),
         },)*];
 
         impl<'a> Op<Value<'a>> {
@@ -63,12 +63,12 @@ macro_rules! operations {
                 self.info().name
             }
 
-            /// Its row in [`OPERATIONS`].
+            /// Returns the operation's row in [`OPERATIONS`].
             pub fn info(&self) -> &'static OpInfo {
                 &OPERATIONS[self.index()]
             }
 
-            /// Index of its row in [`OPERATIONS`].
+            /// Returns the operation's index in [`OPERATIONS`].
             pub fn index(&self) -> usize {
                 match self {
                     $(Op::$variant { .. } => Row::$variant as usize,)*
@@ -77,7 +77,7 @@ macro_rules! operations {
         }
 
         impl Op<OwnedValue> {
-            /// The same operation with borrowed values.
+            /// Borrows the operation's key and arguments.
             pub fn borrowed(&self) -> Op<Value<'_>> {
                 match self {
                     $(Op::$variant { key, $($argument),* } => Op::$variant {
@@ -89,7 +89,7 @@ macro_rules! operations {
         }
 
         impl<V: Copy> Op<V> {
-            /// The operation of a row of [`OPERATIONS`], of which `arguments` begins with as many as it takes.
+            /// Builds the operation at `row` in [`OPERATIONS`], ignoring any extra `arguments`.
             #[inline(always)]
             pub(super) fn of(row: usize, key: V, arguments: [V; ARGUMENTS_MAX]) -> Op<V> {
                 let mut arguments = arguments.into_iter();
@@ -103,14 +103,14 @@ macro_rules! operations {
                 unreachable!("row {row} of {}", OPERATIONS.len())
             }
 
-            /// The object that the operation is about.
+            /// Returns the object that the operation acts on.
             pub fn key(&self) -> V {
                 match *self {
                     $(Op::$variant { key, .. } => key,)*
                 }
             }
 
-            /// The arguments after the key, in the order of the row.
+            /// Iterates over the arguments after the key, in declaration order.
             pub fn arguments(&self) -> impl Iterator<Item = V> + use<V> {
                 let arguments: [Option<V>; ARGUMENTS_MAX] = match *self {
                     $(Op::$variant { $($argument,)* .. } => padded([$($argument),*]),)*
@@ -118,7 +118,7 @@ macro_rules! operations {
                 arguments.into_iter().flatten()
             }
 
-            /// The same operation on other values.
+            /// Applies `map` to the key and each argument.
             pub fn map<W>(self, mut map: impl FnMut(V) -> W) -> Op<W> {
                 self.try_map(|value| Some(map(value))).expect("no value is refused")
             }
@@ -135,16 +135,16 @@ macro_rules! operations {
     };
 }
 
-/// A kind of answer, for the table.
+/// A kind of response that the table can allow.
 #[derive(Clone, Copy)]
-enum Answer {
+enum OutputKind {
     Ok = 0,
     Done = 1,
     Value = 2,
 }
 
-impl Answer {
-    const fn contains(answers: &[Answer], answer: Answer) -> bool {
+impl OutputKind {
+    const fn contains(answers: &[OutputKind], answer: OutputKind) -> bool {
         let mut index = 0;
         while index < answers.len() {
             if answers[index] as u8 == answer as u8 {
@@ -169,63 +169,63 @@ operations! {
         /// The new value.
         value
     ) Ok;
-    /// Compare and set: set to `to` if the value is `from`, and tell whether it was.
+    /// Compare and set: set to `to` if the value is `from`, and report whether it was.
     Cas cas "cas" (
-        /// The value that must be held.
+        /// The expected value.
         from,
         /// The new value.
         to
     ) Done;
-    /// Append `value` to a text, a list or a log; a log answers with the offset.
+    /// Append `value` to a string, list or log. A log returns the offset.
     Append append "append" (
-        /// What is appended.
+        /// The suffix, item or record to append.
         value
     ) Ok | Value;
-    /// Remove the value of the key; the answer may tell whether there was one.
+    /// Remove the key's value, optionally reporting whether there was one.
     Delete delete "delete" () Ok | Done;
-    /// Add `value` to a counter, which may answer with the new total, or to a set, which may tell whether it is new.
+    /// Add `value` to a counter, which may return the new total, or to a set, which may report whether it is new.
     Add add "add" (
         /// The amount, or the element.
         value
     ) Ok | Done | Value;
-    /// Remove `value` from a set, which may tell whether it was there.
+    /// Remove `value` from a set, optionally reporting whether it was present.
     Remove remove "remove" (
-        /// The element.
+        /// The element to remove.
         value
     ) Ok | Done;
-    /// Tell whether `value` is in a set.
+    /// Return whether `value` is in a set.
     Contains contains "contains" (
-        /// The element.
+        /// The element to look for.
         value
     ) Done;
     /// Put `value` at the end of a queue.
     Enqueue enqueue "enqueue" (
-        /// The element.
+        /// The element to enqueue.
         value
     ) Ok;
-    /// Take the first of a queue; null when it is empty.
+    /// Remove and return the head of a queue, or null if it is empty.
     Dequeue dequeue "dequeue" () Value;
     /// Put `value` on a stack.
     Push push "push" (
-        /// The element.
+        /// The element to push.
         value
     ) Ok;
-    /// Take the top of a stack; null when it is empty.
+    /// Remove and return the top of a stack, or null if it is empty.
     Pop pop "pop" () Value;
     /// Put `value` into a priority queue.
     Insert insert "insert" (
         /// The element, which is its own priority.
         value
     ) Ok;
-    /// Take the least of a priority queue; null when it is empty.
+    /// Remove and return the minimum of a priority queue, or null if it is empty.
     PopMin pop_min "pop-min" () Value;
-    /// Carry out a list of `["r", register]` and `["w", register, value]` at one moment; the answer lists what the
-    /// reads returned, or tells that the transaction was aborted (`false`).
+    /// Atomically execute a list of `["r", register]` and `["w", register, value]`. Returns the results of the reads,
+    /// or `false` if the transaction aborted.
     Txn txn "txn" (
-        /// The list.
+        /// The accesses, in execution order.
         value
     ) Value | Done;
-    /// Move money: `[from, to, amount]`; refused when `from` has less, or either is unknown.
+    /// Move money: `[from, to, amount]`. Refused if `from` has insufficient funds or either account is unknown.
     Transfer transfer "transfer" (
         /// The list `[from, to, amount]`.
         value
@@ -237,70 +237,70 @@ operations! {
     ) Done;
     /// Complete a saga: the money that it holds goes to its destination.
     Confirm confirm "confirm" (
-        /// The saga.
+        /// The ID of the saga to complete.
         value
     ) Done;
-    /// Compensate a saga: the money that it holds goes back.
+    /// Compensate a saga: the money that it holds is refunded.
     Cancel cancel "cancel" (
-        /// The saga.
+        /// The ID of the saga to compensate.
         value
     ) Done;
-    /// Take a lock: the answer is its fencing token, or null while somebody holds it; of a lock without tokens, whether
-    /// it was taken.
+    /// Acquire a lock. Returns the fencing token, or null if the lock is held. A lock without tokens returns whether it
+    /// was acquired.
     Acquire acquire "acquire" () Value | Done;
-    /// Give back the lock of which `value` is the token; null for a lock without tokens.
+    /// Release the lock held with the token `value`, which is null for a lock without tokens.
     Release release "release" (
         /// The fencing token.
         value
     ) Done;
-    /// Use what the lock protects, with the fencing token `value`; refused once a later token has been used.
+    /// Access the protected resource with the fencing token `value`. Refused once a later token has been used.
     Guard guard "guard" (
         /// The fencing token.
         value
     ) Done;
-    /// Move an order from one state to another; refused when it is in another, or the table forbids it.
+    /// Move an order between states. Refused if it is not in `from` or the table forbids the transition.
     Transition transition "transition" (
-        /// The state in which the order must be.
+        /// The expected state.
         from,
         /// The new state.
         to
     ) Done;
-    /// Return the records of a log from an offset on.
+    /// Return the records of a log, starting at an offset.
     Fetch fetch "fetch" (
-        /// The offset, from 0.
+        /// The 0-based offset of the first record.
         from
     ) Value;
-    /// Give out an identifier that nobody has got.
+    /// Return a unique identifier.
     Generate generate "generate" () Value;
 }
 
 impl OpInfo {
-    /// The row of the operation called `name`.
+    /// Returns the index of the operation called `name`.
     pub(super) fn find(name: &str) -> Option<usize> {
         OPERATIONS.iter().position(|info| info.name == name)
     }
 }
 
-/// What a client was told. `V` is [`Value`] on the way in and [`Atom`](super::Atom) inside a history.
+/// The response to a request. `V` is [`Value`] on input and [`Atom`](super::Atom) inside a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Output<V> {
-    /// A value: what a read returned, what was taken, a token, an offset.
+    /// A value, such as the result of a read, a removed element, a token or an offset.
     Value(V),
-    /// It was done, and no more is known.
+    /// A bare acknowledgement.
     Ok,
-    /// Whether it was done, or is so. Whatever was not done has changed nothing.
+    /// Whether the operation succeeded or the predicate holds. An unsuccessful operation changes nothing.
     Done(bool),
 }
 
 impl<'a> Output<Value<'a>> {
-    /// [`Output::Value`]; `Output::value(Value::Null)` for a read that found nothing.
+    /// Creates an [`Output::Value`]. Pass `Value::Null` for a read that found nothing.
     pub fn value(value: impl Into<Value<'a>>) -> Self {
         Output::Value(value.into())
     }
 }
 
 impl Output<OwnedValue> {
-    /// The same answer with a borrowed value.
+    /// Borrows the response's value.
     pub fn borrowed(&self) -> Output<Value<'_>> {
         match self {
             Output::Value(value) => Output::Value(value.as_value()),
@@ -311,7 +311,7 @@ impl Output<OwnedValue> {
 }
 
 impl<V> Output<V> {
-    /// The same answer with another value.
+    /// Applies `map` to the response's value, if it has one.
     pub fn map<W>(self, mut map: impl FnMut(V) -> W) -> Output<W> {
         self.try_map(|value| Some(map(value))).expect("no value is refused")
     }

@@ -1,10 +1,10 @@
-//! One operation of a history: what a client asked, when, and what it was told; and the same in words.
+//! A single operation of a history (request, response and times), and how to format it.
 
 use std::fmt;
 
 use super::{Atom, History, Op, Output, Value};
 
-/// Names an operation of one [`History`]: its index in [`History::operations`].
+/// Identifies an operation of one [`History`] by its index in [`History::operations`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OperationId(u32);
 
@@ -32,15 +32,15 @@ impl fmt::Display for OperationId {
 /// One operation of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// Who asked. A client has one operation in flight at a time.
+    /// The invoking client, which has one operation in flight at a time.
     pub client: u32,
-    /// When it was called.
+    /// The invocation time.
     pub call: u64,
-    /// When it returned, at or after `call`; `None` when the outcome is unknown for ever.
+    /// The response time, at or after `call`, or `None` if the outcome is unknown.
     pub returned: Option<u64>,
-    /// What was asked.
+    /// The request, with its key and arguments.
     pub op: Op<Atom>,
-    /// What was answered: `Some` exactly when `returned` is.
+    /// The response, which is `Some` exactly when `returned` is.
     pub output: Option<Output<Atom>>,
 }
 

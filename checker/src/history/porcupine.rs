@@ -1,12 +1,13 @@
-//! Operations as Porcupine keeps them: `{"ClientId":0,"Input":…,"Call":3,"Output":…,"Return":8}`, in an array or one
-//! after another.
+//! Imports Porcupine operations, `{"ClientId":0,"Input":…,"RecordedCall":3,"Output":…,"Return":8}`, in an array or
+//! concatenated.
 //!
-//! What is in `Input` and `Output` is the recorder's own. Two are known: requests to etcd as its robustness tests write
-//! them into `operations.json`, and gets, puts and appends of a key-value store (`Op` 0, 1 and 2, or by name).
+//! The contents of `Input` and `Output` depend on the recorder. Two schemas are supported: the requests that etcd's
+//! robustness tests write to `operations.json`, and the gets, puts and appends of a key-value store (`Op` 0, 1 and 2,
+//! or by name).
 //!
-//! Requests to etcd become reads, writes and compare-and-sets of single keys where all of them are; else transactions.
-//! What was compared is a revision, so it is known as a value where somebody has told which one that revision has. A
-//! request that ended in an error has an unknown outcome.
+//! If every etcd request touches a single key, they become reads, writes and compare-and-sets; otherwise they become
+//! transactions. etcd compares revisions, so a condition's expected value is known only if some response ties that
+//! revision to a value. A request that ended in an error has an unknown outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
@@ -16,7 +17,7 @@ use super::format::place_after;
 use super::objects::{self, Objects};
 use super::{History, HistoryError, Op, Output, OwnedValue, Place, Value};
 
-/// Reads such operations.
+/// Reads a history of Porcupine operations.
 pub(super) fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
     let mut calls = Vec::new();
     let mut other_requests = 0;
@@ -31,7 +32,7 @@ pub(super) fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
             what,
         };
         let form = objects::form(text).map_err(|error| wrong(error.to_string(), 0))?;
-        match Call::of(&form) {
+        match RecordedCall::of(&form) {
             Ok(Some(call)) => {
                 if call.returned < call.call {
                     return Err(HistoryError::ReturnBeforeCall {
@@ -43,7 +44,7 @@ pub(super) fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
                 calls.push(call);
             }
             Ok(None) => other_requests += 1,
-            Err(Unfit(field, what)) => {
+            Err(FieldError(field, what)) => {
                 return Err(wrong(what.to_owned(), after_name(text, field)));
             }
         }
@@ -51,18 +52,18 @@ pub(super) fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
     if calls.is_empty() && other_requests == 0 {
         return Err(HistoryError::Empty);
     }
-    let mut writer = Writer::new(&calls);
-    writer.history.import.other_requests = other_requests;
+    let mut builder = HistoryBuilder::new(&calls);
+    builder.history.import.other_requests = other_requests;
     for call in &calls {
-        writer.call(call).ok_or(HistoryError::TooLarge {
+        builder.call(call).ok_or(HistoryError::TooLarge {
             place: Place::START,
             what: "a history holds at most 2^32 - 2 operations, 4 GiB of distinct text and 2^32 items of lists",
         })?;
     }
-    Ok(writer.history)
+    Ok(builder.history)
 }
 
-/// Where the value of the field `name` begins, whatever its letters' case.
+/// Returns the offset of the value of the field `name`, ignoring case.
 fn after_name(text: &str, name: &str) -> usize {
     let lower = text.to_ascii_lowercase();
     let quoted = format!("\"{}\"", name.to_ascii_lowercase());
@@ -71,10 +72,10 @@ fn after_name(text: &str, name: &str) -> usize {
     text.len() - rest.trim_start_matches(|c: char| c == ':' || c.is_whitespace()).len()
 }
 
-/// A field that is not as it should be, and how it should be.
-struct Unfit(&'static str, &'static str);
+/// The name of an invalid field, and a message that says what was expected.
+struct FieldError(&'static str, &'static str);
 
-/// The field of an object, whatever its letters' case.
+/// Looks up a non-null field of an object, ignoring case.
 fn field<'f>(form: &'f Form<'_>, name: &str) -> Option<&'f Form<'f>> {
     let Form::Map(entries) = form else { return None };
     let is_it = |key: &Form<'_>| matches!(key, Form::Text(text) if text.eq_ignore_ascii_case(name));
@@ -104,7 +105,7 @@ fn items<'f>(form: &'f Form<'_>, name: &str) -> &'f [Form<'f>] {
     }
 }
 
-/// A value, or its hash where it is long.
+/// Returns the `Value` field, or its hash if the recorder hashed a long value.
 fn value(form: &Form<'_>) -> String {
     let Some(value) = field(form, "Value") else {
         return String::new();
@@ -116,61 +117,61 @@ fn value(form: &Form<'_>) -> String {
     }
 }
 
-/// One operation.
-struct Call {
+/// A parsed Porcupine operation.
+struct RecordedCall {
     client: u32,
     call: u64,
     returned: u64,
-    /// Whether its outcome is.
+    /// Whether the outcome is known.
     is_known: bool,
     request: Request,
 }
 
 enum Request {
     /// Get, put or append of a key-value store.
-    Store { key: String, asked: Stored },
+    Store { key: String, asked: StoreOp },
     Etcd {
-        /// Keys and the revision that each had to have; `None`: it is not known in revisions.
+        /// The expected revision of each key, or `None` if the condition is not on a revision.
         conditions: Vec<(String, Option<i64>)>,
-        /// What was done, and of a transaction that did not find what it asked for, what would have been done first.
-        steps: Vec<Step>,
-        instead_of: Option<Option<Step>>,
-        /// That of the answer, which is that of what was written.
+        /// The steps executed. If the conditions failed, `instead_of` holds the first step of the success branch.
+        steps: Vec<EtcdStep>,
+        instead_of: Option<Option<EtcdStep>>,
+        /// The revision of the response, which is also that of any writes.
         revision: i64,
     },
 }
 
-enum Stored {
+enum StoreOp {
     Get(String),
     Put(String),
     Append(String),
 }
 
 #[derive(Clone)]
-enum Step {
+enum EtcdStep {
     Range {
         start: String,
         end: String,
         /// Keys with their values and revisions.
         found: Vec<(String, String, i64)>,
-        /// Whether there was more than is shown.
+        /// Whether the result was truncated.
         is_cut: bool,
     },
     Put(String, String),
     Delete(String),
 }
 
-impl Step {
-    /// The only key that it can be about.
+impl EtcdStep {
+    /// Returns the step's key, or `None` if it covers a range.
     fn key(&self) -> Option<&str> {
         match self {
-            Step::Range { start, end, .. } => end.is_empty().then_some(start),
-            Step::Put(key, _) | Step::Delete(key) => Some(key),
+            EtcdStep::Range { start, end, .. } => end.is_empty().then_some(start),
+            EtcdStep::Put(key, _) | EtcdStep::Delete(key) => Some(key),
         }
     }
 }
 
-fn range(form: &Form<'_>, answer: Option<&Form<'_>>) -> Step {
+fn range(form: &Form<'_>, answer: Option<&Form<'_>>) -> EtcdStep {
     let shown = answer.map_or(&[][..], |answer| items(answer, "KVs")).iter();
     let found: Vec<(String, String, i64)> = shown
         .map(|found| (text(found, "Key"), value(found), number(found, "ModRevision")))
@@ -182,7 +183,7 @@ fn range(form: &Form<'_>, answer: Option<&Form<'_>>) -> Step {
     if field(form, "WithPrefix") == Some(&Form::Boolean(true)) {
         end = format!("{start}{}", char::MAX);
     }
-    Step::Range {
+    EtcdStep::Range {
         start,
         end,
         is_cut: answer.is_some_and(|answer| number(answer, "Count") > found.len() as i64),
@@ -190,29 +191,29 @@ fn range(form: &Form<'_>, answer: Option<&Form<'_>>) -> Step {
     }
 }
 
-/// A step of a transaction, as today's robustness tests write it or as they used to.
-fn step(form: &Form<'_>, answer: Option<&Form<'_>>) -> Option<Step> {
+/// Parses a transaction step in either the current or the old format of the robustness tests.
+fn step(form: &Form<'_>, answer: Option<&Form<'_>>) -> Option<EtcdStep> {
     let of = |name: &str| field(form, name).unwrap_or(form);
     match text(form, "Type").trim_end_matches("-operation") {
         "range" | "get" => Some(range(of("Range"), answer)),
-        "put" => Some(Step::Put(text(of("Put"), "Key"), value(of("Put")))),
-        "delete" => Some(Step::Delete(text(of("Delete"), "Key"))),
+        "put" => Some(EtcdStep::Put(text(of("Put"), "Key"), value(of("Put")))),
+        "delete" => Some(EtcdStep::Delete(text(of("Delete"), "Key"))),
         _ => None,
     }
 }
 
-impl Call {
-    /// `None`: it neither reads nor writes what there is now.
-    fn of(form: &Form<'_>) -> Result<Option<Self>, Unfit> {
+impl RecordedCall {
+    /// Parses an operation. Returns `None` if it neither reads nor writes the current state.
+    fn of(form: &Form<'_>) -> Result<Option<Self>, FieldError> {
         let (Some(input), Some(output)) = (field(form, "Input"), field(form, "Output")) else {
-            return Err(Unfit(
+            return Err(FieldError(
                 "Input",
-                "an operation of Porcupine has an `Input` and an `Output`, and neither is null",
+                "a Porcupine operation has an `Input` and an `Output`, and neither is null",
             ));
         };
         let time = |name: &'static str| match field(form, name) {
             Some(&Form::Integer(time @ 0..)) => Ok(time as u64),
-            _ => Err(Unfit(
+            _ => Err(FieldError(
                 name,
                 "the times of an operation, `Call` and `Return`, are integers from 0",
             )),
@@ -222,7 +223,7 @@ impl Call {
             Some(&Form::Integer(client)) => u32::try_from(client).map_err(drop),
             Some(_) => Err(()),
         };
-        let client = client.map_err(|()| Unfit("ClientId", "`ClientId` is an integer from 0 to 2^32 - 1"))?;
+        let client = client.map_err(|()| FieldError("ClientId", "`ClientId` is an integer from 0 to 2^32 - 1"))?;
         let is_known = field(output, "Error").is_none_or(|error| *error == Form::Text("".into()))
             && !matches!(field(output, "Persisted"), Some(Form::Boolean(true)));
         let request = if field(input, "Op").is_some() {
@@ -231,7 +232,7 @@ impl Call {
             etcd(input, is_known.then_some(output))?
         };
         let (call, returned) = (time("Call")?, time("Return")?);
-        Ok(request.map(|request| Call {
+        Ok(request.map(|request| RecordedCall {
             client,
             call,
             returned,
@@ -241,13 +242,13 @@ impl Call {
     }
 }
 
-fn store(input: &Form<'_>, output: &Form<'_>) -> Result<Request, Unfit> {
+fn store(input: &Form<'_>, output: &Form<'_>) -> Result<Request, FieldError> {
     let asked = match text(input, "Op").to_ascii_lowercase().as_str() {
-        "0" | "get" | "read" => Stored::Get(text(output, "Value")),
-        "1" | "put" | "write" => Stored::Put(text(input, "Value")),
-        "2" | "append" => Stored::Append(text(input, "Value")),
+        "0" | "get" | "read" => StoreOp::Get(text(output, "Value")),
+        "1" | "put" | "write" => StoreOp::Put(text(input, "Value")),
+        "2" | "append" => StoreOp::Append(text(input, "Value")),
         _ => {
-            return Err(Unfit(
+            return Err(FieldError(
                 "Op",
                 "the `Op` of a key-value store is 0 or get, 1 or put, 2 or append",
             ));
@@ -259,7 +260,7 @@ fn store(input: &Form<'_>, output: &Form<'_>) -> Result<Request, Unfit> {
     })
 }
 
-fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, Unfit> {
+fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, FieldError> {
     let revision = answer.map_or(0, |answer| number(answer, "Revision"));
     let plain = |steps| Request::Etcd {
         conditions: Vec::new(),
@@ -271,15 +272,15 @@ fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, 
     match text(input, "Type").as_str() {
         "range" => {
             let Some(asked) = field(input, "Range") else {
-                return Err(Unfit("Type", "a request of type range has a `Range`"));
+                return Err(FieldError("Type", "a request of type range has a `Range`"));
             };
-            // What was there at an earlier revision says nothing of now.
+            // A read at an earlier revision says nothing about the current state.
             let is_past = number(asked, "Revision") > 0 || has_failed || answer.is_none();
             Ok((!is_past).then(|| plain(vec![range(asked, answer.and_then(|answer| field(answer, "Range")))])))
         }
         "txn" => {
             let Some(asked) = field(input, "Txn") else {
-                return Err(Unfit("Type", "a request of type txn has a `Txn`"));
+                return Err(FieldError("Type", "a request of type txn has a `Txn`"));
             };
             if has_failed {
                 return Ok(None);
@@ -300,12 +301,12 @@ fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, 
                 .enumerate()
                 .map(|(place, form)| step(form, results.get(place)));
             let unknown = || {
-                Unfit(
+                FieldError(
                     "OperationsOnSuccess",
                     "an operation of a transaction is a range, a put or a delete",
                 )
             };
-            let steps = steps.collect::<Option<Vec<Step>>>().ok_or_else(unknown)?;
+            let steps = steps.collect::<Option<Vec<EtcdStep>>>().ok_or_else(unknown)?;
             let condition = |form: &Form<'_>| {
                 let is_version = number(form, "ExpectedVersion") != 0;
                 let revision = number(form, "ExpectedRevision");
@@ -324,11 +325,11 @@ fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, 
             }))
         }
         "leaseGrant" | "defragment" | "compact" => Ok(None),
-        "leaseRevoke" => Err(Unfit(
+        "leaseRevoke" => Err(FieldError(
             "Type",
-            "a lease that is revoked takes keys with it, which no model here knows; record without leases",
+            "revoking a lease deletes keys, which no model supports; record without leases",
         )),
-        _ => Err(Unfit(
+        _ => Err(FieldError(
             "Input",
             "expected a request to etcd (`Type` range or txn) or to a key-value store (`Op`, `Key`, `Value`); write others as JSON Lines \
              (`squall schema history`)",
@@ -336,21 +337,21 @@ fn etcd(input: &Form<'_>, answer: Option<&Form<'_>>) -> Result<Option<Request>, 
     }
 }
 
-/// Makes a history of calls.
-struct Writer {
+/// Converts parsed Porcupine operations into a history.
+struct HistoryBuilder {
     history: History,
-    /// Whether each request is about one key.
+    /// Whether every request touches a single key.
     is_single: bool,
     keys: BTreeSet<String>,
-    /// Which value of a key a revision has.
+    /// The value of each key at each known revision.
     values: BTreeMap<(String, i64), String>,
     /// How often each value was written to a key.
     written: BTreeMap<(String, String), u32>,
 }
 
-impl Writer {
-    fn new(calls: &[Call]) -> Self {
-        let mut writer = Writer {
+impl HistoryBuilder {
+    fn new(calls: &[RecordedCall]) -> Self {
+        let mut builder = HistoryBuilder {
             history: History::new(),
             is_single: true,
             keys: BTreeSet::new(),
@@ -368,40 +369,40 @@ impl Writer {
                 continue;
             };
             let first = instead_of.iter().flatten();
-            let keys: BTreeSet<Option<&str>> = steps.iter().chain(first).map(Step::key).collect();
+            let keys: BTreeSet<Option<&str>> = steps.iter().chain(first).map(EtcdStep::key).collect();
             let conditioned = conditions.iter().map(|(key, _)| Some(&**key));
             let all: BTreeSet<Option<&str>> = keys.iter().copied().chain(conditioned).collect();
-            writer.is_single &= all.len() <= 1 && !all.contains(&None) && steps.len() <= 1;
-            writer.keys.extend(all.into_iter().flatten().map(str::to_owned));
+            builder.is_single &= all.len() <= 1 && !all.contains(&None) && steps.len() <= 1;
+            builder.keys.extend(all.into_iter().flatten().map(str::to_owned));
             for step in steps {
                 match step {
-                    Step::Range { found, .. } => {
+                    EtcdStep::Range { found, .. } => {
                         for (key, value, revision) in found {
-                            writer.keys.insert(key.clone());
-                            writer.values.insert((key.clone(), *revision), value.clone());
+                            builder.keys.insert(key.clone());
+                            builder.values.insert((key.clone(), *revision), value.clone());
                         }
                     }
-                    Step::Put(key, value) => {
+                    EtcdStep::Put(key, value) => {
                         if call.is_known {
-                            writer.values.insert((key.clone(), *revision), value.clone());
+                            builder.values.insert((key.clone(), *revision), value.clone());
                         }
-                        *writer.written.entry((key.clone(), value.clone())).or_default() += 1;
+                        *builder.written.entry((key.clone(), value.clone())).or_default() += 1;
                     }
-                    Step::Delete(_) => {}
+                    EtcdStep::Delete(_) => {}
                 }
             }
         }
-        writer
+        builder
     }
 
-    fn call(&mut self, call: &Call) -> Option<()> {
+    fn call(&mut self, call: &RecordedCall) -> Option<()> {
         match &call.request {
             Request::Store { key, asked } => {
                 let key = Value::Text(key);
                 let (op, output) = match asked {
-                    Stored::Get(value) => (Op::read(key), Output::Value(Value::Text(value))),
-                    Stored::Put(value) => (Op::write(key, &**value), Output::Ok),
-                    Stored::Append(value) => (Op::append(key, &**value), Output::Ok),
+                    StoreOp::Get(value) => (Op::read(key), Output::Value(Value::Text(value))),
+                    StoreOp::Put(value) => (Op::write(key, &**value), Output::Ok),
+                    StoreOp::Append(value) => (Op::append(key, &**value), Output::Ok),
                 };
                 self.add(call, op, Some(output))
             }
@@ -411,7 +412,7 @@ impl Writer {
                 instead_of,
                 ..
             } => {
-                // What was compared did not hold where something else was done instead.
+                // If the failure branch ran, the conditions did not hold.
                 let held = if instead_of.is_some() && !steps.is_empty() {
                     &[]
                 } else {
@@ -427,7 +428,7 @@ impl Writer {
         }
     }
 
-    fn add(&mut self, call: &Call, op: Op<Value<'_>>, output: Option<Output<Value<'_>>>) -> Option<()> {
+    fn add(&mut self, call: &RecordedCall, op: Op<Value<'_>>, output: Option<Output<Value<'_>>>) -> Option<()> {
         let id = self.history.try_invoke(call.client, call.call, op)?;
         match output {
             Some(output) if call.is_known => self.history.try_complete(id, call.returned, output),
@@ -435,7 +436,7 @@ impl Writer {
         }
     }
 
-    /// The value that a key has to have so that a condition holds; `None`: nobody has told.
+    /// Returns the value that `key` must have for a condition to hold, if any response revealed it.
     fn expected(&self, key: &str, revision: Option<i64>) -> Option<OwnedValue> {
         match revision? {
             0 => Some(OwnedValue::Null),
@@ -448,19 +449,19 @@ impl Writer {
 
     fn single(
         &mut self,
-        call: &Call,
+        call: &RecordedCall,
         conditions: &[(String, Option<i64>)],
-        steps: &[Step],
-        instead_of: Option<&Option<Step>>,
+        steps: &[EtcdStep],
+        instead_of: Option<&Option<EtcdStep>>,
     ) -> Option<()> {
         let condition = conditions.first();
         let from = condition.and_then(|(key, revision)| self.expected(key, *revision));
-        let written = |step: &Step| match step {
-            Step::Put(_, value) => OwnedValue::Text(value.clone()),
-            Step::Delete(_) | Step::Range { .. } => OwnedValue::Null,
+        let written = |step: &EtcdStep| match step {
+            EtcdStep::Put(_, value) => OwnedValue::Text(value.clone()),
+            EtcdStep::Delete(_) | EtcdStep::Range { .. } => OwnedValue::Null,
         };
         match (steps.first(), instead_of) {
-            (Some(Step::Range { start, found, .. }), _) => {
+            (Some(EtcdStep::Range { start, found, .. }), _) => {
                 let read = found.first().map_or(Value::Null, |(_, value, _)| Value::Text(value));
                 self.add(call, Op::read(&**start), Some(Output::Value(read)))
             }
@@ -499,7 +500,12 @@ impl Writer {
         }
     }
 
-    fn transaction(&mut self, call: &Call, conditions: &[(String, Option<i64>)], steps: &[Step]) -> Option<()> {
+    fn transaction(
+        &mut self,
+        call: &RecordedCall,
+        conditions: &[(String, Option<i64>)],
+        steps: &[EtcdStep],
+    ) -> Option<()> {
         let text = |text: &str| OwnedValue::Text(text.to_owned());
         let (mut accesses, mut answers) = (Vec::new(), Vec::new());
         let mut read = |key: &str, value: OwnedValue| {
@@ -513,9 +519,9 @@ impl Writer {
         }
         for step in steps {
             match step {
-                Step::Put(key, value) => accesses.push(OwnedValue::List(vec![text("w"), text(key), text(value)])),
-                Step::Delete(key) => accesses.push(OwnedValue::List(vec![text("w"), text(key), OwnedValue::Null])),
-                Step::Range {
+                EtcdStep::Put(key, value) => accesses.push(OwnedValue::List(vec![text("w"), text(key), text(value)])),
+                EtcdStep::Delete(key) => accesses.push(OwnedValue::List(vec![text("w"), text(key), OwnedValue::Null])),
+                EtcdStep::Range {
                     start,
                     end,
                     found,

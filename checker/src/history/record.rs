@@ -1,7 +1,7 @@
-//! One operation as a history keeps it: in less than half of what an [`Operation`] takes, which is made of it on
-//! demand.
+//! The compact storage of operations. A record is less than half the size of an [`Operation`], which is built from it
+//! on demand.
 //!
-//! Owns that form, and the names of the keys.
+//! Also holds the table of keys.
 
 use std::borrow::Cow;
 
@@ -12,41 +12,41 @@ use super::interned::{ListId, TextId};
 use super::op::ARGUMENTS_MAX;
 use super::{Atom, History, Op, Operation, OperationId, Output};
 
-/// An operation, its values in words whose kinds stand apart.
+/// A packed operation, with the payloads and type tags of its values stored separately.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Record {
     pub(super) call: u64,
-    /// Only when there is an answer.
+    /// Meaningful only if the operation completed.
     returned: u64,
-    /// The arguments, and behind them the value of the answer.
+    /// The arguments, followed by the response value if it fits.
     words: [u64; ARGUMENTS_MAX],
     pub(super) client: u32,
-    /// Its place in [`KeyTable`].
+    /// The index of the key in [`KeyTable`].
     pub(super) key: u32,
-    /// Where the value of the answer stands in the list of those that found no room among the words.
+    /// The index of the response value in the overflow list, if it does not fit in `words`.
     elsewhere: u32,
     /// Index in [`OPERATIONS`](super::OPERATIONS).
     row: u8,
-    answer: Answer,
-    kinds: [Kind; ARGUMENTS_MAX],
+    answer: OutputTag,
+    kinds: [AtomTag; ARGUMENTS_MAX],
 }
 
-/// What an operation was told, the value apart.
+/// The kind of an operation's response, without its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Answer {
-    /// Nothing: the outcome is unknown.
+enum OutputTag {
+    /// The outcome is unknown.
     None,
     Ok,
     Refused,
     Done,
     Value,
-    /// A value that is not among the words.
+    /// A value stored in the overflow list.
     ValueElsewhere,
 }
 
-/// The kind of the value in a word.
+/// The type tag of a packed value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum AtomTag {
     Null,
     Integer,
     Text,
@@ -54,36 +54,36 @@ enum Kind {
     List,
 }
 
-impl Kind {
+impl AtomTag {
     fn split(value: Atom) -> (Self, u64) {
         match value {
-            Atom::Null => (Kind::Null, 0),
-            Atom::Integer(integer) => (Kind::Integer, integer as u64),
-            Atom::Text(text) => (Kind::Text, text.index() as u64),
-            Atom::Other(text) => (Kind::Other, text.index() as u64),
-            Atom::List(list) => (Kind::List, list.index() as u64),
+            Atom::Null => (AtomTag::Null, 0),
+            Atom::Integer(integer) => (AtomTag::Integer, integer as u64),
+            Atom::Text(text) => (AtomTag::Text, text.index() as u64),
+            Atom::Other(text) => (AtomTag::Other, text.index() as u64),
+            Atom::List(list) => (AtomTag::List, list.index() as u64),
         }
     }
 
     #[inline(always)]
     fn join(self, word: u64) -> Atom {
         match self {
-            Kind::Null => Atom::Null,
-            Kind::Integer => Atom::Integer(word as i64),
-            Kind::Text => Atom::Text(TextId::at(word as u32)),
-            Kind::Other => Atom::Other(TextId::at(word as u32)),
-            Kind::List => Atom::List(ListId::at(word as u32)),
+            AtomTag::Null => Atom::Null,
+            AtomTag::Integer => Atom::Integer(word as i64),
+            AtomTag::Text => Atom::Text(TextId::at(word as u32)),
+            AtomTag::Other => Atom::Other(TextId::at(word as u32)),
+            AtomTag::List => Atom::List(ListId::at(word as u32)),
         }
     }
 }
 
-/// An [`Atom`] in nine bytes in place of sixteen, for tables with millions of rows.
+/// An [`Atom`] packed into nine bytes instead of sixteen, for tables with millions of rows.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PackedAtom(Kind, [u8; 8]);
+pub(crate) struct PackedAtom(AtomTag, [u8; 8]);
 
 impl PackedAtom {
     pub(crate) fn new(value: Atom) -> Self {
-        let (kind, word) = Kind::split(value);
+        let (kind, word) = AtomTag::split(value);
         Self(kind, word.to_le_bytes())
     }
 
@@ -93,14 +93,14 @@ impl PackedAtom {
     }
 }
 
-/// Some operations, one after another.
+/// A selection of operations, contiguous in memory.
 pub(crate) struct Run<'h> {
     history: &'h History,
     records: Cow<'h, [Record]>,
 }
 
 impl<'h> Run<'h> {
-    /// The operations `ids`, which are `records` of `history`: where they stand, or copied to where they are at hand.
+    /// Selects `ids` from `records`, borrowing them if they are already contiguous and copying them otherwise.
     pub(super) fn new(history: &'h History, records: &'h [Record], ids: &[OperationId]) -> Self {
         let records = match ids {
             [first, .., last] if last.index().checked_sub(first.index()) == Some(ids.len() - 1) && ids.is_sorted() => {
@@ -111,7 +111,7 @@ impl<'h> Run<'h> {
         Run { history, records }
     }
 
-    /// The operation at `index`.
+    /// Returns the operation at `index` in the selection.
     #[inline(always)]
     pub(crate) fn get(&self, index: usize) -> Operation {
         self.history.whole(&self.records[index])
@@ -119,7 +119,7 @@ impl<'h> Run<'h> {
 }
 
 impl Record {
-    /// An operation of unknown outcome, on the key at this place.
+    /// Creates a pending operation on the key with index `key`.
     pub(super) fn new(client: u32, call: u64, key: u32, op: Op<Atom>) -> Self {
         let mut record = Record {
             call,
@@ -129,8 +129,8 @@ impl Record {
             key,
             elsewhere: 0,
             row: op.index() as u8,
-            answer: Answer::None,
-            kinds: [Kind::Null; ARGUMENTS_MAX],
+            answer: OutputTag::None,
+            kinds: [AtomTag::Null; ARGUMENTS_MAX],
         };
         for (place, argument) in op.arguments().enumerate() {
             record.put(place, argument);
@@ -138,50 +138,50 @@ impl Record {
         record
     }
 
-    /// When it returned, if it did.
+    /// Returns the response time, if the operation completed.
     pub(super) fn returned(&self) -> Option<u64> {
-        (self.answer != Answer::None).then_some(self.returned)
+        (self.answer != OutputTag::None).then_some(self.returned)
     }
 
-    /// Whether it was not refused; `None` when it has not returned.
+    /// Returns `false` if the operation was refused, or `None` if it has not completed.
     pub(super) fn has_succeeded(&self) -> Option<bool> {
         match self.answer {
-            Answer::None => None,
-            Answer::Refused => Some(false),
-            Answer::Ok | Answer::Done | Answer::Value | Answer::ValueElsewhere => Some(true),
+            OutputTag::None => None,
+            OutputTag::Refused => Some(false),
+            OutputTag::Ok | OutputTag::Done | OutputTag::Value | OutputTag::ValueElsewhere => Some(true),
         }
     }
 
-    /// Its return; `elsewhere` are the values of answers that found no room.
+    /// Records the response. A value that does not fit in the record is pushed onto `elsewhere`.
     pub(super) fn complete(&mut self, returned: u64, output: Output<Atom>, elsewhere: &mut Vec<Atom>) {
         self.returned = returned;
         self.answer = match output {
-            Output::Ok => Answer::Ok,
-            Output::Done(false) => Answer::Refused,
-            Output::Done(true) => Answer::Done,
+            Output::Ok => OutputTag::Ok,
+            Output::Done(false) => OutputTag::Refused,
+            Output::Done(true) => OutputTag::Done,
             Output::Value(value) if self.arguments() < ARGUMENTS_MAX => {
                 self.put(self.arguments(), value);
-                Answer::Value
+                OutputTag::Value
             }
             Output::Value(value) => {
                 self.elsewhere = elsewhere.len() as u32;
                 elsewhere.push(value);
-                Answer::ValueElsewhere
+                OutputTag::ValueElsewhere
             }
         };
     }
 
-    /// The whole operation. Always inline: who asks for it takes little of it.
+    /// Unpacks the operation. Always inlined, because most callers use only a few fields.
     #[inline(always)]
     pub(super) fn operation(&self, keys: &[Atom], elsewhere: &[Atom]) -> Operation {
         let values = [self.value(0), self.value(1)];
         let output = match self.answer {
-            Answer::None => None,
-            Answer::Ok => Some(Output::Ok),
-            Answer::Refused => Some(Output::Done(false)),
-            Answer::Done => Some(Output::Done(true)),
-            Answer::Value => Some(Output::Value(values[self.arguments()])),
-            Answer::ValueElsewhere => Some(Output::Value(elsewhere[self.elsewhere as usize])),
+            OutputTag::None => None,
+            OutputTag::Ok => Some(Output::Ok),
+            OutputTag::Refused => Some(Output::Done(false)),
+            OutputTag::Done => Some(Output::Done(true)),
+            OutputTag::Value => Some(Output::Value(values[self.arguments()])),
+            OutputTag::ValueElsewhere => Some(Output::Value(elsewhere[self.elsewhere as usize])),
         };
         Operation {
             client: self.client,
@@ -200,7 +200,7 @@ impl Record {
     /// Whether `value` is among the arguments, or is the answer.
     pub(super) fn mentions(&self, value: Atom, elsewhere: &[Atom]) -> bool {
         (0..ARGUMENTS_MAX).any(|place| self.value(place) == value)
-            || self.answer == Answer::ValueElsewhere && elsewhere[self.elsewhere as usize] == value
+            || self.answer == OutputTag::ValueElsewhere && elsewhere[self.elsewhere as usize] == value
     }
 
     fn arguments(&self) -> usize {
@@ -208,7 +208,7 @@ impl Record {
     }
 
     fn put(&mut self, place: usize, value: Atom) {
-        (self.kinds[place], self.words[place]) = Kind::split(value);
+        (self.kinds[place], self.words[place]) = AtomTag::split(value);
     }
 
     #[inline(always)]
@@ -217,7 +217,7 @@ impl Record {
     }
 }
 
-/// The keys of a history, each once, in the order in which they came.
+/// The distinct keys of a history, in order of first appearance.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyTable {
     atoms: Vec<Atom>,
@@ -225,7 +225,7 @@ pub(super) struct KeyTable {
 }
 
 impl KeyTable {
-    /// The place of `key`; there are no more keys than operations.
+    /// Returns the index of `key`, adding it if new. It fits in 32 bits because there are no more keys than operations.
     pub(super) fn place(&mut self, key: Atom) -> u32 {
         let KeyTable { atoms, places } = self;
         if let [only] = atoms[..]

@@ -1,6 +1,6 @@
-//! A text that is read piece by piece, so that no more of a file is in memory than one form of it takes.
+//! Reads text in chunks, so that memory use is bounded by the largest form rather than the file.
 //!
-//! Owns the bytes that were read and not yet used, that they are text, and where in the file they stand.
+//! Buffers the unconsumed bytes, validates them as UTF-8, and tracks their position in the file.
 
 use std::io::{BufRead, Read};
 
@@ -8,20 +8,20 @@ use super::edn::Reader;
 use super::format::place_after;
 use super::{HistoryError, Place};
 
-/// Bytes that are read at once.
+/// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;
 
-/// Longest form at the top of a file, in bytes.
+/// The maximum size of a top-level form, in bytes.
 pub const FORM_BYTES_MAX: usize = 16 << 20;
 
-/// What is left of a file.
+/// A buffered window into a file.
 pub(super) struct Stream<'r, R> {
     source: &'r mut R,
-    /// Read, and not used.
+    /// The bytes read but not yet consumed.
     bytes: Vec<u8>,
-    /// Where `bytes` begin.
+    /// The position of `bytes` in the file.
     place: Place,
-    /// Whether `bytes` are all that is left.
+    /// Whether `bytes` extends to the end of the file.
     is_whole: bool,
 }
 
@@ -39,12 +39,12 @@ impl<'r, R: BufRead> Stream<'r, R> {
         self.is_whole
     }
 
-    /// Whether a form cannot become longer.
+    /// Returns whether the buffer has reached the maximum size of a form.
     pub(super) fn is_full(&self) -> bool {
         self.bytes.len() >= FORM_BYTES_MAX
     }
 
-    /// A reader of what is at hand; a character that is cut in two is left out.
+    /// Returns a reader over the buffer, excluding any incomplete trailing character.
     pub(super) fn reader(&self) -> Result<Reader<'_>, HistoryError> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Reader::of(text, self.place),
@@ -61,7 +61,7 @@ impl<'r, R: BufRead> Stream<'r, R> {
         }
     }
 
-    /// Goes on behind the first `used` bytes, with more than there were before.
+    /// Discards the first `used` bytes and reads more.
     pub(super) fn advance(&mut self, used: usize) -> Result<(), HistoryError> {
         if used == 0 && self.is_full() {
             return Err(HistoryError::TooLarge {
@@ -71,7 +71,7 @@ impl<'r, R: BufRead> Stream<'r, R> {
         }
         self.place = place_after(self.place, &self.bytes[..used]);
         self.bytes.drain(..used);
-        // As much again, so that a long form is not tried too often.
+        // Double the buffer, so that a long form is not reparsed too often.
         let more = self.bytes.len().max(PIECE_BYTES);
         let read = self.source.by_ref().take(more as u64).read_to_end(&mut self.bytes)?;
         self.is_whole = read < more;

@@ -1,4 +1,4 @@
-//! Reading and writing: what is read back, what is refused and how, and that no bytes whatever make a reader panic.
+//! Tests of reading and writing: round trips, error messages, and that no input makes a parser panic.
 
 use proptest::prelude::*;
 
@@ -37,7 +37,7 @@ fn described(history: &History) -> Vec<String> {
 }
 
 fn refused(text: &str) -> String {
-    read(text).expect_err("the text is no history").to_string()
+    read(text).expect_err("the text is not a history").to_string()
 }
 
 fn all(history: &History) -> Vec<Operation> {
@@ -117,11 +117,11 @@ fn what_is_wrong_with_json_lines_is_said_with_its_place() {
     );
     check(
         line("\"output\"", "\"ouput\""),
-        &["line 2", "`output` is missing", "there is `ouput`"],
+        &["line 2", "`output` is missing", "found unknown field `ouput`"],
     );
     check(
         line("\"return\":3", "\"retrun\":3"),
-        &["line 2", "missing field `return`; there is `retrun`"],
+        &["line 2", "missing field `return`; found unknown field `retrun`"],
     );
     check(line("\"call\":2", "\"call\":-2"), &["line 2", "integer `-2`", "from 0"]);
     check(
@@ -217,7 +217,11 @@ fn what_is_wrong_with_jepsen_events_is_said_with_its_place() {
         ":process 3, :type :invoke",
         &["process 3 invokes an operation while another"],
     );
-    check(":type :ok, :f :read", ":type :ok, :f :write", &["line 5", "another :f"]);
+    check(
+        ":type :ok, :f :read",
+        ":type :ok, :f :write",
+        &["line 5", "a different :f"],
+    );
     check(":type :ok", ":type :done", &["line 5", ":invoke, :ok, :fail and :info"]);
     check(":f :cas, :value [1 2]", ":f :cas, :value 1", &["line 8", "[from to]"]);
     check(":f :cas", ":f :frob", &["line 8", ":read, :write, :cas"]);
@@ -230,8 +234,8 @@ fn what_is_wrong_with_jepsen_events_is_said_with_its_place() {
     );
     check(":value nil}]", ":value", &["ends in the middle of a map"]);
     check(":value nil}]", ":value}]", &["has no value"]);
-    check("\"a\\\"b\"", "\"a\\qb\"", &["line 5", "is no escape"]);
-    check("[1 2]", "[1 2)", &["closes nothing"]);
+    check("\"a\\\"b\"", "\"a\\qb\"", &["line 5", "is not a valid escape"]);
+    check("[1 2]", "[1 2)", &["no matching opening bracket"]);
     check(":process 0,", ":process -4,", &["from 0 to 2^32 - 1"]);
     assert!(refused(&"[".repeat(100_000)).contains("nested deeper than 64"));
     assert!(refused("[]").contains("empty"));
@@ -438,7 +442,7 @@ fn jepsen_events_carry_other_operations_keys_and_transactions() {
     assert!(said.contains("line 7") && said.contains("[:r key value]"), "{said}");
 }
 
-/// Events of one client, one after another, in so many pieces that lines, forms, comments and characters are cut.
+/// Generates one client's events, long enough that chunk boundaries split lines, forms, comments and characters.
 fn long_edn(events: usize, padding: usize) -> String {
     let mut text = format!(";{}\n[", "ü".repeat(padding));
     for event in 0..events {
@@ -482,8 +486,8 @@ fn what_is_wrong_far_behind_in_edn_is_said_with_its_place() {
     for (before, wrong, said) in [
         ("", "{:process 0}", "`:type` is missing"),
         ("", "{:process 0, :type :ok, :f :read}", "did not invoke"),
-        ("  , ", ")", "closes nothing"),
-        ("{:process \"", "\\q\"}", "is no escape"),
+        ("  , ", ")", "no matching opening bracket"),
+        ("{:process \"", "\\q\"}", "is not a valid escape"),
         ("]", " x", "something follows"),
         ("{:process 0, :type :inv", "", "ends in the middle of"),
         ("", "", "ends in the middle of the vector of events"),

@@ -1,8 +1,8 @@
-//! Values and keys: what a caller passes ([`Value`], borrowed), what a history stores ([`Atom`], interned) and what
-//! outlives both ([`OwnedValue`]).
+//! Keys and values in three representations: borrowed ([`Value`]), interned in a history ([`Atom`]) and owned
+//! ([`OwnedValue`]).
 //!
-//! Owns what a value is, and how it is shown and compared; interning is in `interned`. What a value means (is a missing
-//! key an empty string?) is the business of the models.
+//! This module defines how values are displayed and compared; `interned` stores them. Their meaning, such as whether a
+//! missing key is an empty string, is up to the models.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -11,32 +11,32 @@ use std::str::FromStr;
 
 use super::interned::{Interned, ListId, TextId};
 
-/// Longest rendering of one text in a report, in characters; the rest is cut and its length stated.
+/// The maximum number of characters of a string shown in a report. Longer strings are truncated and their length is
+/// stated.
 pub const SHOWN_CHARS_MAX: usize = 60;
 
-/// Most items of one list that a report shows; the rest is cut and counted.
+/// The maximum number of list items shown in a report. The rest are only counted.
 pub const SHOWN_ITEMS_MAX: usize = 16;
 
-/// Deepest nesting of lists in a value that is read from a file or from a command line.
+/// The maximum nesting depth of lists in a value read from a file or the command line.
 pub const LIST_DEPTH_MAX: usize = 8;
 
-/// A key or value as a caller passes it: null, a 64-bit integer, a text, a list, or something else, of which nothing is
-/// known but whether two are equal.
+/// A borrowed key or value: null, a 64-bit integer, a string, a list, or an opaque value that only supports equality.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Value<'a> {
     /// No value: an unset register, or the only key of a history without keys.
     Null,
     /// An integer.
     Integer(i64),
-    /// A text.
+    /// A string.
     Text(&'a str),
-    /// What has no type of its own here, as it is written: `true`, `1.5`, an integer beyond 64 bits.
+    /// The source text of a value of any other type: `true`, `1.5`, an integer beyond 64 bits.
     Other(&'a str),
     /// A list of values.
     List(List<'a>),
 }
 
-/// The items of a list, wherever they are kept: `Value::from(&[Value::from(1), Value::Null][..])`.
+/// A borrowed list, independent of how its items are stored: `Value::from(&[Value::from(1), Value::Null][..])`.
 #[derive(Clone, Copy)]
 pub struct List<'a>(Items<'a>);
 
@@ -52,7 +52,7 @@ impl<'a> List<'a> {
         List(Items::Interned(interned, interned.list(id)))
     }
 
-    /// How many items there are.
+    /// Returns the number of items.
     pub fn len(&self) -> usize {
         match self.0 {
             Items::Values(values) => values.len(),
@@ -61,12 +61,12 @@ impl<'a> List<'a> {
         }
     }
 
-    /// Whether there is none.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The item at `index`, from 0.
+    /// Returns the item at `index`, or `None` if it is out of bounds.
     pub fn get(&self, index: usize) -> Option<Value<'a>> {
         match self.0 {
             Items::Values(values) => values.get(index).copied(),
@@ -75,7 +75,7 @@ impl<'a> List<'a> {
         }
     }
 
-    /// The items, in order.
+    /// Iterates over the items in order.
     pub fn iter(self) -> impl Iterator<Item = Value<'a>> {
         (0..self.len()).map(move |index| self.get(index).expect("within the length"))
     }
@@ -178,7 +178,7 @@ impl fmt::Display for Value<'_> {
     }
 }
 
-/// A value that owns its text: the initial value of a register, say.
+/// An owned value, such as the initial value of a register.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum OwnedValue {
     /// No value.
@@ -186,16 +186,16 @@ pub enum OwnedValue {
     Null,
     /// An integer.
     Integer(i64),
-    /// A text.
+    /// A string.
     Text(String),
-    /// What has no type of its own here, as it is written.
+    /// The source text of a value of any other type.
     Other(String),
     /// A list of values.
     List(Vec<OwnedValue>),
 }
 
 impl OwnedValue {
-    /// The same value, borrowed.
+    /// Borrows the value.
     pub fn as_value(&self) -> Value<'_> {
         match self {
             OwnedValue::Null => Value::Null,
@@ -225,13 +225,13 @@ impl fmt::Display for OwnedValue {
     }
 }
 
-/// The integer that a number with a point or an exponent equals, if it is one of 64 bits.
+/// Converts `number` to an `i64` if that is lossless.
 pub(super) fn integer(number: f64) -> Option<i64> {
     let is_of_64_bits = (-9_223_372_036_854_775_808.0..9_223_372_036_854_775_808.0).contains(&number);
     (is_of_64_bits && number.fract() == 0.0).then_some(number as i64)
 }
 
-/// A value written as JSON: `null`, `5`, `"five"`, `[["a",100],["b",100]]`.
+/// Parses a JSON value: `null`, `5`, `"five"`, `[["a",100],["b",100]]`.
 impl FromStr for OwnedValue {
     type Err = NotAValue;
 
@@ -243,15 +243,15 @@ impl FromStr for OwnedValue {
     }
 }
 
-/// A text that is no value in JSON.
+/// The error returned when a string is not a valid JSON value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no value: {what}; a value is written as JSON: null, 5, \"five\", [[\"a\",100],[\"b\",100]]")]
+#[error("{text:?} is not a value: {what}; a value is written as JSON: null, 5, \"five\", [[\"a\",100],[\"b\",100]]")]
 pub struct NotAValue {
     text: String,
     what: String,
 }
 
-/// A key or value as a history stores it. Equal atoms of one history are equal values; atoms of two histories cannot be
+/// An interned key or value. Within a history, equal atoms are equal values. Atoms of different histories cannot be
 /// compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Atom {
@@ -259,10 +259,10 @@ pub enum Atom {
     Null,
     /// An integer.
     Integer(i64),
-    /// A text of this history.
+    /// An interned string.
     Text(TextId),
-    /// What has no type of its own here, as it is written.
+    /// The interned source text of a value of any other type.
     Other(TextId),
-    /// A list of this history.
+    /// An interned list.
     List(ListId),
 }

@@ -1,7 +1,7 @@
-//! A specification as an automaton: the states that were reached and the steps that differ, as numbers.
+//! A specification as an automaton whose reached states and distinct steps are numbered.
 //!
-//! Owns the table of where each step leads from each state, which is filled as it is asked. So what sweeps over it is
-//! compiled once and not for every model, and no step is carried out twice in one state.
+//! The transition table is filled lazily. A sweep over it is therefore compiled once instead of per model, and no step
+//! is evaluated twice in the same state.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
@@ -9,22 +9,22 @@ use rustc_hash::FxBuildHasher;
 use super::timeline::Item;
 use crate::models::Specification;
 
-/// Where a step leads that its answer forbids.
+/// The target of a step whose response is not allowed in the state.
 pub(super) const DEAD: u32 = u32::MAX;
 
-/// Where nobody has asked yet.
+/// Marks a transition that has not been computed yet.
 const UNASKED: u32 = u32::MAX - 1;
 
-/// Most states, and most places in the table.
+/// The maximum numbers of states and of table entries.
 const STATES_MAX: usize = 1 << 12;
 const TABLE_MAX: usize = 1 << 22;
 
-/// An [`Automaton`] without its types. The state 0 is the first.
+/// A type-erased [`Automaton`]. State 0 is the initial state.
 pub(super) trait AnyAutomaton {
-    /// Where `step` leads from `state`, or [`DEAD`]. `None`: there are too many states.
+    /// Returns the state that `step` leads to from `state`, or [`DEAD`]. Returns `None` if there are too many states.
     fn next(&mut self, state: u32, step: u32) -> Option<u32>;
 
-    /// Whether `step` leaves every state as it is.
+    /// Returns whether `step` leaves every state unchanged.
     fn is_read_only(&self, step: u32) -> bool;
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Automaton<'a, S: Specification> {
 }
 
 impl<'a, S: Specification> Automaton<'a, S> {
-    /// The automaton, and the number of the step that each item takes.
+    /// Returns the automaton and the step number of each item.
     pub(super) fn new(specification: &'a S, steps: &'a [S::Step], items: &[Item]) -> (Self, Vec<u32>) {
         let mut numbers: HashMap<&S::Step, u32, FxBuildHasher> = HashMap::default();
         let (mut differ, mut taken) = (Vec::new(), Vec::with_capacity(items.len()));

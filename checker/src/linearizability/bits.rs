@@ -1,8 +1,8 @@
-//! Sets of operations in flight, as bits.
+//! Bit sets of in-flight operations.
 
 use std::hash::Hash;
 
-/// A set of small integers whose bound is fixed when it is made.
+/// A set of small integers whose upper bound is fixed at construction.
 pub(super) trait Bits: Clone + Eq + Hash {
     /// The empty set of integers below `width`.
     fn empty(width: usize) -> Self;

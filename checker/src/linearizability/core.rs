@@ -1,107 +1,107 @@
-//! The operations that make a history impossible, as few as can be shown.
+//! Finds a core: a small set of operations that makes a history impossible.
 //!
-//! Deleting operations would not do: without the write, a read of its value is impossible for a reason that the history
-//! does not have. So an operation that leaves the core is *set free* instead: its answer is forgotten, and it may have
-//! taken effect at some moment between its call and its return, or not at all (a compare-and-set then writes whatever
-//! it found). That only ever allows more; what is still impossible then is impossible because of the operations that
-//! remain, whatever the others did. A core is *minimal* when setting free any single one of its operations makes the
-//! rest explainable. (Setting free is monotone, so one pass over single operations is enough.)
+//! Deleting operations would be unsound: without a write, a read of its value is impossible for a reason that the
+//! original history does not have. An operation that leaves the core is therefore *set free* instead: its response is
+//! forgotten, and it may have taken effect at any time between its call and its return, or not at all (a free
+//! compare-and-set writes unconditionally). This only permits more orders, so if the history is still impossible, the
+//! remaining operations are the cause, whatever the others did. A core is *minimal* if freeing any one of its
+//! operations makes the rest explainable. (Freeing is monotone, so one pass over single operations is enough.)
 //!
-//! Nothing is taken on trust. That a core is impossible is the end of an exhaustive search, with every operation free
-//! that can matter ([`freedom`](super::freedom)). That the rest of it is possible is an order, which is replayed
-//! against the model. What neither is known of within the budget is not said: the core may then not be minimal.
+//! Both claims are verified. A core is proven impossible by an exhaustive search in which every other relevant
+//! operation is free ([`freedom`](super::freedom)). A subset is proven possible by an order, which is replayed against
+//! the model. If neither can be proven within the budget, no claim is made, and the core may not be minimal.
 //!
-//! The *context* closes the core: as few free operations as explain the rest whenever one of the core is set free, all
-//! others deleted. Core and context together are a history of their own that shows the fault, down to the write that a
-//! stale read returns.
+//! The *context* closes the core. It is a minimal set of free operations that, with all others deleted, explains the
+//! rest of the core whenever one core operation is freed. Core and context together form a self-contained history that
+//! shows the violation, including the write whose value a stale read returns.
 //!
-//! Owns the choice of what to try as a core and of what to set free; the search is the same as everywhere.
+//! This module chooses the candidate cores and the operations to free; it uses the common search.
 
 use std::collections::BTreeSet;
 
-use super::budget::Purse;
+use super::budget::SharedBudget;
 use super::excerpt::{Cut, Excerpt, set_free};
-use super::freedom::{Around, around};
+use super::freedom::{RelevantOps, relevant_ops};
 use super::object::AnyModel;
 use super::search::Outcome;
-use super::set_sweep::{Swept, sweep};
+use super::set_sweep::{SetOutcome, sweep};
 use super::sets::Sets;
 use super::timeline::Item;
 use crate::history::{Atom, History, OperationId, Output};
-use crate::models::{Action, Kind, Misfit};
+use crate::models::{Action, Kind, ModelMismatch};
 use crate::transactions::strict_order;
 
-/// Fewest last operations that are tried as a core.
+/// The minimum number of trailing operations tried as a core.
 const WINDOW_MIN: usize = 4;
 
-/// A single question may cost this part of the budget, and no less than so many steps; past it, it stays open. Where
-/// many operations are free at once, the sets of what they may have done grow without end, and another question tells
+/// A single query may use this fraction of the budget, but at least `QUESTION_STEPS_MIN` steps; after that it stays
+/// undecided. When many operations are free at once, their possible effects explode, and a different query is decided
 /// sooner.
 const QUESTION_SHARE: u64 = 64;
 const QUESTION_STEPS_MIN: u64 = 1 << 14;
 
-/// Most operations that may close a core: all that a large set was read to hold explains nothing.
+/// The maximum size of a context. Listing every element that a read of a large set returned explains nothing.
 const CONTEXT_MAX: usize = 128;
 
-/// Most times that a candidate is enlarged by what an order for it did against an answer.
+/// The maximum number of times that a candidate is extended with operations whose responses its order contradicts.
 const ENLARGED_MAX: usize = 8;
 
 /// The core of an impossible history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Core {
-    /// In the order of the calls, as `context`.
+    /// Sorted by call, like `context`.
     pub(super) core: Vec<OperationId>,
     pub(super) context: Vec<OperationId>,
-    /// Whether both were shrunk to the end.
+    /// Whether core and context were both fully shrunk.
     pub(super) is_minimal: bool,
 }
 
-/// What became of the search for a core.
+/// The result of searching for a core.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum CoreOutcome {
     Core(Core),
-    /// There is an order of everything: at this moment the history is not impossible.
+    /// All operations can be ordered: the history is not impossible at this cut.
     Possible,
-    /// The budget was spent before a core was shown.
+    /// The budget ran out before a core was proven.
     Unknown,
 }
 
-/// Where the search for a core begins.
-pub(super) struct Quest<'a> {
+/// The inputs of a search for a core.
+pub(super) struct CoreSearch<'a> {
     pub(super) history: &'a History,
     pub(super) model: &'a dyn AnyModel,
     /// The operations of the key, ascending.
     pub(super) ids: &'a [OperationId],
     pub(super) cut: Cut,
-    /// Operations that are said to contradict each other, ascending; or none.
+    /// Operations that reportedly contradict each other, ascending. May be empty.
     pub(super) hint: &'a [OperationId],
-    /// Whether a search has shown that all operations are impossible at this cut.
+    /// Whether a search has already proven the full set of operations impossible at this cut.
     pub(super) is_proven: bool,
-    /// Whether to give up with [`Found::Possible`] as soon as the hint has an order.
+    /// Whether to give up with [`CoreOutcome::Possible`] as soon as the hint has an order.
     pub(super) trusts_hint: bool,
-    /// Last operations that are tried first, where there is no hint.
+    /// The number of trailing operations to try first if there is no hint.
     pub(super) window: usize,
-    /// Most steps until a core is shown.
+    /// The step limit for proving a core.
     pub(super) steps: u64,
-    /// Most steps to shrink it.
+    /// The step limit for shrinking the core.
     pub(super) shrink_steps: u64,
-    /// What all questions have together.
-    pub(super) purse: &'a Purse<'a>,
+    /// The budget shared by all queries.
+    pub(super) shared_budget: &'a SharedBudget<'a>,
 }
 
-impl Quest<'_> {
-    pub(super) fn run(mut self) -> Result<Found, Misfit> {
+impl CoreSearch<'_> {
+    pub(super) fn run(mut self) -> Result<CoreOutcome, ModelMismatch> {
         if !self.hint.is_empty() {
-            // What a method calls a contradiction may name what was called later.
+            // A method's contradiction may include operations that were called after the cut.
             let mut candidate = self.hint.to_vec();
             candidate.retain(|&id| self.cut.was_called(self.history, id));
             for round in 0..ENLARGED_MAX {
                 let mut shrink = self.shrink(&candidate);
                 match shrink.ask(&shrink.all(), None, self.steps)? {
-                    Answer::Impossible => return shrink.run(self.shrink_steps).map(Found::Core),
-                    Answer::Unknown => break,
-                    Answer::Possible(_) if round == 0 && self.trusts_hint => return Ok(Found::Possible),
-                    Answer::Possible(order) => {
+                    Feasibility::Impossible => return shrink.run(self.shrink_steps).map(CoreOutcome::Core),
+                    Feasibility::Unknown => break,
+                    Feasibility::Possible(_) if round == 0 && self.trusts_hint => return Ok(CoreOutcome::Possible),
+                    Feasibility::Possible(order) => {
                         let more = self.against_answers(&shrink, &order);
                         if more.is_empty() {
                             break;
@@ -117,8 +117,8 @@ impl Quest<'_> {
         self.widen()
     }
 
-    /// Tries the hint and the last operations, ever more of them.
-    fn widen(&mut self) -> Result<Found, Misfit> {
+    /// Tries the hint together with a growing number of trailing operations.
+    fn widen(&mut self) -> Result<CoreOutcome, ModelMismatch> {
         let mut called: Vec<OperationId> = self.ids.to_vec();
         called.retain(|&id| self.cut.was_called(self.history, id));
         called.sort_by_key(|&id| self.history.call(id));
@@ -128,14 +128,14 @@ impl Quest<'_> {
             let last = &called[called.len().saturating_sub(size)..];
             let mut candidate: Vec<OperationId> = self.hint.iter().chain(last).copied().collect();
             candidate.retain(|&id| self.cut.was_called(self.history, id));
-            // What was in flight at the same time is of the same moment.
+            // Include the operations that were in flight at the same time.
             let start = last.iter().map(|&id| self.history.call(id)).min().unwrap_or(0);
             candidate.extend(self.in_flight(&called[..called.len() - last.len()], start, size));
             candidate.sort_unstable();
             candidate.dedup();
             let mut shrink = self.shrink(&candidate);
             if is_everything && self.is_proven {
-                return shrink.run(self.shrink_steps).map(Found::Core);
+                return shrink.run(self.shrink_steps).map(CoreOutcome::Core);
             }
             let most = if self.is_proven {
                 question_steps_max(self.shrink_steps)
@@ -143,17 +143,17 @@ impl Quest<'_> {
                 self.steps
             };
             match shrink.ask(&shrink.all(), None, most)? {
-                Answer::Impossible => return shrink.run(self.shrink_steps).map(Found::Core),
-                Answer::Possible(_) if is_everything => return Ok(Found::Possible),
-                Answer::Unknown if is_everything => return Ok(Found::Unknown),
-                Answer::Possible(_) | Answer::Unknown => {}
+                Feasibility::Impossible => return shrink.run(self.shrink_steps).map(CoreOutcome::Core),
+                Feasibility::Possible(_) if is_everything => return Ok(CoreOutcome::Possible),
+                Feasibility::Unknown if is_everything => return Ok(CoreOutcome::Unknown),
+                Feasibility::Possible(_) | Feasibility::Unknown => {}
             }
             self.steps -= shrink.spent.min(self.steps);
             size = size.saturating_mul(if self.window > WINDOW_MIN { 8 } else { 2 });
         }
     }
 
-    /// Operations of `earlier` that go on after `start`, the last `most`.
+    /// Returns the last `most` operations of `earlier` that are still in flight at `start`.
     fn in_flight(&self, earlier: &[OperationId], start: u64, most: usize) -> Vec<OperationId> {
         let goes_on = |id: &OperationId| {
             let known = self.cut.known(self.history.operation(*id), *id);
@@ -162,13 +162,13 @@ impl Quest<'_> {
         earlier.iter().rev().copied().filter(goes_on).take(most).collect()
     }
 
-    fn shrink(&self, candidate: &[OperationId]) -> Shrink<'_> {
-        Shrink::new(self, candidate)
+    fn shrink(&self, candidate: &[OperationId]) -> CoreShrinker<'_> {
+        CoreShrinker::new(self, candidate)
     }
 
-    /// Operations outside the candidate that `order` has do what they say they did not; and of a collection every
-    /// removal that has returned, since each may have been the one.
-    fn against_answers(&self, shrink: &Shrink<'_>, order: &[usize]) -> Vec<OperationId> {
+    /// Returns the operations outside the candidate whose effect in `order` contradicts their response. If there are
+    /// any, a collection also adds every completed removal, since any of them could play that role.
+    fn against_answers(&self, shrink: &CoreShrinker<'_>, order: &[usize]) -> Vec<OperationId> {
         let excerpt = &shrink.excerpt;
         let mut state = self.model.start(&excerpt.history);
         let mut against = Vec::new();
@@ -193,54 +193,54 @@ impl Quest<'_> {
     }
 }
 
-/// Most steps of a single question, where all of them have `budget`.
+/// Returns the step limit of a single query, given the `budget` of all queries.
 pub(super) fn question_steps_max(budget: u64) -> u64 {
     (budget / QUESTION_SHARE).max(QUESTION_STEPS_MIN)
 }
 
-/// What is known of some operations with all others free.
+/// Whether some operations can be explained when all others are free.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Answer {
-    /// An order, which was replayed.
+enum Feasibility {
+    /// An order that was verified by replay.
     Possible(Vec<usize>),
     Impossible,
     Unknown,
 }
 
-/// A candidate for a core, and what can matter beside it. Operations are places in the excerpt.
-struct Shrink<'a> {
+/// A candidate core and the other operations relevant to it. Operations are indices into the excerpt.
+struct CoreShrinker<'a> {
     model: &'a dyn AnyModel,
     excerpt: Excerpt,
     candidate: Vec<usize>,
     free: Vec<usize>,
-    /// Free operations that interference stands for.
+    /// Free operations that are represented by interference.
     elsewhere: Vec<usize>,
     is_collection: bool,
-    /// For each place of a collection: whether it removes.
+    /// For collections: whether each operation is a removal.
     removes: Vec<bool>,
-    /// Of a collection, places whose elements the hint does not mention: left out, the rest is a history of the same
-    /// type.
+    /// For collections: the operations on elements that the hint does not mention. Omitting them leaves a history of
+    /// the same type.
     aside: BTreeSet<usize>,
     kind: Kind,
-    /// Steps taken, and how many there may be.
+    /// The steps taken so far; `end` is the limit.
     spent: u64,
     end: u64,
-    purse: &'a Purse<'a>,
+    shared_budget: &'a SharedBudget<'a>,
 }
 
-impl<'a> Shrink<'a> {
+impl<'a> CoreShrinker<'a> {
     /// `candidate` is ascending.
-    fn new(quest: &Quest<'a>, candidate: &[OperationId]) -> Self {
-        let &Quest {
+    fn new(core_search: &CoreSearch<'a>, candidate: &[OperationId]) -> Self {
+        let &CoreSearch {
             history,
             model,
             ids,
             cut,
             hint,
-            purse,
+            shared_budget,
             ..
-        } = quest;
-        let Around { free, elsewhere } = around(history, model, ids, candidate, cut);
+        } = core_search;
+        let RelevantOps { free, elsewhere } = relevant_ops(history, model, ids, candidate, cut);
         let mut all: Vec<OperationId> = candidate.iter().chain(&free).chain(&elsewhere).copied().collect();
         all.sort_unstable();
         let excerpt = Excerpt::new(history, all, cut);
@@ -270,7 +270,7 @@ impl<'a> Shrink<'a> {
                 aside = (0..excerpt.of.len()).filter(is_aside).collect();
             }
         }
-        Shrink {
+        CoreShrinker {
             model,
             excerpt,
             candidate,
@@ -282,7 +282,7 @@ impl<'a> Shrink<'a> {
             kind,
             spent: 0,
             end: u64::MAX,
-            purse,
+            shared_budget,
         }
     }
 
@@ -291,13 +291,13 @@ impl<'a> Shrink<'a> {
     }
 
     /// Shrinks the candidate, which was shown to be impossible, with at most `budget` steps.
-    fn run(mut self, budget: u64) -> Result<Core, Misfit> {
+    fn run(mut self, budget: u64) -> Result<Core, ModelMismatch> {
         let question = question_steps_max(budget);
         self.end = self.spent.saturating_add(budget);
         let left = |shrink: &Self| shrink.end.saturating_sub(shrink.spent).min(question);
         let mut is_minimal = true;
         let mut kept = self.candidate.clone();
-        // It is seldom impossible because of what was still in flight.
+        // Operations that were still in flight are rarely the cause.
         let returned: Vec<usize> = kept
             .iter()
             .copied()
@@ -305,7 +305,7 @@ impl<'a> Shrink<'a> {
             .collect();
         if returned.len() < kept.len() {
             let most = left(&self);
-            if self.ask(&returned, None, most)? == Answer::Impossible {
+            if self.ask(&returned, None, most)? == Feasibility::Impossible {
                 kept = returned;
             }
         }
@@ -313,12 +313,12 @@ impl<'a> Shrink<'a> {
         let core = self.delete(kept, &mut is_minimal, |shrink, rest| {
             let most = left(shrink);
             Ok(match shrink.ask(rest, None, most)? {
-                Answer::Impossible => Some(true),
-                Answer::Possible(_) => Some(false),
-                Answer::Unknown => None,
+                Feasibility::Impossible => Some(true),
+                Feasibility::Possible(_) => Some(false),
+                Feasibility::Unknown => None,
             })
         })?;
-        // What the orders use that explain the rest of the core closes it.
+        // The context consists of the operations used by the orders that explain the rest of the core.
         let mut context: BTreeSet<usize> = BTreeSet::new();
         let mut is_closed = true;
         for &one in &core {
@@ -329,8 +329,8 @@ impl<'a> Shrink<'a> {
             let rest: Vec<usize> = core.iter().copied().filter(|&place| place != one).collect();
             let most = left(&self);
             match self.ask(&rest, None, most)? {
-                Answer::Possible(order) => context.extend(order),
-                Answer::Impossible | Answer::Unknown => (is_minimal, is_closed) = (false, false),
+                Feasibility::Possible(order) => context.extend(order),
+                Feasibility::Impossible | Feasibility::Unknown => (is_minimal, is_closed) = (false, false),
             }
         }
         let mut context: Vec<usize> = context.into_iter().filter(|place| !core.contains(place)).collect();
@@ -338,7 +338,7 @@ impl<'a> Shrink<'a> {
             (is_minimal, is_closed) = (false, false);
         }
         if is_closed {
-            // What was refused makes a poor explanation, so it goes first.
+            // Failed operations make poor explanations, so try to delete them first.
             context.sort_by_key(|&place| {
                 let operation = self.excerpt.operation(place);
                 (operation.output != Some(Output::Done(false)), operation.call)
@@ -350,9 +350,9 @@ impl<'a> Shrink<'a> {
                     present.sort_unstable();
                     let most = left(shrink);
                     match shrink.ask(&kept, Some(&present), most)? {
-                        Answer::Possible(_) => {}
-                        Answer::Impossible => return Ok(Some(false)),
-                        Answer::Unknown => return Ok(None),
+                        Feasibility::Possible(_) => {}
+                        Feasibility::Impossible => return Ok(Some(false)),
+                        Feasibility::Unknown => return Ok(None),
                     }
                 }
                 Ok(Some(true))
@@ -372,16 +372,16 @@ impl<'a> Shrink<'a> {
     }
 
     fn is_spent(&self) -> bool {
-        self.spent >= self.end || self.purse.left() == 0
+        self.spent >= self.end || self.shared_budget.left() == 0
     }
 
-    /// Deletes from `set`, in ever smaller pieces, oldest first, whatever `holds` can do without.
+    /// Deletes ever smaller chunks from `set`, oldest first, as long as `holds` remains true.
     fn delete(
         &mut self,
         mut set: Vec<usize>,
         is_minimal: &mut bool,
-        mut holds: impl FnMut(&mut Self, &[usize]) -> Result<Option<bool>, Misfit>,
-    ) -> Result<Vec<usize>, Misfit> {
+        mut holds: impl FnMut(&mut Self, &[usize]) -> Result<Option<bool>, ModelMismatch>,
+    ) -> Result<Vec<usize>, ModelMismatch> {
         let mut size = set.len();
         while size > 0 {
             let mut start = 0;
@@ -406,9 +406,9 @@ impl<'a> Shrink<'a> {
         Ok(set)
     }
 
-    /// Whether there is an order when only `kept` must be explained and all others are free; of the operations
-    /// `present`, ascending, if they are given, else of all that can matter.
-    fn ask(&mut self, kept: &[usize], present: Option<&[usize]>, most: u64) -> Result<Answer, Misfit> {
+    /// Searches for an order in which only `kept` must be explained and all other operations are free. Considers the
+    /// operations `present` (ascending) if given, or else all relevant ones.
+    fn ask(&mut self, kept: &[usize], present: Option<&[usize]>, most: u64) -> Result<Feasibility, ModelMismatch> {
         let mut kept = kept.to_vec();
         kept.sort_unstable();
         if let Some(present) = present {
@@ -417,7 +417,8 @@ impl<'a> Shrink<'a> {
         let mut all: Vec<usize> = self.candidate.iter().chain(&self.free).copied().collect();
         all.sort_unstable();
         if kept.iter().any(|place| self.aside.contains(place)) {
-            // Without the other elements there is less to search, and what is impossible then is impossible.
+            // Omitting the other elements makes the search smaller, and a contradiction without them is still a
+            // contradiction.
             let near: Vec<usize> = all
                 .iter()
                 .copied()
@@ -430,19 +431,25 @@ impl<'a> Shrink<'a> {
                 .copied()
                 .filter(|place| !self.aside.contains(place))
                 .collect();
-            if self.search(&rest, &near, false, most)? == Answer::Impossible {
-                return Ok(Answer::Impossible);
+            if self.search(&rest, &near, false, most)? == Feasibility::Impossible {
+                return Ok(Feasibility::Impossible);
             }
         }
         self.search(&kept, &all, !self.elsewhere.is_empty(), most)
     }
 
-    fn search(&mut self, kept: &[usize], present: &[usize], is_wild: bool, most: u64) -> Result<Answer, Misfit> {
-        // Compiling is no search, but takes its time.
+    fn search(
+        &mut self,
+        kept: &[usize],
+        present: &[usize],
+        has_interference: bool,
+        most: u64,
+    ) -> Result<Feasibility, ModelMismatch> {
+        // Compiling takes time too, so charge for it.
         self.spent += present.len() as u64;
-        self.purse.pay(present.len() as u64);
+        self.shared_budget.pay(present.len() as u64);
         let Some(most) = most.checked_sub(present.len() as u64) else {
-            return Ok(Answer::Unknown);
+            return Ok(Feasibility::Unknown);
         };
         let answer = match self.kind {
             Kind::Set => self.sweep_set(kept, present, most),
@@ -471,49 +478,51 @@ impl<'a> Shrink<'a> {
         }
         let real = items.len();
         let steps: Vec<usize> = items.iter().map(|item| present[item.step as usize]).collect();
-        let mut budget = self.purse.budget(most, u64::MAX);
+        let mut budget = self.shared_budget.budget(most, u64::MAX);
         let most = budget.steps;
-        let outcome = compiled.search_among_others(items, is_wild, &mut budget);
+        let outcome = compiled.search_among_others(items, has_interference, &mut budget);
         self.pay(most - budget.steps);
         Ok(match outcome {
-            Outcome::Impossible { .. } => Answer::Impossible,
-            Outcome::Exhausted { .. } => Answer::Unknown,
+            Outcome::Impossible { .. } => Feasibility::Impossible,
+            Outcome::Exhausted { .. } => Feasibility::Unknown,
             Outcome::Order(order) => {
                 let place = |item: u32| steps.get(item as usize).copied().filter(|_| (item as usize) < real);
                 let order: Vec<Option<usize>> = order.into_iter().map(place).collect();
-                self.replay(order, kept).map_or(Answer::Unknown, Answer::Possible)
+                self.replay(order, kept)
+                    .map_or(Feasibility::Unknown, Feasibility::Possible)
             }
         })
     }
 
     fn pay(&mut self, steps: u64) {
         self.spent += steps;
-        self.purse.pay(steps);
+        self.shared_budget.pay(steps);
     }
 
-    /// As [`search`](Self::search), for transactions; `None`: their dependencies do not tell.
-    fn order_transactions(&mut self, kept: &[usize], present: &[usize], most: u64) -> Option<Answer> {
+    /// Like [`search`](Self::search), for transactions. Returns `None` if their dependencies are inconclusive.
+    fn order_transactions(&mut self, kept: &[usize], present: &[usize], most: u64) -> Option<Feasibility> {
         let excerpt = &self.excerpt;
         let known = present.iter().map(|&place| {
             let operation = excerpt.operation(place);
             let is_kept = kept.binary_search(&place).is_ok();
             (excerpt.id(place), if is_kept { operation } else { set_free(operation) })
         });
-        let mut budget = self.purse.budget(most, u64::MAX);
+        let mut budget = self.shared_budget.budget(most, u64::MAX);
         let most = budget.steps;
         let found = strict_order(&excerpt.history, &self.model.registers(), known, &mut budget);
         self.pay(most - budget.steps);
         Some(match found? {
-            Err(_) => Answer::Impossible,
+            Err(_) => Feasibility::Impossible,
             Ok(order) => {
                 let order = order.into_iter().map(|id| Some(id.index())).collect();
-                self.replay(order, kept).map_or(Answer::Unknown, Answer::Possible)
+                self.replay(order, kept)
+                    .map_or(Feasibility::Unknown, Feasibility::Possible)
             }
         })
     }
 
-    /// As [`search`](Self::search), for a set; `None`: the sweep does not tell.
-    fn sweep_set(&mut self, kept: &[usize], present: &[usize], most: u64) -> Option<Answer> {
+    /// Like [`search`](Self::search), for a set. Returns `None` if the sweep is inconclusive.
+    fn sweep_set(&mut self, kept: &[usize], present: &[usize], most: u64) -> Option<Feasibility> {
         let excerpt = &self.excerpt;
         let known = |at: usize| {
             let operation = excerpt.operation(present[at]);
@@ -521,23 +530,23 @@ impl<'a> Shrink<'a> {
             Some((if is_kept { operation } else { set_free(operation) }, is_kept))
         };
         let sets = Sets::of(&excerpt.history, self.model, present.len(), known)?;
-        let mut budget = self.purse.budget(most, u64::MAX);
+        let mut budget = self.shared_budget.budget(most, u64::MAX);
         let most = budget.steps;
         let swept = sweep(&sets, &mut budget);
         self.pay(most - budget.steps);
         match swept {
-            Swept::GaveUp => None,
-            Swept::Stuck(..) => Some(Answer::Impossible),
-            Swept::Order(order) => {
+            SetOutcome::GaveUp => None,
+            SetOutcome::Stuck(..) => Some(Feasibility::Impossible),
+            SetOutcome::Order(order) => {
                 let place = |op: u32| Some(present[sets.ops[op as usize].at as usize]);
                 let order = self.replay(order.into_iter().map(place).collect(), kept);
-                Some(order.map_or(Answer::Unknown, Answer::Possible))
+                Some(order.map_or(Feasibility::Unknown, Feasibility::Possible))
             }
         }
     }
 
-    /// `order` with free operations for what interference did, if it explains `kept`: by the model, and against real
-    /// time.
+    /// Replaces the interference in `order` with free operations, and returns the result if it explains `kept`
+    /// according to both the model and real time.
     fn replay(&self, order: Vec<Option<usize>>, kept: &[usize]) -> Option<Vec<usize>> {
         let order = self.without_interference(order)?;
         let excerpt = &self.excerpt;
@@ -560,7 +569,7 @@ impl<'a> Shrink<'a> {
         kept.iter().all(is_explained).then_some(order)
     }
 
-    /// Puts a free operation in each place of `order` where interference was, the one that must take effect first.
+    /// Replaces each interference step in `order` with the eligible free operation that returns first.
     fn without_interference(&self, order: Vec<Option<usize>>) -> Option<Vec<usize>> {
         if order.iter().all(Option::is_some) {
             return order.into_iter().collect();

@@ -1,8 +1,8 @@
-//! Transactions by what their answers show of each other: an order of all that is known to depend on something, or a
-//! cycle.
+//! Decides transactions from the dependencies that their responses reveal: finds either an order that respects them or
+//! a cycle.
 //!
-//! Owns the way from a partition to [`transactions`](crate::transactions) and back; exact where each value is written
-//! once.
+//! This module adapts a partition to [`transactions`](crate::transactions) and back. It is exact if each value is
+//! written once.
 
 use super::budget::Budget;
 use super::lower::{Lowered, Moment, NEVER, Timed, by_call, known_at};
@@ -11,7 +11,7 @@ use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{Sequential, Transactions};
 use crate::transactions::strict_order;
 
-/// The transactions of one database by call.
+/// The transactions of one database, sorted by call.
 pub(super) struct Dependencies<'h> {
     history: &'h History,
     ids: &'h [OperationId],
@@ -21,7 +21,7 @@ pub(super) struct Dependencies<'h> {
 }
 
 impl Lowered for Dependencies<'_> {
-    type What = ();
+    type Effect = ();
 
     fn ops(&self) -> &[Timed<()>] {
         &self.ops
@@ -29,7 +29,8 @@ impl Lowered for Dependencies<'_> {
 }
 
 impl<'h> Dependencies<'h> {
-    /// The transactions `ids`, ascending, as they were known at `until`; `None` when one of them is no transaction.
+    /// Lowers the transactions `ids` (ascending) as known at `until`. Returns `None` if an operation is not a
+    /// transaction.
     pub(super) fn new(
         history: &'h History,
         initial: &'h [(OwnedValue, OwnedValue)],
@@ -40,7 +41,7 @@ impl<'h> Dependencies<'h> {
         for (at, &id) in ids.iter().enumerate() {
             let operation = history.operation(id);
             if Transactions::default()
-                .misfit(history, operation.op, operation.output)
+                .mismatch(history, operation.op, operation.output)
                 .is_some()
             {
                 return None;

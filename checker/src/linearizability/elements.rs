@@ -1,29 +1,29 @@
-//! Collections whose elements are put in and taken out one by one: what the methods for queues, stacks and priority
-//! queues share.
+//! Code shared by the methods for queues, stacks and priority queues, whose elements are inserted and removed one at a
+//! time.
 //!
-//! Owns the operations on such a collection; which element each of them is about, and what is impossible whatever the
-//! discipline: to take out what was not put in, or the same twice; and which operation of unknown outcome takes what
-//! would be in the way.
+//! This module groups operations by element, detects violations that are independent of the discipline (removing an
+//! element that was never inserted, or removing it twice), and assigns removals of unknown outcome to elements that
+//! would block others.
 //!
-//! The methods rest on one more fact. Leave out some elements with all their operations, and what is left is a history
-//! of the same type: so a contradiction between few elements stays one, whatever happened to the others.
+//! The methods rely on one more fact: omitting some elements with all their operations leaves a history of the same
+//! type. A contradiction among a few elements therefore holds whatever happened to the others.
 
-use super::lower::{Lowered, Moment, NEVER, NONE, Names, Timed, by_call, known_at};
+use super::lower::{Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, OperationId};
 use crate::models::{Action, DataType};
 
-/// What an operation on a collection did.
+/// The effect of an operation on a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ElementOp {
     Insert(u32),
     Remove(u32),
-    /// Nobody knows which element, if any.
+    /// Removed an unknown element, or none.
     RemoveSome,
     RemoveNothing,
 }
 
-/// The operations of one collection by call. Elements are numbers.
+/// The operations of one collection, sorted by call. Elements are numbered.
 pub(super) struct Elements {
     ops: Vec<Timed<ElementOp>>,
     /// The value of each element that is an integer; 0 for the others.
@@ -31,25 +31,25 @@ pub(super) struct Elements {
 }
 
 impl Lowered for Elements {
-    type What = ElementOp;
+    type Effect = ElementOp;
 
     fn ops(&self) -> &[Timed<ElementOp>] {
         &self.ops
     }
 }
 
-/// One element: its insertion and its removal, if there are.
+/// The insertion and the removal of one element. Either may be missing.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Element {
     pub(super) insert: u32,
     pub(super) remove: u32,
 }
 
-/// The operations by element.
-pub(super) struct Gathered {
-    /// With the removals that returned.
+/// The operations, grouped by element.
+pub(super) struct OpsByElement {
+    /// Includes only completed removals.
     pub(super) elements: Vec<Element>,
-    /// For each element a removal of it that may not have happened.
+    /// For each element, a removal of that element whose outcome is unknown.
     pub(super) offered: Vec<u32>,
     /// Removals of unknown outcome that may have taken any element, by call.
     pub(super) spare: Vec<u32>,
@@ -58,14 +58,15 @@ pub(super) struct Gathered {
 }
 
 impl Elements {
-    /// The operations `ids` as they were known at `until`; `None` when one of them is not of such a collection.
+    /// Lowers the operations `ids` as known at `until`. Returns `None` if one of them is not an operation of such a
+    /// collection.
     pub(super) fn new(
         history: &History,
         model: &dyn DataType,
         ids: &[OperationId],
         until: Option<Moment>,
     ) -> Option<Self> {
-        let mut names = Names::new(history, ids.len(), None);
+        let mut names = ValueIds::new(history, ids.len(), None);
         let mut ops = Vec::with_capacity(ids.len());
         let mut values: Vec<i64> = Vec::new();
         let mut name = |value: Atom| {
@@ -96,7 +97,7 @@ impl Elements {
         })
     }
 
-    /// What one of the disciplines says of the operations.
+    /// Decides the operations with the discipline `by`.
     pub(super) fn decide(&self, by: impl Fn(&Self) -> Result<Option<Vec<u32>>, Contradiction>) -> Decision {
         match by(self) {
             Ok(Some(order)) => Decision::Order(order.into_iter().map(|op| self.ops[op as usize].at).collect()),
@@ -117,7 +118,7 @@ impl Elements {
         }
     }
 
-    /// The value of an element, which was put in.
+    /// Returns the value of `element`, which must have an insertion.
     pub(super) fn value(&self, element: &Element) -> i64 {
         match self.ops[element.insert as usize].what {
             ElementOp::Insert(name) => self.values[name as usize],
@@ -131,15 +132,15 @@ impl Elements {
         contradiction
     }
 
-    /// The contradiction of these elements, and of `op` unless it is [`NONE`].
+    /// Returns a contradiction made of `elements` and, unless it is [`NONE`], `op`.
     pub(super) fn contradiction_of(&self, elements: &[Element], op: u32) -> Contradiction {
         let ops = elements.iter().flat_map(|element| [element.insert, element.remove]);
         let ops: Vec<u32> = ops.chain([op]).filter(|&op| op != NONE).collect();
         self.contradiction(&ops)
     }
 
-    /// `Ok(None)`: one value was put in twice.
-    pub(super) fn gather(&self) -> Result<Option<Gathered>, Contradiction> {
+    /// Groups the operations by element. Returns `Ok(None)` if a value was inserted twice.
+    pub(super) fn gather(&self) -> Result<Option<OpsByElement>, Contradiction> {
         let nobody = Element {
             insert: NONE,
             remove: NONE,
@@ -178,7 +179,7 @@ impl Elements {
                 return Err(self.contradiction(&[element.remove]));
             }
         }
-        Ok(Some(Gathered {
+        Ok(Some(OpsByElement {
             elements,
             offered,
             spare,
@@ -186,10 +187,10 @@ impl Elements {
         }))
     }
 
-    /// Asks `discipline` for an order of the elements that were inside, and the removals that found nothing.
+    /// Asks `discipline` to order the elements that were in the collection and the removals that found it empty.
     ///
-    /// `obstructs` tells of an element, or of a removal that found nothing, which elements must be gone before it:
-    /// those of smaller rank whose insertion returned before its moment.
+    /// `obstructs` determines which elements must be removed before a given element or empty removal: those of lower
+    /// rank whose insertion returned before its time.
     pub(super) fn settle(
         &self,
         discipline: impl Fn(&[Element], &[u32]) -> Result<Option<Vec<u32>>, Contradiction>,
@@ -198,7 +199,7 @@ impl Elements {
         let Some(gathered) = self.gather()? else {
             return Ok(None);
         };
-        let Gathered {
+        let OpsByElement {
             elements,
             offered,
             spare,
@@ -208,7 +209,7 @@ impl Elements {
         for (element, own) in elements.iter().zip(offered) {
             let is_there = element.remove != NONE || self.returned(element.insert) != NEVER;
             if element.insert != NONE && is_there {
-                // To leave at the end, in flight for ever, never hurts.
+                // A removal that stays in flight forever can be placed last, so it is harmless.
                 let remove = if element.remove == NONE { own } else { element.remove };
                 inside.push(Element { remove, ..*element });
             }
@@ -218,7 +219,7 @@ impl Elements {
             Err(_) => {}
             order => return order,
         }
-        // Nobody knows what the spare removals took: at most, all that was left.
+        // It is unknown which elements the spare removals took. At most, they took all remaining ones.
         let taken: Vec<Element> = inside
             .iter()
             .copied()
@@ -229,8 +230,7 @@ impl Elements {
         Ok(discipline(&inside, &empties).unwrap_or(None))
     }
 
-    /// Gives the spare removals to elements that nobody took and that are in the way of others, the most pressing
-    /// first.
+    /// Assigns the spare removals to unremoved elements that block others, earliest deadline first.
     fn give_spares(
         &self,
         inside: &mut [Element],
@@ -238,7 +238,7 @@ impl Elements {
         empties: &[u32],
         obstructs: impl Fn(&Element) -> (u64, i128, i128),
     ) {
-        // (moment, rank, deadline) of what can be obstructed, the latest moment first.
+        // (time, rank, deadline) of everything that can be blocked, latest time first.
         let mut obstructed: Vec<(u64, i128, u64)> = Vec::new();
         let mut left: Vec<(u64, i128, usize)> = Vec::new();
         for (index, element) in inside.iter().enumerate() {
@@ -255,7 +255,7 @@ impl Elements {
         let mut ranks: Vec<i128> = obstructed.iter().map(|&(_, rank, _)| rank).collect();
         ranks.sort_unstable();
         ranks.dedup();
-        let mut least = LeastAbove::new(ranks.len());
+        let mut least = SuffixMin::new(ranks.len());
         let mut pressing = Vec::new();
         let mut seen = 0;
         for (returned, rank, index) in left {
@@ -276,14 +276,14 @@ impl Elements {
     }
 }
 
-/// The least number at or above a place, as numbers come in: a Fenwick tree from behind.
-struct LeastAbove {
+/// A reversed Fenwick tree that tracks the minimum at or above each index.
+struct SuffixMin {
     tree: Vec<u64>,
 }
 
-impl LeastAbove {
+impl SuffixMin {
     fn new(places: usize) -> Self {
-        LeastAbove {
+        SuffixMin {
             tree: vec![NEVER; places + 1],
         }
     }
@@ -307,15 +307,15 @@ impl LeastAbove {
     }
 }
 
-/// Stretches of time during which something is inside for sure, without their ends.
+/// The open time intervals during which some element is certainly in the collection.
 #[derive(Default)]
 pub(super) struct Covered {
-    /// From the end to the start: apart from each other, or touching.
+    /// Maps each interval's end to its start. Intervals may touch but do not overlap.
     stretches: std::collections::BTreeMap<u64, u64>,
 }
 
 impl Covered {
-    /// The first moment from `moment` on that is not covered; [`NEVER`] when there is none.
+    /// Returns the first uncovered time at or after `moment`, or [`NEVER`] if there is none.
     pub(super) fn first_free(&self, moment: u64) -> u64 {
         match self.stretches.range(moment.saturating_add(1)..).next() {
             Some((&end, &start)) if start < moment => end,

@@ -1,8 +1,8 @@
-//! The part of a history that a question is about, as it was known at one moment.
+//! The part of a history that a query concerns, as it was known at one moment.
 //!
-//! Owns the cut: an operation that had not returned by then has no outcome, whatever it was told later, and one that
-//! had not been called is not there. So nothing that is said of a moment rests on what came after it. And owns the
-//! copy: a question about few operations of a long history is asked of a short one.
+//! At the *cut*, an operation that has not yet returned has no outcome, whatever its later response, and an operation
+//! that has not yet been called is absent. No claim about a moment therefore depends on later events. The operations
+//! are copied, so that a query about a few operations of a long history runs on a short one.
 
 use crate::history::{History, Op, Operation, OperationId};
 
@@ -15,7 +15,7 @@ pub(super) struct Cut {
 }
 
 impl Cut {
-    /// The return of `stuck`, which has returned.
+    /// Returns the cut at the return of `stuck`, which must have completed.
     pub(super) fn at(history: &History, stuck: OperationId) -> Self {
         Cut {
             end: history
@@ -25,7 +25,6 @@ impl Cut {
         }
     }
 
-    /// The time.
     pub(super) fn end(self) -> u64 {
         self.end
     }
@@ -35,12 +34,12 @@ impl Cut {
         history.call(id) <= self.end
     }
 
-    /// `operation`, called `id`, as far as it was known.
+    /// Returns `operation`, whose ID is `id`, as it was known at the cut.
     pub(super) fn known(self, operation: Operation, id: OperationId) -> Operation {
         self.known_if(operation, |returned| (returned, id) <= (self.end, self.stuck))
     }
 
-    /// As [`known`](Self::known), just before the cut.
+    /// Like [`known`](Self::known), but just before the cut.
     pub(super) fn known_before(self, operation: Operation, id: OperationId) -> Operation {
         self.known_if(operation, |returned| (returned, id) < (self.end, self.stuck))
     }
@@ -57,7 +56,7 @@ impl Cut {
     }
 }
 
-/// `operation` *set free*: its answer does not count, and a compare-and-set writes whatever it found.
+/// Returns `operation` *set free*: its response is ignored, and a compare-and-set writes unconditionally.
 pub(super) fn set_free(operation: Operation) -> Operation {
     let op = match operation.op {
         Op::Cas { key, to, .. } => Op::Write { key, value: to },
@@ -70,16 +69,16 @@ pub(super) fn set_free(operation: Operation) -> Operation {
     }
 }
 
-/// Some operations of a history as they were known at a cut: a history of their own.
+/// A standalone history of selected operations as they were known at a cut.
 pub(super) struct Excerpt {
     /// The copy. Its operations are in the order of `of`.
     pub(super) history: History,
-    /// Their names in the whole history; ascending.
+    /// The operations' IDs in the full history, ascending.
     pub(super) of: Vec<OperationId>,
 }
 
 impl Excerpt {
-    /// The operations `ids`, ascending, which had been called by `cut`.
+    /// Copies the operations `ids`, which must be ascending and called by the time of `cut`.
     pub(super) fn new(history: &History, ids: Vec<OperationId>, cut: Cut) -> Self {
         let mut copy = History::new();
         for &id in &ids {
@@ -98,17 +97,16 @@ impl Excerpt {
         Excerpt { history: copy, of: ids }
     }
 
-    /// The operation at `place`.
     pub(super) fn operation(&self, place: usize) -> Operation {
         self.history.operation(self.id(place))
     }
 
-    /// The name of the operation at `place` within the copy.
+    /// Returns the ID within the copy of the operation at `place`.
     pub(super) fn id(&self, place: usize) -> OperationId {
         self.history.id(place).expect("a place among the operations")
     }
 
-    /// The place of the operation that the whole history calls `id`.
+    /// Returns the index of the operation whose ID in the full history is `id`.
     pub(super) fn place(&self, id: OperationId) -> Option<usize> {
         self.of.binary_search(&id).ok()
     }

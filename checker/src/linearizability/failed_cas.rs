@@ -1,39 +1,41 @@
-//! Refused compare-and-sets in an order of everything else: each goes to the earliest gap that holds another value.
+//! Inserts failed compare-and-sets (*misses*) into an order of all other operations. Each goes into the earliest gap in
+//! which the register holds a value other than the expected one.
 //!
-//! For a fixed order of the rest this is exact. The gaps that real time allows a miss are an interval whose lower end
-//! only grows with its call; a value that is written once holds one stretch of the order, so at most one stretch is
-//! jumped over; and a miss put as early as possible leaves the most room to those called after it has returned.
+//! This is exact for a fixed order of the rest. The gaps that real time allows for a miss form an interval whose lower
+//! end is monotone in the call time. A value that is written once is held for one contiguous run of the order, so at
+//! most one run is skipped. Placing a miss as early as possible leaves the most room for misses called after it
+//! returns.
 //!
-//! Owns the gaps; what happens when there is none is decided by the caller's contradictions, or by
-//! [`local_repair`](super::local_repair).
+//! If a miss has no gap, the caller's contradictions or [`local_repair`](super::local_repair) decide the outcome.
 
 use super::local_repair::{self, UnplacedCas};
-use super::lower::{Cells, NONE, What};
+use super::lower::{Cells, NONE, RegisterOp};
 use super::portfolio::Contradiction;
 use super::zones::Zones;
 
-/// `order` with the misses in it. `None`: some miss has no gap, although no three operations contradict each other.
+/// Returns `order` with the misses inserted, or `None` if some miss has no gap although no three operations contradict
+/// each other.
 pub(super) fn place(zones: &Zones<'_>, order: Vec<u32>) -> Result<Option<Vec<u32>>, Contradiction> {
     let cells = zones.cells();
     let misses: Vec<u32> = (0..cells.ops.len() as u32)
-        .filter(|&op| matches!(cells.ops[op as usize].what, What::Miss(_)))
+        .filter(|&op| matches!(cells.ops[op as usize].what, RegisterOp::Miss(_)))
         .collect();
     if misses.is_empty() {
         return Ok(Some(order));
     }
     let gaps = Gaps::new(cells, &order);
-    let (mut placed, homeless) = gaps.fill(&misses);
+    let (mut placed, unplaced) = gaps.fill(&misses);
     placed.sort_by_key(|&(gap, _)| gap);
-    if homeless.is_empty() {
+    if unplaced.is_empty() {
         return Ok(Some(merge(&order, &placed)));
     }
     let places = zones.places();
-    for homeless in &homeless {
-        if let Some(contradiction) = zones.miss_within(homeless.miss, &places) {
+    for unplaced in &unplaced {
+        if let Some(contradiction) = zones.miss_within(unplaced.miss, &places) {
             return Err(contradiction);
         }
     }
-    Ok(local_repair::arrange(cells, &order, &placed, &homeless))
+    Ok(local_repair::arrange(cells, &order, &placed, &unplaced))
 }
 
 /// The gaps of an order: gap `p` is before its `p`-th operation.
@@ -44,7 +46,7 @@ struct Gaps<'a> {
     called: Vec<u64>,
     /// For each gap the earliest return after it.
     returned: Vec<u64>,
-    /// For each value the last operation in the order that leaves it.
+    /// For each value, the last operation in the order after which the register holds it.
     last: Vec<u32>,
 }
 
@@ -82,16 +84,17 @@ impl<'a> Gaps<'a> {
         }
     }
 
-    /// `(gap, miss)` by call, and the misses without a gap.
+    /// Returns the `(gap, miss)` pairs sorted by call, and the misses that have no gap.
     fn fill(&self, misses: &[u32]) -> (Vec<(u32, u32)>, Vec<UnplacedCas>) {
-        let (mut placed, mut homeless) = (Vec::with_capacity(misses.len()), Vec::new());
+        let (mut placed, mut unplaced) = (Vec::with_capacity(misses.len()), Vec::new());
         let mut earliest = 0;
-        // No miss called after another had returned comes before it. Only those that had to jump can be in the way.
+        // A miss cannot precede one that returned before it was called. Only misses that skipped a run can raise this
+        // floor.
         let mut floor = 0;
         let mut jumped: Vec<(u64, usize)> = Vec::new();
         for &miss in misses {
             let op = &self.cells.ops[miss as usize];
-            let What::Miss(value) = op.what else {
+            let RegisterOp::Miss(value) = op.what else {
                 unreachable!("only misses are placed here")
             };
             while self.returned[earliest] < op.call {
@@ -105,7 +108,7 @@ impl<'a> Gaps<'a> {
             });
             let mut gap = earliest.max(floor);
             if self.held(gap) == Some(value) {
-                // Behind the operation that ends the stretch.
+                // Use the gap after the operation that ends the run.
                 gap = match self.last[value as usize] {
                     NONE => 1,
                     last => last as usize + 2,
@@ -113,7 +116,7 @@ impl<'a> Gaps<'a> {
             }
             if gap > self.order.len() || self.called[gap] > op.returned {
                 let last = self.called.partition_point(|&called| called <= op.returned);
-                homeless.push(UnplacedCas {
+                unplaced.push(UnplacedCas {
                     miss,
                     first: earliest,
                     last: last.saturating_sub(1).max(earliest),
@@ -125,11 +128,11 @@ impl<'a> Gaps<'a> {
             }
             placed.push((gap as u32, miss));
         }
-        (placed, homeless)
+        (placed, unplaced)
     }
 }
 
-/// `order` with each miss in its gap, those of one gap by call.
+/// Returns `order` with each miss in its gap. Misses that share a gap are sorted by call.
 fn merge(order: &[u32], placed: &[(u32, u32)]) -> Vec<u32> {
     let mut merged = Vec::with_capacity(order.len() + placed.len());
     let mut start = 0;

@@ -1,31 +1,32 @@
-//! What is in flight at one moment of a settling sweep, what has been called and will never return, and what is still
-//! to come.
+//! The in-flight set of the just-in-time sweep: operations that are in flight, that were called and will never return,
+//! or that are still to come.
 //!
-//! Owns the slots of the operations in flight, by value and kind; the supply of operations of unknown outcome; the
-//! counts of what is not called yet; and which operations can be placed next. Which configurations there are is the
-//! business of [`settling`](super::settling), where the rules have their numbers.
+//! This module tracks the slots of in-flight operations by value and kind, the supply of operations of unknown outcome,
+//! and the counts of operations not yet called, and it determines which operations can be placed next. The
+//! configurations and the numbered rules are in [`settling`](super::settling).
 
-use super::lower::{CellOp, Cells, NEVER, NONE, What};
+use super::lower::{CellOp, Cells, NEVER, NONE, RegisterOp};
 use super::paths::SUPPLY;
-use super::settling::Configuration;
+use super::settling::RegisterConfig;
 
-/// Most operations in flight that have a return.
+/// The maximum number of in-flight operations that eventually return.
 const WIDTH: u32 = u128::BITS;
 
 /// A set of operations in flight, by slot.
 pub(super) type Slots = u128;
 
-/// What is in flight, and what is still to come.
-pub(super) struct Flight<'a> {
+/// The operations in flight, and counts of those still to come.
+pub(super) struct InFlightSet<'a> {
     pub(super) cells: &'a Cells,
-    /// Whether what is still to come is known: `wanted`, `asked`, `coming`, `misses_coming`.
+    /// Whether to use knowledge of future calls: `wanted`, `asked`, `coming`, `misses_coming`.
     foresight: bool,
-    /// Whether supplies have an end.
+    /// Whether supplies are finite.
     counts: bool,
     /// The operation in each slot.
     pub(super) at: Vec<u32>,
     vacant: Vec<u32>,
-    /// For each value: slots of the operations that read it, miss it, write it, set it if they can, and find it.
+    /// For each value, the slots of the operations that read it, miss it, write it, compare-and-set to it, and
+    /// compare-and-set from it.
     readers: Vec<Slots>,
     missers: Vec<Slots>,
     writers: Vec<Slots>,
@@ -35,37 +36,38 @@ pub(super) struct Flight<'a> {
     pub(super) plain: Slots,
     /// Slots of plain writes whose value is not in supply.
     pub(super) scarce: Slots,
-    /// The sorts of operations of unknown outcome called so far; a sort is named by its place.
-    pub(super) sorts: Vec<What>,
-    /// For each value: the sort that writes it, or [`NONE`]; sorts that find it; whether a sort sets it.
+    /// The distinct kinds (*sorts*) of operations of unknown outcome called so far, identified by index.
+    pub(super) sorts: Vec<RegisterOp>,
+    /// For each value: the sort that writes it, or [`NONE`]; the sorts that expect it; and whether a sort sets it.
     supply: Vec<u32>,
     supply_from: Vec<Vec<u32>>,
     supply_to: Vec<bool>,
-    /// Values that a sort writes and that somebody may still ask for, and at most one other.
+    /// The values that a sort writes and that an operation may still ask for, plus at most one other.
     supplied: Vec<u32>,
-    /// For each value: operations not called yet that must find it; that ask for it in any way; and that write it.
+    /// For each value, the numbers of future operations that must find it, that test for it in any way, and that write
+    /// it.
     wanted: Vec<u32>,
     asked: Vec<u32>,
     coming: Vec<u32>,
-    /// Misses not called yet.
+    /// The number of misses not yet called.
     misses_coming: u32,
 }
 
-/// An operation that can be placed, and the value that it leaves.
+/// An operation that can be placed, and the resulting value.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Candidate {
+pub(super) struct WriteCandidate {
     pub(super) value: u32,
-    /// Empty for one of a supply.
+    /// Empty if the operation comes from a supply.
     pub(super) slot: Slots,
     pub(super) by: u32,
     pub(super) is_plain: bool,
 }
 
-impl<'a> Flight<'a> {
+impl<'a> InFlightSet<'a> {
     pub(super) fn new(cells: &'a Cells, foresight: bool, counts: bool) -> Self {
         let values = cells.values as usize;
         let none = || vec![0; values];
-        let mut flight = Flight {
+        let mut flight = InFlightSet {
             cells,
             foresight,
             counts,
@@ -94,35 +96,39 @@ impl<'a> Flight<'a> {
                 flight.coming[value as usize] += 1;
             }
             match op.what {
-                What::Read(value) | What::Cas(value, _) | What::Miss(value) => flight.asked[value as usize] += 1,
-                What::Write(_) => {}
+                RegisterOp::Read(value) | RegisterOp::Cas(value, _) | RegisterOp::Miss(value) => {
+                    flight.asked[value as usize] += 1
+                }
+                RegisterOp::Write(_) => {}
             }
             match op.what {
-                What::Read(value) | What::Cas(value, _) if op.returned != NEVER => flight.wanted[value as usize] += 1,
-                What::Miss(_) => flight.misses_coming += 1,
+                RegisterOp::Read(value) | RegisterOp::Cas(value, _) if op.returned != NEVER => {
+                    flight.wanted[value as usize] += 1
+                }
+                RegisterOp::Miss(_) => flight.misses_coming += 1,
                 _ => {}
             }
         }
         flight
     }
 
-    pub(super) fn leaves_the_future(&mut self, what: What) {
+    pub(super) fn record_call(&mut self, what: RegisterOp) {
         if let Some(value) = what.writes() {
             self.coming[value as usize] -= 1;
         }
-        if let What::Read(value) | What::Cas(value, _) | What::Miss(value) = what {
+        if let RegisterOp::Read(value) | RegisterOp::Cas(value, _) | RegisterOp::Miss(value) = what {
             self.asked[value as usize] -= 1;
         }
     }
 
-    /// Whether nobody will ever tell `value` from another that nobody asks for.
+    /// Returns whether no operation can ever distinguish `value` from another value that none asks for.
     fn is_dead(&self, value: u32) -> bool {
         let value = value as usize;
         let asks = self.readers[value] | self.takers[value] | self.missers[value];
         self.foresight && self.asked[value] == 0 && asks == 0 && self.supply_from[value].is_empty()
     }
 
-    /// Of the values in supply, those that are worth writing.
+    /// Keeps only the supplied values that are worth writing.
     pub(super) fn prune_supply(&mut self) {
         if self.counts {
             return;
@@ -136,11 +142,11 @@ impl<'a> Flight<'a> {
         self.supplied = supplied;
     }
 
-    /// Takes in an operation of unknown outcome; the place of its sort, if it can have an effect.
-    pub(super) fn supply_more(&mut self, what: What) -> Option<usize> {
+    /// Adds an operation of unknown outcome. Returns the index of its sort if it can have an effect.
+    pub(super) fn supply_more(&mut self, what: RegisterOp) -> Option<usize> {
         let sort = SUPPLY + self.sorts.len() as u32;
         match what {
-            What::Write(value) => {
+            RegisterOp::Write(value) => {
                 let known = self.supply[value as usize];
                 if known != NONE {
                     return Some((known - SUPPLY) as usize);
@@ -151,7 +157,7 @@ impl<'a> Flight<'a> {
                     self.scarce &= !self.writers[value as usize];
                 }
             }
-            What::Cas(from, to) => {
+            RegisterOp::Cas(from, to) => {
                 let is_known = |&&sort: &&u32| self.sorts[(sort - SUPPLY) as usize] == what;
                 if let Some(&known) = self.supply_from[from as usize].iter().find(is_known) {
                     return Some((known - SUPPLY) as usize);
@@ -159,7 +165,7 @@ impl<'a> Flight<'a> {
                 self.supply_from[from as usize].push(sort);
                 self.supply_to[to as usize] = true;
             }
-            What::Read(_) | What::Miss(_) => return None,
+            RegisterOp::Read(_) | RegisterOp::Miss(_) => return None,
         }
         self.sorts.push(what);
         Some(self.sorts.len() - 1)
@@ -178,23 +184,23 @@ impl<'a> Flight<'a> {
         let slot = 1 << place;
         self.scarce |= slot;
         match self.cells.ops[index as usize].what {
-            What::Read(value) => {
+            RegisterOp::Read(value) => {
                 self.wanted[value as usize] -= 1;
                 self.readers[value as usize] |= slot;
             }
-            What::Miss(value) => {
+            RegisterOp::Miss(value) => {
                 self.misses_coming -= 1;
                 self.misses |= slot;
                 self.missers[value as usize] |= slot;
             }
-            What::Write(value) => {
+            RegisterOp::Write(value) => {
                 self.plain |= slot;
                 self.writers[value as usize] |= slot;
                 if self.supply[value as usize] != NONE && !self.counts {
                     self.scarce &= !slot;
                 }
             }
-            What::Cas(from, to) => {
+            RegisterOp::Cas(from, to) => {
                 self.wanted[from as usize] -= 1;
                 self.takers[from as usize] |= slot;
                 self.setters[to as usize] |= slot;
@@ -206,16 +212,16 @@ impl<'a> Flight<'a> {
     pub(super) fn leave(&mut self, index: u32, slot: Slots) {
         self.vacant.push(slot.trailing_zeros());
         match self.cells.ops[index as usize].what {
-            What::Read(value) => self.readers[value as usize] &= !slot,
-            What::Miss(value) => {
+            RegisterOp::Read(value) => self.readers[value as usize] &= !slot,
+            RegisterOp::Miss(value) => {
                 self.misses &= !slot;
                 self.missers[value as usize] &= !slot;
             }
-            What::Write(value) => {
+            RegisterOp::Write(value) => {
                 self.plain &= !slot;
                 self.writers[value as usize] &= !slot;
             }
-            What::Cas(from, to) => {
+            RegisterOp::Cas(from, to) => {
                 self.takers[from as usize] &= !slot;
                 self.setters[to as usize] &= !slot;
             }
@@ -241,15 +247,15 @@ impl<'a> Flight<'a> {
         first
     }
 
-    /// What owes nothing any more while `value` is held.
+    /// Returns the operations that are satisfied while the register holds `value`.
     pub(super) fn satisfied_by(&self, value: u32) -> Slots {
         let value = value as usize;
         self.readers[value] | self.misses & !self.missers[value] | self.writers[value]
     }
 
-    /// The plain writes that can be placed in `from`, of equal ones the first to return; one of a supply only where
-    /// there is none.
-    pub(super) fn plain_writes(&self, from: &Configuration, add: &mut impl FnMut(Candidate)) {
+    /// Yields the plain writes that can be placed in `from`. Among equal writes it picks the first to return, and uses
+    /// a supply only if there is none.
+    pub(super) fn plain_writes(&self, from: &RegisterConfig, add: &mut impl FnMut(WriteCandidate)) {
         let mut rest = from.usable & self.plain;
         while rest != 0 {
             let one = rest & rest.wrapping_neg();
@@ -259,7 +265,7 @@ impl<'a> Flight<'a> {
             if value != from.value {
                 let slot = self.first_to_return(equal);
                 let by = self.at[slot.trailing_zeros() as usize];
-                add(Candidate {
+                add(WriteCandidate {
                     value,
                     slot,
                     by,
@@ -270,7 +276,7 @@ impl<'a> Flight<'a> {
         for &value in &self.supplied {
             if value != from.value && from.usable & self.writers[value as usize] == 0 {
                 let by = self.supply[value as usize];
-                add(Candidate {
+                add(WriteCandidate {
                     value,
                     slot: 0,
                     by,
@@ -280,9 +286,9 @@ impl<'a> Flight<'a> {
         }
     }
 
-    /// The compare-and-sets that can be placed in `from`, in the same way; none while any but it of `asked` asks for
-    /// the value.
-    pub(super) fn compare_and_sets(&self, from: &Configuration, asked: Slots, add: &mut impl FnMut(Candidate)) {
+    /// Likewise yields the compare-and-sets that can be placed in `from`, unless a different operation in `asked` still
+    /// needs the current value.
+    pub(super) fn compare_and_sets(&self, from: &RegisterConfig, asked: Slots, add: &mut impl FnMut(WriteCandidate)) {
         let takers = from.usable & self.takers[from.value as usize];
         let mut rest = takers;
         while rest != 0 {
@@ -293,7 +299,7 @@ impl<'a> Flight<'a> {
             let slot = self.first_to_return(equal);
             if asked & !slot == 0 {
                 let by = self.at[slot.trailing_zeros() as usize];
-                add(Candidate {
+                add(WriteCandidate {
                     value,
                     slot,
                     by,
@@ -308,7 +314,7 @@ impl<'a> Flight<'a> {
             let is_there =
                 takers & self.setters[value as usize] != 0 || !self.counts && self.supply[value as usize] != NONE;
             if asked == 0 && !is_there {
-                add(Candidate {
+                add(WriteCandidate {
                     value,
                     slot: 0,
                     by,
@@ -322,8 +328,8 @@ impl<'a> Flight<'a> {
         &self.cells.ops[self.at[slot.trailing_zeros() as usize] as usize]
     }
 
-    /// Whether `configuration`, in which the plain write `due` is free at its return, may have a use for it.
-    pub(super) fn is_last_chance(&self, configuration: &Configuration, due: Slots) -> bool {
+    /// Returns whether `configuration` may have a use for the plain write `due`, which is free and about to return.
+    pub(super) fn is_last_chance(&self, configuration: &RegisterConfig, due: Slots) -> bool {
         if configuration.usable & self.plain & self.scarce & due == 0 {
             return false;
         }
@@ -337,14 +343,14 @@ impl<'a> Flight<'a> {
         is_wanted || is_missed
     }
 
-    /// Whether an operation of unknown outcome finds `value`, now or later.
+    /// Returns whether a current or future operation of unknown outcome may expect `value`.
     fn supply_from_now_on(&self, value: usize) -> bool {
         !self.supply_from[value].is_empty() || self.asked[value] > self.wanted[value]
     }
 
-    /// The operations in flight that keep `configuration` from leaving its value, since nothing could bring it back;
-    /// all when one not called yet does.
-    pub(super) fn asked_for(&self, configuration: &Configuration) -> Slots {
+    /// Returns the in-flight operations that prevent `configuration` from overwriting its value, because nothing could
+    /// restore it. Returns all slots if a future operation needs the value.
+    pub(super) fn asked_for(&self, configuration: &RegisterConfig) -> Slots {
         let value = configuration.value as usize;
         let can_return = !self.foresight
             || self.coming[value] > 0

@@ -1,24 +1,23 @@
-//! Which operations can matter beside a core, when all but the core are set free.
+//! Selects the operations that are relevant to a core when everything outside the core is free.
 //!
-//! "Whatever the others did" is a claim about every other operation of the key, and a history may have a million of
-//! them. Most can do nothing for the core: what is left out here changes no answer, by an argument for each data type.
+//! "Whatever the others did" is a claim about every other operation on the key, and there may be a million of them.
+//! Most cannot affect the core. For each data type, an argument shows that the omitted operations change no result.
 //!
-//! - *Registers.* Only the last write before an operation that asks for the value matters, so no more free writes are
-//!   needed than operations of the core that ask. Of the writes of one value, one whose interval lies within those of
-//!   as many others is not needed: one of them is idle and can take its place. Of those that had returned before the
-//!   core began, one of each value is enough: nothing of the core lies between them. A value that nobody in the core
-//!   asks for matters only to a compare-and-set that was refused; where there are many of those, they are stood for by
-//!   [interference](super::interference), which can do more.
-//! - *Queues, stacks, priority queues.* Leave out an element with all its operations, and what is left is a history of
-//!   the same type. So only elements matter that the core mentions; every free removal may take any of them.
-//! - *Lists.* A read shows all that is in the list, so what no read of the core shows was not there.
-//! - *Sets.* Elements are independent of each other, and what the core does not mention need not have been touched. Of
-//!   what had returned before the core began, one addition of each element is enough: with it the element is in,
-//!   without it out.
-//! - *Transactions.* Of a register only what the core has read of it matters: without a transaction that wrote nothing
-//!   of that, each read still finds the same write before it.
+//! - *Registers.* Only the last write before an observing operation matters, so the core needs at most as many free
+//!   writes as it has observers. A write whose interval lies within those of that many other writes of the same value
+//!   is redundant: one of them is unused and can replace it. Among writes that returned before the core began, one per
+//!   value is enough, since no core operation lies between them. A value that the core never asks for matters only to a
+//!   failed compare-and-set; if there are many such writes, [interference](super::interference) over-approximates them.
+//! - *Queues, stacks, priority queues.* Omitting an element with all its operations leaves a history of the same type.
+//!   Only the elements that the core mentions therefore matter, and every free removal may take any of them.
+//! - *Lists.* A read returns the whole list, so an element that no read of the core returns was not there.
+//! - *Sets.* Elements are independent, so those that the core does not mention can stay untouched. Among operations
+//!   that returned before the core began, one addition per element is enough: the element is present with it and absent
+//!   without it.
+//! - *Transactions.* Only the values that the core read matter. If a transaction that wrote none of them is omitted,
+//!   each read still follows the same write.
 //!
-//! Anything else: all others are kept. Owns the choice, and no question.
+//! For any other type, all operations are kept. This module only selects; it runs no search.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -28,32 +27,33 @@ use super::lower::NEVER;
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 use crate::models::{Access, Action, DataType, Kind, accesses};
 
-/// Most writes of values that nobody asks for which take part in a search one by one.
+/// The maximum number of writes of unobserved values that are searched individually.
 const ELSEWHERE_SEARCHED_MAX: usize = 32;
 
-/// Most of them that are kept at all: the last.
+/// The maximum number of such writes that are kept at all. The latest are kept.
 const ELSEWHERE_MAX: usize = 1 << 12;
 
-/// What there is besides a core; all ascending.
+/// The relevant operations outside a core. Both lists are ascending.
 #[derive(Debug, Default)]
-pub(super) struct Around {
-    /// Operations that can matter.
+pub(super) struct RelevantOps {
+    /// Operations that can affect the core.
     pub(super) free: Vec<OperationId>,
-    /// Operations that bring a value nobody asks for, to be stood for by interference.
+    /// Writes of values that the core never asks for, to be represented by interference.
     pub(super) elsewhere: Vec<OperationId>,
 }
 
-/// A free operation: its interval, and its name.
+/// The call time, return time and ID of a free operation.
 type Interval = (u64, u64, OperationId);
 
-/// What can matter beside `core`, ascending, of the operations `ids` of one key that had been called by `cut`.
-pub(super) fn around(
+/// Returns the operations relevant to `core` (ascending) among the operations `ids` of one key that were called by the
+/// time of `cut`.
+pub(super) fn relevant_ops(
     history: &History,
     model: &dyn DataType,
     ids: &[OperationId],
     core: &[OperationId],
     cut: Cut,
-) -> Around {
+) -> RelevantOps {
     let scan = Scan {
         history,
         model,
@@ -69,7 +69,7 @@ pub(super) fn around(
         Kind::Transactions => scan.transactions(),
         Kind::Ledger | Kind::Other => None,
     };
-    let mut found = found.unwrap_or_else(|| Around {
+    let mut found = found.unwrap_or_else(|| RelevantOps {
         free: scan.others().map(|(id, _)| id).collect(),
         elsewhere: Vec::new(),
     });
@@ -87,7 +87,7 @@ struct Scan<'a> {
 }
 
 impl Scan<'_> {
-    /// The others as far as they were known.
+    /// Returns the operations outside the core, as known at the cut.
     fn others(&self) -> impl Iterator<Item = (OperationId, Operation)> {
         let is_other =
             |id: &OperationId| self.cut.was_called(self.history, *id) && self.core.binary_search(id).is_err();
@@ -100,14 +100,14 @@ impl Scan<'_> {
         self.core.iter().map(known)
     }
 
-    /// When the first operation of the core that has returned was called.
+    /// Returns the earliest call time of the core's completed operations.
     fn start(&self) -> u64 {
         let returned = self.of_core().filter(|operation| operation.returned.is_some());
         returned.map(|operation| operation.call).min().unwrap_or(0)
     }
 
-    /// `None`: an operation does more than to read, write or compare.
-    fn register(&self) -> Option<Around> {
+    /// Returns `None` if an operation does anything but read, write or compare.
+    fn register(&self) -> Option<RelevantOps> {
         let mut asked: Vec<Atom> = Vec::new();
         let (mut asks, mut misses) = (0, 0);
         for operation in self.of_core() {
@@ -140,7 +140,7 @@ impl Scan<'_> {
             let returned = operation.returned.unwrap_or(NEVER);
             let interval = (operation.call.max(start), returned, id);
             match asked.binary_search(&to) {
-                // Rather a write than what says that it wrote nothing.
+                // Prefer a real write to an operation that reported failure.
                 Ok(place) if returned < start => {
                     if before[place].is_none() || operation.output != Some(Output::Done(false)) {
                         before[place] = Some(id);
@@ -165,11 +165,11 @@ impl Scan<'_> {
             elsewhere.drain(..elsewhere.len().saturating_sub(ELSEWHERE_MAX));
             elsewhere.extend(elsewhere_before);
         }
-        Some(Around { free, elsewhere })
+        Some(RelevantOps { free, elsewhere })
     }
 
-    fn collection(&self) -> Option<Around> {
-        // For each element of the core, how often the core takes it.
+    fn collection(&self) -> Option<RelevantOps> {
+        // The number of times that the core removes each of its elements.
         let mut taken: BTreeMap<Atom, usize> = BTreeMap::new();
         let mut inserted = 0;
         let mut first_insert = NEVER;
@@ -190,11 +190,11 @@ impl Scan<'_> {
         for (id, operation) in self.others() {
             let interval = (operation.call, operation.returned.unwrap_or(NEVER), id);
             match self.model.action(self.history, &set_free(operation))? {
-                // What the core does not take is in nobody's way when it was never put in.
+                // An element that the core does not remove need not be inserted, and then blocks nothing.
                 Action::Insert(value) if taken.get(&value).is_some_and(|&count| count > 0) => {
                     inserts.entry(value).or_default().push(interval);
                 }
-                // A removal before anything was put in by the core has nothing of it to take.
+                // A removal that precedes all of the core's insertions cannot take any of its elements.
                 Action::Remove(None) if interval.1 >= first_insert => removes.push(interval),
                 Action::Insert(_) | Action::Remove(None) | Action::Nothing => {}
                 _ => return None,
@@ -204,13 +204,13 @@ impl Scan<'_> {
         for (value, inserts) in inserts {
             free.extend(uncovered(inserts, taken[&value]));
         }
-        Some(Around {
+        Some(RelevantOps {
             free,
             elsewhere: Vec::new(),
         })
     }
 
-    fn list(&self) -> Option<Around> {
+    fn list(&self) -> Option<RelevantOps> {
         let mut shown: Vec<Atom> = Vec::new();
         for operation in self.of_core() {
             match self.model.action(self.history, &operation)? {
@@ -229,13 +229,13 @@ impl Scan<'_> {
                 _ => return None,
             }
         }
-        Some(Around {
+        Some(RelevantOps {
             free,
             elsewhere: Vec::new(),
         })
     }
 
-    fn set(&self) -> Option<Around> {
+    fn set(&self) -> Option<RelevantOps> {
         let mut mentioned: Vec<Atom> = Vec::new();
         for operation in self.of_core() {
             match operation.op {
@@ -273,14 +273,14 @@ impl Scan<'_> {
         }
         let most = self.core.len() + 1;
         let changes = changes.into_values().flat_map(|changes| uncovered(changes, most));
-        Some(Around {
+        Some(RelevantOps {
             free: before.into_values().chain(changes).collect(),
             elsewhere: Vec::new(),
         })
     }
 
-    fn transactions(&self) -> Option<Around> {
-        // Each register that the core has read, with the values and with the items of lists.
+    fn transactions(&self) -> Option<RelevantOps> {
+        // The registers that the core read, and the values and list items that it saw.
         let mut read: BTreeSet<Atom> = BTreeSet::new();
         let mut shown: BTreeSet<(Atom, Atom)> = BTreeSet::new();
         for operation in self.of_core() {
@@ -304,7 +304,7 @@ impl Scan<'_> {
         let matters = |access: Access| match access {
             Access::Read(_) => false,
             Access::Append(register, item) => shown.contains(&(register, item)),
-            // Nothing, and any list, may be what others append to.
+            // Other transactions may append to null or to any list.
             Access::Write(register, value @ (Atom::Null | Atom::List(_))) => {
                 read.contains(&register) || shown.contains(&(register, value))
             }
@@ -319,17 +319,18 @@ impl Scan<'_> {
                 free.push(id);
             }
         }
-        Some(Around {
+        Some(RelevantOps {
             free,
             elsewhere: Vec::new(),
         })
     }
 }
 
-/// Of free operations with one effect, those whose interval does not lie within the intervals of `most` others.
+/// Given free operations with the same effect, returns those whose interval is not contained in the intervals of `most`
+/// others.
 fn uncovered(mut operations: Vec<Interval>, most: usize) -> Vec<OperationId> {
     operations.sort_unstable_by_key(|&(call, returned, id)| (call, Reverse(returned), id));
-    // The latest returns so far, the least of them first.
+    // A min-heap of the latest returns so far.
     let mut latest: BinaryHeap<Reverse<u64>> = BinaryHeap::with_capacity(most + 1);
     let mut kept = Vec::new();
     for (_, returned, id) in operations {

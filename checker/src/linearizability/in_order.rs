@@ -1,70 +1,71 @@
-//! Checking while a history comes about, by the order in which its operations are said to take effect.
+//! Online checking against the order in which operations are reported to take effect.
 //!
-//! A replicated log knows the index at which each command took effect, before anybody is answered. So each effect is
-//! carried out on the model as it is told, and each answer is held against the state that its operation found: a step
-//! or two for each operation. As long as that succeeds, the order is a proof that the history so far is linearizable.
-//! Once it fails, either the history has become impossible or the order is not the right one: [`check`](super::check)
-//! can tell, at that moment.
+//! A replicated log knows the index at which each command took effect before any client gets a response. Each effect is
+//! applied to the model when it is reported, and each response is checked against the state that its operation saw, at
+//! a cost of one or two steps per operation. While this succeeds, the order proves that the history so far is
+//! linearizable. When it fails, either the history is not linearizable or the order is wrong; [`check`](super::check)
+//! can decide which at that point.
 //!
-//! Owns the history, since that is what has to be judged then, and the states that an operation in flight can still
-//! have found.
+//! The checker keeps the history for that purpose, along with every state that an in-flight operation may still have
+//! seen.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::history::{Atom, History, Op, OperationId, Output, Value};
 use crate::models::Model;
 
-/// A place in the order: an index of the log, and behind the command there, what was asked in the state that it left.
-type Place = (u64, bool);
+/// A position in the order: a log index, and `true` for a read of the state after the command at that index.
+type OrderPosition = (u64, bool);
 
-/// Why the order explains a history no longer.
+/// The reason that the order no longer explains the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfOrder {
-    /// It is told to take effect before something that took effect already.
-    #[error("{0} took effect before an operation that was told first")]
+    /// The operation was reported to take effect before one that had already taken effect.
+    #[error("{0} took effect before an operation that was reported earlier")]
     Late(OperationId),
-    /// It is placed before something that had returned when it was called.
+    /// The operation is ordered before one that had returned when it was called.
     #[error("{0} takes effect before an operation that had returned when it was called")]
     Early(OperationId),
-    /// It returned, and nobody has told where it took effect.
-    #[error("{0} was answered and never took effect")]
+    /// The operation returned, but its effect was never reported.
+    #[error("{0} was answered but never took effect")]
     Missing(OperationId),
-    /// The model answers differently there.
-    #[error("{0} cannot have been answered so where it took effect")]
+    /// The model gives a different response at that position.
+    #[error("{0} cannot have returned this response where it took effect")]
     Refused(OperationId),
 }
 
-/// What a key has been, as far back as an operation in flight can have found it.
+/// The past states of a key that an in-flight operation may have seen.
 #[derive(Clone, Debug)]
 struct Versions<S> {
-    /// The state that the command at each index left; the first is as old as anybody can ask for.
+    /// The state after the command at each index, starting with the oldest one that is still needed.
     states: VecDeque<(u64, S)>,
-    /// The last place of what returned before `latest.0`, and of what returned then.
-    floor: Place,
-    latest: (u64, Place),
+    /// The highest position of the operations that returned before time `latest.0`. `latest.1` also covers those that
+    /// returned at that time.
+    floor: OrderPosition,
+    latest: (u64, OrderPosition),
     open: Vec<OperationId>,
 }
 
-/// What is known of one operation.
+/// The position of one operation in the order.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
-    /// The last place of what had returned when it was called.
-    floor: Place,
-    /// Where it took effect; 0: not yet.
+struct OpPosition {
+    /// The highest position of the operations that had returned when this one was called.
+    floor: OrderPosition,
+    /// The log index at which the operation took effect, or 0 if it has not yet.
     index: u64,
 }
 
-/// Follows a history in the order in which its operations take effect.
+/// Checks a history incrementally, in the order in which its operations take effect.
 #[derive(Clone, Debug)]
 pub struct InOrder<M: Model> {
     model: M,
     history: History,
-    known: Vec<Known>,
+    known: Vec<OpPosition>,
     keys: BTreeMap<Atom, Versions<M::State>>,
 }
 
 impl<M: Model> InOrder<M> {
-    /// Nothing has happened yet.
+    /// Creates a checker with an empty history.
     pub fn new(model: M) -> Self {
         InOrder {
             model,
@@ -74,26 +75,26 @@ impl<M: Model> InOrder<M> {
         }
     }
 
-    /// The model.
+    /// Returns the model that responses are checked against.
     pub fn model(&self) -> &M {
         &self.model
     }
 
-    /// What was told.
+    /// Returns the history recorded so far.
     pub fn history(&self) -> &History {
         &self.history
     }
 
-    /// How many states are kept, over all keys.
+    /// Returns the number of states retained across all keys.
     pub fn states(&self) -> usize {
         self.keys.values().map(|versions| versions.states.len()).sum()
     }
 
-    /// A call at `time`, which is never smaller than that of what was told before.
+    /// Records an invocation at `time`, which must not precede any earlier event.
     ///
     /// # Panics
     ///
-    /// As [`History::invoke`].
+    /// See [`History::invoke`].
     pub fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> OperationId {
         let id = self.history.invoke(client, time, op);
         let key = self.history.operation(id).op.key();
@@ -106,19 +107,19 @@ impl<M: Model> InOrder<M> {
         let versions = self.keys.entry(key).or_insert_with(initial);
         versions.pass(time);
         versions.open.push(id);
-        self.known.push(Known {
+        self.known.push(OpPosition {
             floor: versions.floor,
             index: 0,
         });
         id
     }
 
-    /// `id`, a command, took effect at `index` of the log, from 1: behind all commands of its key that were told
-    /// before.
+    /// Records that the command `id` took effect at log `index` (1-based), after all previously reported commands on
+    /// its key.
     ///
     /// # Errors
     ///
-    /// When that cannot be.
+    /// Fails if the command cannot take effect at that index.
     pub fn take_effect(&mut self, id: OperationId, index: u64) -> Result<(), OutOfOrder> {
         let operation = self.history.operation(id);
         let versions = self.keys.get_mut(&operation.op.key()).expect("it was called");
@@ -144,16 +145,16 @@ impl<M: Model> InOrder<M> {
         Ok(())
     }
 
-    /// The return of `id` at `time`. `asked_at`: for what changes nothing, the index of the last command that had taken
-    /// effect when it was answered.
+    /// Records the response to `id` at `time`. For a read-only operation, `asked_at` is the index of the last command
+    /// that had been applied when it was served.
     ///
     /// # Errors
     ///
-    /// When the order does not explain the answer.
+    /// Fails if the order does not explain the response.
     ///
     /// # Panics
     ///
-    /// As [`History::complete`].
+    /// See [`History::complete`].
     pub fn complete(
         &mut self,
         id: OperationId,
@@ -187,7 +188,7 @@ impl<M: Model> InOrder<M> {
         Ok(())
     }
 
-    /// `id` will never return; it may still take effect.
+    /// Records that `id` will never return. It may still take effect.
     pub fn lose(&mut self, id: OperationId) {
         let key = self.history.operation(id).op.key();
         let versions = self.keys.get_mut(&key).expect("it was called");
@@ -196,7 +197,7 @@ impl<M: Model> InOrder<M> {
 }
 
 impl<S> Versions<S> {
-    /// It is `time`: what returned before has returned.
+    /// Advances to `time`, raising the floor past all earlier returns.
     fn pass(&mut self, time: u64) {
         if time > self.latest.0 {
             self.floor = self.floor.max(self.latest.1);
@@ -204,15 +205,15 @@ impl<S> Versions<S> {
         }
     }
 
-    /// `id` is no longer in flight; states that nobody in flight can have found are dropped.
-    fn close(&mut self, id: OperationId, known: &[Known]) {
+    /// Removes `id` from the in-flight set and drops the states that no in-flight operation can have seen.
+    fn close(&mut self, id: OperationId, known: &[OpPosition]) {
         self.open.retain(|&other| other != id);
         let oldest = |id: &OperationId| {
-            let Known { floor, index } = known[id.index()];
+            let OpPosition { floor, index } = known[id.index()];
             if index > 0 { index - 1 } else { floor.0 }
         };
         let needed = self.open.iter().map(oldest).min().unwrap_or(u64::MAX);
-        // One called from now on finds at least what has been seen.
+        // A future operation sees a state at least as new as any observed so far.
         let needed = needed.min(self.floor.0);
         while self.states.get(1).is_some_and(|&(index, _)| index <= needed) {
             self.states.pop_front();

@@ -1,20 +1,20 @@
-//! A specification with interference: operations that leave a value which nobody asks for, at any moment, as often as
-//! wanted.
+//! A specification with *interference*: steps that write a value that no operation asks for, at any time and any number
+//! of times.
 //!
-//! They stand for everything that was left out when a few operations are searched as a history of their own. What is
-//! impossible even so is impossible whatever the others did, as long as all that could have brought one of *their*
-//! values is among the few.
+//! These steps represent the omitted operations when a few are searched as a standalone history. If the few are
+//! impossible even with interference, they are impossible whatever the others did, provided that they include every
+//! operation that could have written one of *their* values.
 
 use super::timeline::Item;
 use crate::models::{Compiled, Specification};
 
-/// `S`, and steps that lead elsewhere: `None`.
-pub(super) struct Wild<S: Specification> {
+/// `S` extended with an interference step, `None`.
+pub(super) struct WithInterference<S: Specification> {
     inner: S,
     elsewhere: S::State,
 }
 
-impl<S: Specification> Specification for Wild<S> {
+impl<S: Specification> Specification for WithInterference<S> {
     type State = S::State;
     type Step = Option<S::Step>;
 
@@ -34,27 +34,27 @@ impl<S: Specification> Specification for Wild<S> {
     }
 }
 
-/// `compiled` with interference between any two of `items`; as it was when the specification knows no value that nobody
-/// asks for.
+/// Allows interference between any two of `items`. Returns `compiled` unchanged, as `Err`, if the specification has no
+/// value that is never asked for.
 pub(super) fn interfere<S: Specification>(
     compiled: Compiled<S>,
     items: &mut Vec<Item>,
-) -> Result<Compiled<Wild<S>>, Compiled<S>> {
+) -> Result<Compiled<WithInterference<S>>, Compiled<S>> {
     let Some(elsewhere) = compiled.specification.elsewhere() else {
         return Err(compiled);
     };
     let mut steps: Vec<Option<S::Step>> = compiled.steps.into_iter().map(Some).collect();
     steps.push(None);
     let step = steps.len() as u32 - 1;
-    let wild = Item {
+    let interference = Item {
         step,
         call: 0,
         returned: None,
         required: false,
     };
-    items.extend(vec![wild; items.len() + 1]);
+    items.extend(vec![interference; items.len() + 1]);
     Ok(Compiled {
-        specification: Wild {
+        specification: WithInterference {
             inner: compiled.specification,
             elsewhere,
         },

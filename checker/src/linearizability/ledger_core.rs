@@ -1,41 +1,47 @@
-//! The operations that make a ledger impossible.
+//! Finds the core of an impossible ledger history.
 //!
-//! Whatever happened before a read, after it the balances were those that it shows. So a question about the last
-//! operations is asked of a short history that begins with a read: each that can have been the first of the core, in
-//! turn. All others are free, and in this they may take effect at any later moment, and overdraw accounts: what is
-//! still impossible is impossible. Whether less would do is not known then.
+//! A read fixes the balances, whatever happened before it. A query about the last operations can therefore run on a
+//! short history that begins with a read; each read that could be the core's first is tried in turn. All other
+//! operations are free, which here also lets them take effect arbitrarily late and overdraw accounts. A history that is
+//! still impossible is truly impossible, but the core is not known to be minimal.
 //!
-//! Owns the choice of a core of a long history; those of short ones are the business of [`core`](super::core).
+//! This module handles long histories; [`core`](super::core) handles short ones.
 
 use std::rc::Rc;
 
-use super::budget::{Budget, Purse};
+use super::budget::{Budget, SharedBudget};
 use super::core::Core;
 use super::ledger_sweep::is_impossible;
-use super::ledgers::{Entry, Ledger, NOWHERE};
+use super::ledgers::{Ledger, LedgerOp, NOWHERE};
 use super::lower::{NEVER, Timed};
 use crate::history::OperationId;
 
-/// Last operations that are tried first, and how many times as many next.
+/// The number of trailing operations tried first, and the factor by which it grows.
 const WINDOW_MIN: usize = 8;
 const WINDOW_GROWTH: usize = 4;
 
-/// Most reads from which it is counted what an account can have held, the last ones first.
+/// The maximum number of reads, latest first, that are used to bound an account's balance.
 const READS_COUNTED_MAX: usize = 64;
 
-/// Most steps of one question.
+/// The step limit of one query.
 const QUESTION_STEPS_MAX: u64 = 20_000;
 
-/// A core of `ledger`, which has the operations `ids` as they were known when the one at `last` returned. `None`: none
-/// was found with `steps`.
-pub(super) fn find(ledger: &Ledger, ids: &[OperationId], last: u32, steps: u64, purse: &Purse<'_>) -> Option<Core> {
+/// Finds a core of `ledger`, which holds the operations `ids` as known when the one at `last` returned. Returns `None`
+/// if none is found within `steps`.
+pub(super) fn find(
+    ledger: &Ledger,
+    ids: &[OperationId],
+    last: u32,
+    steps: u64,
+    shared_budget: &SharedBudget<'_>,
+) -> Option<Core> {
     let stuck = (0..).zip(&ledger.ops).find(|(_, op)| op.at == last)?.0;
     let in_history = |ops: Vec<u32>| {
-        let mut ops: Vec<&Timed<Entry>> = ops.into_iter().map(|op| &ledger.ops[op as usize]).collect();
+        let mut ops: Vec<&Timed<LedgerOp>> = ops.into_iter().map(|op| &ledger.ops[op as usize]).collect();
         ops.sort_by_key(|op| (op.call, op.at));
         ops.into_iter().map(|op| ids[op.at as usize]).collect()
     };
-    if let Entry::Show(read) = ledger.ops[stuck as usize].what
+    if let LedgerOp::Show(read) = ledger.ops[stuck as usize].what
         && ledger.reads[read as usize].is_none()
     {
         return Some(Core {
@@ -44,22 +50,22 @@ pub(super) fn find(ledger: &Ledger, ids: &[OperationId], last: u32, steps: u64, 
             is_minimal: true,
         });
     }
-    // Who was refused a saga may have begun it, if he were free.
+    // Once set free, an operation that failed to begin a saga might have begun it.
     if !ledger.sagas.is_empty() {
         return None;
     }
-    // What needs money is lent it by the sweep, so it is counted.
-    if !matches!(ledger.ops[stuck as usize].what, Entry::Show(_) | Entry::Total(..)) {
+    // The sweep allows overdrafts, so an operation that depends on funds needs a counting argument.
+    if !matches!(ledger.ops[stuck as usize].what, LedgerOp::Show(_) | LedgerOp::Total(..)) {
         return counted(ledger, stuck).map(|core| Core {
             is_minimal: core.len() == 1,
             core: in_history(core),
             context: Vec::new(),
         });
     }
-    let mut budget = purse.budget(steps, u64::MAX);
+    let mut budget = shared_budget.budget(steps, u64::MAX);
     let most = budget.steps;
     let core = shrunk(ledger, stuck, &mut budget);
-    purse.pay(most - budget.steps);
+    shared_budget.pay(most - budget.steps);
     Some(Core {
         core: in_history(core?),
         context: Vec::new(),
@@ -67,21 +73,22 @@ pub(super) fn find(ledger: &Ledger, ids: &[OperationId], last: u32, steps: u64, 
     })
 }
 
-/// `stuck` moved money, or was refused it, against what its account can have held: all the money that there is, or what
-/// a read before it has shown with all that others may have moved since. That read is in the core then.
+/// Returns a core if the success or failure of `stuck` contradicts a bound on its account's balance. The bound is
+/// either the total money, or an earlier read adjusted by everything that may have moved since; that read is then part
+/// of the core.
 fn counted(ledger: &Ledger, stuck: u32) -> Option<Vec<u32>> {
     let of = ledger.ops[stuck as usize];
     let (posting, is_done) = match of.what {
-        Entry::Post(posting) | Entry::Afford(posting) => (posting, true),
-        Entry::Refuse(posting) => (posting, false),
-        Entry::Show(_) | Entry::Total(..) => return None,
+        LedgerOp::Post(posting) | LedgerOp::Afford(posting) => (posting, true),
+        LedgerOp::Refuse(posting) => (posting, false),
+        LedgerOp::Show(_) | LedgerOp::Total(..) => return None,
     };
     if posting.from == NOWHERE || ledger.may_overdraw {
         return None;
     }
-    let moved = |op: &Timed<Entry>| match op.what {
-        Entry::Post(posting) | Entry::Total(posting, _) | Entry::Refuse(posting) => Some(posting),
-        Entry::Show(_) | Entry::Afford(_) => None,
+    let moved = |op: &Timed<LedgerOp>| match op.what {
+        LedgerOp::Post(posting) | LedgerOp::Total(posting, _) | LedgerOp::Refuse(posting) => Some(posting),
+        LedgerOp::Show(_) | LedgerOp::Afford(_) => None,
     };
     let others = || (0..).zip(&ledger.ops).filter(|&(op, _)| op != stuck);
     let is_closed = others()
@@ -92,7 +99,7 @@ fn counted(ledger: &Ledger, stuck: u32) -> Option<Vec<u32>> {
     }
     let mut reads: Vec<(u32, i64)> = others()
         .filter_map(|(read, op)| match op.what {
-            Entry::Show(shown) if op.returned < of.call => {
+            LedgerOp::Show(shown) if op.returned < of.call => {
                 Some((read, ledger.reads[shown as usize].as_ref()?[posting.from as usize]))
             }
             _ => None,
@@ -115,7 +122,7 @@ fn counted(ledger: &Ledger, stuck: u32) -> Option<Vec<u32>> {
     Some(vec![read, stuck])
 }
 
-/// Operations with `stuck` that are impossible, the last ones first tried; as few as can be shown.
+/// Returns the smallest set containing `stuck` that can be proven impossible, trying the latest operations first.
 fn shrunk(ledger: &Ledger, stuck: u32, budget: &mut Budget<'_>) -> Option<Vec<u32>> {
     let returned = |op: &u32| ledger.ops[*op as usize].returned;
     let known: Vec<u32> = (0..ledger.ops.len() as u32)
@@ -127,7 +134,7 @@ fn shrunk(ledger: &Ledger, stuck: u32, budget: &mut Budget<'_>) -> Option<Vec<u3
         let start = ledger.ops[*last.first()? as usize]
             .call
             .min(ledger.ops[stuck as usize].call);
-        // What had returned before cannot come after a read of the window.
+        // An operation that returned earlier cannot follow a read in the window.
         let near: Vec<u32> = (0..ledger.ops.len() as u32)
             .filter(|op| returned(op) >= start)
             .collect();
@@ -164,17 +171,17 @@ fn shrunk(ledger: &Ledger, stuck: u32, budget: &mut Budget<'_>) -> Option<Vec<u3
     }
 }
 
-/// Whether `core` is shown to be impossible when all others are free, of which only those `near` matter. `None`: the
-/// budget is spent.
+/// Returns whether `core` is proven impossible when all other operations are free, of which only `near` matter. Returns
+/// `None` if the budget runs out.
 fn impossible(ledger: &Ledger, near: &[u32], core: &[u32], budget: &mut Budget<'_>) -> Option<bool> {
     let op = |op: u32| &ledger.ops[op as usize];
     let shows = |one: u32| match op(one).what {
-        Entry::Show(read) => ledger.reads[read as usize].clone(),
-        Entry::Total(posting, read) => ledger.reads[read as usize].clone().map(|mut after| {
+        LedgerOp::Show(read) => ledger.reads[read as usize].clone(),
+        LedgerOp::Total(posting, read) => ledger.reads[read as usize].clone().map(|mut after| {
             posting.apply(&mut after);
             after
         }),
-        Entry::Post(_) | Entry::Refuse(_) | Entry::Afford(_) => None,
+        LedgerOp::Post(_) | LedgerOp::Refuse(_) | LedgerOp::Afford(_) => None,
     };
     let reads: Vec<(u32, Vec<i64>)> = core.iter().filter_map(|&one| Some((one, shows(one)?))).collect();
     let Some(end) = reads.iter().map(|&(read, _)| op(read).returned).min() else {
@@ -191,11 +198,11 @@ fn impossible(ledger: &Ledger, near: &[u32], core: &[u32], budget: &mut Budget<'
             let is_core = core.binary_search(&one).is_ok();
             let is_after = of.call > since.returned;
             let (what, is_required) = match of.what {
-                Entry::Show(_) | Entry::Total(..) if is_core => (of.what, true),
-                Entry::Refuse(_) if is_core => continue,
-                Entry::Show(_) | Entry::Afford(_) => continue,
-                Entry::Post(posting) | Entry::Total(posting, _) | Entry::Refuse(posting) => {
-                    (Entry::Post(posting), is_core && is_after)
+                LedgerOp::Show(_) | LedgerOp::Total(..) if is_core => (of.what, true),
+                LedgerOp::Refuse(_) if is_core => continue,
+                LedgerOp::Show(_) | LedgerOp::Afford(_) => continue,
+                LedgerOp::Post(posting) | LedgerOp::Total(posting, _) | LedgerOp::Refuse(posting) => {
+                    (LedgerOp::Post(posting), is_core && is_after)
                 }
             };
             ops.push(Timed {

@@ -1,20 +1,20 @@
-//! Ledgers: a sweep over the calls and returns that keeps every configuration worth keeping.
+//! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
 //!
-//! As in [`settling`](super::settling), a configuration is what is held and what each operation in flight still *owes*,
-//! and nothing is posted before a return demands it. What is new is that postings commute:
+//! As in [`settling`](super::settling), a configuration consists of the current state and the effects that in-flight
+//! operations still *owe*, and nothing is posted until a return requires it. The difference is that postings commute:
 //!
-//! 1. Before a return nothing is posted but the operation itself, or all that leads to what a read in flight has shown:
-//!    everything else can wait.
-//! 2. Of the ways to what a read has shown only those are followed of which no part adds up to nothing: such a part can
-//!    wait, too.
-//! 3. Of equal postings the one that returns first is used, and one of unknown outcome last.
-//! 4. Postings that need money, and refusals, which need that there is none, are helped to it by single postings.
+//! 1. At a return, the sweep posts only the returning operation, or postings that lead to the result of an in-flight
+//!    read. Everything else can wait.
+//! 2. A combination of postings that leads to a read's result is followed only if no subset sums to zero, since such a
+//!    subset can also wait.
+//! 3. Among equal postings, the one that returns first is used first, and one of unknown outcome last.
+//! 4. A posting needs sufficient funds and a rejected one needs insufficient funds; other postings are applied one at a
+//!    time to bring that about.
 //!
-//! Where there are postings of unknown outcome, few of them are used first (*thrift*): most orders are found so, and
-//! "impossible" is not said of it. What is impossible is so although accounts may be overdrawn and every way is
-//! followed.
+//! A first, *thrifty* pass uses few postings of unknown outcome. It finds most orders, but its failure is no proof.
+//! Impossibility is proven by a pass that allows overdrafts and follows every combination.
 //!
-//! Owns the sweep, and the way back from its postings to an order of all operations.
+//! This module also reconstructs an order of all operations from the sweep's postings.
 
 use std::collections::VecDeque;
 
@@ -22,136 +22,138 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
-use super::ledgers::{Entry, Ledger, NOWHERE, Posting, Saga};
+use super::flight::Slots;
+use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
 use super::lower::{NEVER, NONE};
 use super::paths::{Paths, Placement, SUPPLY};
-use super::ways::{Group, Ways};
+use super::ways::{Combinations, Group};
 
-/// Most configurations at one moment, and of how many the cheapest are kept where thrift decides.
+/// The maximum number of configurations at one time. A thrifty pass keeps only the cheapest once it exceeds
+/// `THRIFTY_MAX`.
 const CONFIGURATIONS_MAX: usize = 1024;
 const THRIFTY_MAX: usize = 64;
 const THRIFTY_KEPT: usize = 32;
 const GENEROUS_OPEN_MAX: usize = 256;
 
-/// How generous the sweep is with postings of unknown outcome the first time that it goes back, the second, and so on:
-/// most of them on one way to what the operation that returns has seen, and to what another has.
+/// The limits on postings of unknown outcome after the first, second and later backtracks: the maximum in one
+/// combination for the returning read, and for any other read.
 const GENEROUS: [(u32, u32); 3] = [(1, 0), (1, 1), (3, 1)];
 
-/// Returns between two places to which the sweep can go back, how many there are, and how many returns it goes back
-/// first.
+/// The number of returns between checkpoints, the maximum number of checkpoints, and the initial backtracking distance
+/// in returns.
 const MARK_EVERY: u32 = 8;
 const MARKS_MAX: usize = 256;
 const BACK_MIN: u32 = 8;
 
-/// Steps that it costs to see what a configuration can become.
+/// The cost, in steps, of expanding a configuration.
 const EXPANDING_STEPS: u64 = 8;
 
-/// The part of the budget that is left for showing that there is no order, after none was found.
+/// The fraction of the budget available for proving that no order exists after none was found.
 const SHOWING_SHARE: u64 = 16;
 
-/// Operations in flight, by slot.
-type Slots = u128;
-
-/// What a sweep found.
-pub(super) enum Swept {
+/// The result of a sweep.
+pub(super) enum LedgerOutcome {
     Order(Vec<u32>),
-    /// This operation cannot return; and an order of all that had returned before.
+    /// The operation that cannot return, and an order of all operations that returned before it.
     Stuck(u32, Option<Vec<u32>>),
     GaveUp,
 }
 
 /// Sweeps over `ledger`.
-pub(super) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> Swept {
-    let (thrifty, is_exact) = Sweep::new(ledger, true).run(budget);
+pub(super) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> LedgerOutcome {
+    let (thrifty, is_exact) = LedgerSweep::new(ledger, true).run(budget);
     match thrifty {
-        Swept::Stuck(..) if !is_exact => {}
+        LedgerOutcome::Stuck(..) if !is_exact => {}
         swept => return swept,
     }
     let most = budget.steps / SHOWING_SHARE;
     let mut showing = Budget::of_steps(most);
-    let shown = Sweep::new(ledger, false).run(&mut showing);
+    let shown = LedgerSweep::new(ledger, false).run(&mut showing);
     budget.steps -= most - showing.steps;
     match shown {
-        // Its orders may need more money than there was.
-        (Swept::Stuck(due, _), true) => Swept::Stuck(due, None),
-        _ => Swept::GaveUp,
+        // An order from this pass may overdraw accounts.
+        (LedgerOutcome::Stuck(due, _), true) => LedgerOutcome::Stuck(due, None),
+        _ => LedgerOutcome::GaveUp,
     }
 }
 
-/// Whether nothing explains `ledger`, also if accounts may be overdrawn.
+/// Returns whether `ledger` is proven impossible even with overdrafts allowed.
 pub(super) fn is_impossible(ledger: &Ledger, budget: &mut Budget<'_>) -> bool {
-    matches!(Sweep::new(ledger, false).run(budget), (Swept::Stuck(..), true))
+    matches!(
+        LedgerSweep::new(ledger, false).run(budget),
+        (LedgerOutcome::Stuck(..), true)
+    )
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Configuration {
+struct LedgerConfig {
     balances: Vec<i64>,
     owes: Slots,
-    /// Sorts of postings of unknown outcome that were used, ascending, each as often as it was.
+    /// The sorts of the used postings of unknown outcome, as a sorted multiset.
     used: Vec<u32>,
     path: u32,
 }
 
-/// Postings of unknown outcome that are equal.
+/// A *sort*: a class of equal postings of unknown outcome.
 struct Sort {
     posting: Posting,
     count: u32,
 }
 
-struct Sweep<'a> {
+struct LedgerSweep<'a> {
     ledger: &'a Ledger,
-    /// Whether few postings of unknown outcome are tried first, and accounts must hold what is taken; otherwise every
-    /// way is followed, and accounts may be overdrawn.
+    /// If set, few postings of unknown outcome are tried first and withdrawals must be covered. Otherwise every
+    /// combination is followed and overdrafts are allowed.
     is_thrifty: bool,
-    /// For each operation that was called the slot that it has or had.
+    /// The current or former slot of each called operation.
     slots: Vec<u8>,
     sorts: Vec<Sort>,
     sort_of: HashMap<Posting, u32, FxBuildHasher>,
-    now: Moment,
+    now: LedgerCheckpoint,
     paths: Paths,
-    /// Where the sweep can go back to, and up to which return it is generous with postings of unknown outcome.
-    marks: Vec<Moment>,
+    /// The checkpoints for backtracking. Postings of unknown outcome are used generously up to return `generous_until`.
+    marks: Vec<LedgerCheckpoint>,
     generous_until: u32,
-    /// A place in [`GENEROUS`].
+    /// An index into [`GENEROUS`].
     generosity: usize,
 }
 
-/// What a sweep knows at one return.
+/// The state of a sweep at one return.
 #[derive(Clone, Default)]
-struct Moment {
+struct LedgerCheckpoint {
     /// How many operations had returned, and how many had been called.
     event: u32,
     called: usize,
     /// For each slot its operation, or [`NONE`].
     at: Vec<u32>,
     vacant: Vec<u8>,
-    /// The slots of postings, and of those that tell the total.
+    /// The slots of plain postings, and of postings that return the total.
     postings: Slots,
     totals: Slots,
-    configurations: Vec<Configuration>,
-    /// Whether nothing was overlooked.
+    configurations: Vec<LedgerConfig>,
+    /// Whether the search has been exhaustive so far.
     is_exact: bool,
-    /// How many operations had been called when last none was in flight.
+    /// The value of `called` at the last time that nothing was in flight.
     quiet: usize,
 }
 
-impl<'a> Sweep<'a> {
+impl<'a> LedgerSweep<'a> {
     fn new(ledger: &'a Ledger, is_thrifty: bool) -> Self {
-        Sweep {
+        LedgerSweep {
             ledger,
             is_thrifty,
             slots: vec![0; ledger.ops.len()],
             sorts: Vec::new(),
             sort_of: HashMap::default(),
-            now: Moment {
-                configurations: vec![Configuration {
+            now: LedgerCheckpoint {
+                configurations: vec![LedgerConfig {
                     balances: ledger.initial.clone(),
                     owes: 0,
                     used: Vec::new(),
                     path: NONE,
                 }],
                 is_exact: true,
-                ..Moment::default()
+                ..LedgerCheckpoint::default()
             },
             paths: Paths::default(),
             marks: Vec::new(),
@@ -160,11 +162,11 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// What was found, and whether nothing was overlooked.
-    fn run(mut self, budget: &mut Budget<'_>) -> (Swept, bool) {
+    /// Returns the result and whether the search was exhaustive.
+    fn run(mut self, budget: &mut Budget<'_>) -> (LedgerOutcome, bool) {
         let ops = &self.ledger.ops;
         let by_return = self.ledger.by_return();
-        // Where it got stuck last, and how far it went back.
+        // The return at which the sweep last got stuck, and how far it backtracked.
         let (mut stuck, mut back) = (0, 0);
         while let Some(&due) = by_return.get(self.now.event as usize) {
             let event = self.now.event;
@@ -177,12 +179,12 @@ impl<'a> Sweep<'a> {
             let end = ops[due as usize].returned;
             while ops.get(self.now.called).is_some_and(|op| op.call <= end) {
                 if !self.call(self.now.called as u32) {
-                    return (Swept::GaveUp, false);
+                    return (LedgerOutcome::GaveUp, false);
                 }
                 self.now.called += 1;
             }
             match self.settle(due, event, budget) {
-                None => return (Swept::GaveUp, false),
+                None => return (LedgerOutcome::GaveUp, false),
                 Some(true) => {}
                 Some(false) if self.is_proof(due) => return self.stuck(due, &by_return, true),
                 Some(false) => {
@@ -203,7 +205,7 @@ impl<'a> Sweep<'a> {
             let now = &mut self.now;
             now.event += 1;
             if now.at.len() == now.vacant.len() && self.sorts.is_empty() {
-                // Nothing in flight, nothing lost: whatever the order was, these are the balances.
+                // With nothing in flight and no unknown outcomes, every order yields these balances.
                 (now.is_exact, now.quiet) = (true, now.called);
             }
             let marked = self.marks.iter_mut().flat_map(|mark| &mut mark.configurations);
@@ -211,28 +213,28 @@ impl<'a> Sweep<'a> {
             self.paths.collect(configurations.map(|one| &mut one.path));
         }
         match self.order(&by_return) {
-            Some(order) => (Swept::Order(order), self.now.is_exact),
-            None => (Swept::GaveUp, false),
+            Some(order) => (LedgerOutcome::Order(order), self.now.is_exact),
+            None => (LedgerOutcome::GaveUp, false),
         }
     }
 
-    /// Whether it is shown that `due` cannot return, since no configuration lets it.
+    /// Returns whether the lack of a configuration for `due` proves that it cannot return.
     fn is_proof(&self, due: u32) -> bool {
         let now = &self.now;
         match self.ledger.ops[due as usize].what {
-            Entry::Show(read) | Entry::Total(_, read) if self.ledger.reads[read as usize].is_none() => true,
+            LedgerOp::Show(read) | LedgerOp::Total(_, read) if self.ledger.reads[read as usize].is_none() => true,
             _ if now.called - now.quiet == 1 && self.sorts.is_empty() => true,
-            Entry::Refuse(_) => false,
+            LedgerOp::Refuse(_) => false,
             _ => now.is_exact,
         }
     }
 
-    fn stuck(self, due: u32, by_return: &[u32], is_exact: bool) -> (Swept, bool) {
+    fn stuck(self, due: u32, by_return: &[u32], is_exact: bool) -> (LedgerOutcome, bool) {
         let before = self.order(&by_return[..self.now.event as usize]);
-        (Swept::Stuck(due, before), is_exact)
+        (LedgerOutcome::Stuck(due, before), is_exact)
     }
 
-    /// Goes back to the last mark that is not after `event`. `false`: there is none to which it has not gone yet.
+    /// Backtracks to the last checkpoint at or before `event`. Returns `false` if no such checkpoint remains.
     fn go_back(&mut self, event: u32) -> bool {
         let place = self.marks.partition_point(|mark| mark.event <= event);
         let Some(mark) = place.checked_sub(1).map(|place| self.marks[place].clone()) else {
@@ -240,7 +242,7 @@ impl<'a> Sweep<'a> {
         };
         self.marks.truncate(place - 1);
         for op in &self.ledger.ops[mark.called..self.now.called] {
-            if let (NEVER, Entry::Post(posting)) = (op.returned, op.what) {
+            if let (NEVER, LedgerOp::Post(posting)) = (op.returned, op.what) {
                 self.sorts[self.sort_of[&posting] as usize].count -= 1;
             }
         }
@@ -248,18 +250,18 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// The order of a configuration that is left once these have returned.
+    /// Returns the order of a configuration that survives the returns `by_return`.
     fn order(&self, by_return: &[u32]) -> Option<Vec<u32>> {
         let best = self.now.configurations.iter().min_by_key(|one| one.used.len());
         let path = self.paths.of(best.expect("a sweep goes on from configurations").path);
         order(self.ledger, self.is_thrifty, by_return, &self.sort_of, &path)
     }
 
-    /// `false` when too many operations are in flight.
+    /// Returns `false` if too many operations are in flight.
     fn call(&mut self, index: u32) -> bool {
         let op = self.ledger.ops[index as usize];
         if op.returned == NEVER {
-            if let Entry::Post(posting) = op.what {
+            if let LedgerOp::Post(posting) = op.what {
                 let next = self.sorts.len() as u32;
                 let sort = *self.sort_of.entry(posting).or_insert(next);
                 if sort == next {
@@ -282,8 +284,8 @@ impl<'a> Sweep<'a> {
         self.slots[index as usize] = place;
         let slot: Slots = 1 << place;
         match op.what {
-            Entry::Post(_) => now.postings |= slot,
-            Entry::Total(..) => now.totals |= slot,
+            LedgerOp::Post(_) => now.postings |= slot,
+            LedgerOp::Total(..) => now.totals |= slot,
             _ => {}
         }
         let mut configurations = std::mem::take(&mut now.configurations);
@@ -296,52 +298,53 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// Whether `entry` changes nothing, and its answer is right in `one`.
-    fn is_seen(&self, one: &Configuration, entry: Entry) -> bool {
+    /// Returns whether `entry` is read-only and its response is correct in `one`.
+    fn is_seen(&self, one: &LedgerConfig, entry: LedgerOp) -> bool {
         match entry {
-            Entry::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&one.balances),
-            Entry::Refuse(posting) => {
+            LedgerOp::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&one.balances),
+            LedgerOp::Refuse(posting) => {
                 !self.is_thrifty
                     || match posting.saga {
                         Saga::End(saga) => !self.has_begun(one, saga) || self.has_ended(one, saga),
-                        Saga::Begin(saga) => self.is_poor(one, posting) || self.has_begun(one, saga),
-                        Saga::None => self.is_poor(one, posting),
+                        Saga::Begin(saga) => self.lacks_funds(one, posting) || self.has_begun(one, saga),
+                        Saga::None => self.lacks_funds(one, posting),
                     }
             }
-            Entry::Afford(posting) => !self.is_thrifty || !self.is_poor(one, posting),
-            Entry::Post(_) | Entry::Total(..) => false,
+            LedgerOp::Afford(posting) => !self.is_thrifty || !self.lacks_funds(one, posting),
+            LedgerOp::Post(_) | LedgerOp::Total(..) => false,
         }
     }
 
-    /// Whether there is too little in the account for `posting`.
-    fn is_poor(&self, one: &Configuration, posting: Posting) -> bool {
+    /// Returns whether the account has insufficient funds for `posting`.
+    fn lacks_funds(&self, one: &LedgerConfig, posting: Posting) -> bool {
         posting.from != NOWHERE && !self.ledger.may_overdraw && one.balances[posting.from as usize] < posting.amount
     }
 
-    fn has_begun(&self, one: &Configuration, saga: u32) -> bool {
+    fn has_begun(&self, one: &LedgerConfig, saga: u32) -> bool {
         self.has_taken_effect(one, self.ledger.sagas[saga as usize].0)
     }
 
-    fn has_ended(&self, one: &Configuration, saga: u32) -> bool {
+    fn has_ended(&self, one: &LedgerConfig, saga: u32) -> bool {
         self.has_taken_effect(one, self.ledger.sagas[saga as usize].1)
     }
 
-    fn has_taken_effect(&self, one: &Configuration, op: u32) -> bool {
+    fn has_taken_effect(&self, one: &LedgerConfig, op: u32) -> bool {
         if op == NONE || op as usize >= self.now.called {
             return false;
         }
         let of = self.ledger.ops[op as usize];
-        if let (NEVER, Entry::Post(posting)) = (of.returned, of.what) {
+        if let (NEVER, LedgerOp::Post(posting)) = (of.returned, of.what) {
             return one.used.binary_search(&self.sort_of[&posting]).is_ok();
         }
         let place = self.slots[op as usize];
         self.now.at[usize::from(place)] != op || one.owes & 1 << place == 0
     }
 
-    /// `from` after `posting`, done by the operation in flight or of the supply `by`; `None` where it cannot be.
-    fn post(&mut self, from: &Configuration, posting: Posting, by: u32, event: u32) -> Option<Configuration> {
-        if self.is_thrifty && self.is_poor(from, posting) {
-            // What adds up to nothing may still lend it money.
+    /// Applies `posting` to `from` on behalf of `by`, an in-flight operation or a supply. Returns `None` if it is not
+    /// allowed.
+    fn post(&mut self, from: &LedgerConfig, posting: Posting, by: u32, event: u32) -> Option<LedgerConfig> {
+        if self.is_thrifty && self.lacks_funds(from, posting) {
+            // Postings that sum to zero might still have covered it temporarily.
             self.now.is_exact = false;
             return None;
         }
@@ -369,15 +372,15 @@ impl<'a> Sweep<'a> {
         Some(to)
     }
 
-    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were;
-    /// `None`: the budget is spent.
+    /// Advances every configuration until `due` owes nothing. Returns `Some(false)`, leaving them unchanged, if none
+    /// gets there, and `None` if the budget runs out.
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.slots[due as usize];
         let slot: Slots = 1 << place;
         budget.step(self.now.configurations.len() as u64)?;
         if self.now.configurations.iter().any(|one| one.owes & slot != 0) {
-            let mut settled: Vec<Configuration> = Vec::new();
-            let mut open: Vec<Configuration> = Vec::new();
+            let mut settled: Vec<LedgerConfig> = Vec::new();
+            let mut open: Vec<LedgerConfig> = Vec::new();
             for one in &self.now.configurations {
                 let into = if one.owes & slot == 0 { &mut settled } else { &mut open };
                 into.push(one.clone());
@@ -430,7 +433,7 @@ impl<'a> Sweep<'a> {
     }
 
     /// Whether `one` can do all that `other` can.
-    fn dominates(&self, one: &Configuration, other: &Configuration) -> bool {
+    fn dominates(&self, one: &LedgerConfig, other: &LedgerConfig) -> bool {
         (one.owes ^ other.owes) & (self.now.postings | self.now.totals) == 0
             && one.owes & !other.owes == 0
             && one.balances == other.balances
@@ -438,30 +441,30 @@ impl<'a> Sweep<'a> {
             && (self.ledger.sagas.is_empty() || self.sagas_used(one).eq(self.sagas_used(other)))
     }
 
-    /// The postings of sagas among those of unknown outcome that were used: others can follow them.
-    fn sagas_used<'o>(&'o self, one: &'o Configuration) -> impl Iterator<Item = u32> + 'o {
+    /// Returns the used postings of unknown outcome that belong to sagas; these enable other postings.
+    fn sagas_used<'o>(&'o self, one: &'o LedgerConfig) -> impl Iterator<Item = u32> + 'o {
         let is_of_saga = |sort: &u32| self.sorts[*sort as usize].posting.saga != Saga::None;
         one.used.iter().copied().filter(is_of_saga)
     }
 
     /// Adds `one` unless another dominates it, and drops those that it dominates.
-    fn insert(&self, kept: &mut Vec<Configuration>, one: Configuration) {
+    fn insert(&self, kept: &mut Vec<LedgerConfig>, one: LedgerConfig) {
         if !kept.iter().any(|other| self.dominates(other, &one)) {
             kept.retain(|other| !self.dominates(&one, other));
             kept.push(one);
         }
     }
 
-    /// What `from` can become on the way to the return of `due`, which owes something.
+    /// Returns the successors of `from` on the way to the return of `due`, which is still owed.
     fn expand(
         &mut self,
-        from: &Configuration,
+        from: &LedgerConfig,
         due: u32,
         event: u32,
         budget: &mut Budget<'_>,
-    ) -> Option<Vec<Configuration>> {
+    ) -> Option<Vec<LedgerConfig>> {
         let mut found = Vec::new();
-        if let Entry::Post(posting) = self.ledger.ops[due as usize].what {
+        if let LedgerOp::Post(posting) = self.ledger.ops[due as usize].what {
             match self.post(from, posting, due, event) {
                 Some(to) => {
                     self.post_before(from, &to, posting, event, &mut found);
@@ -476,8 +479,8 @@ impl<'a> Sweep<'a> {
             let op = self.now.at[observers.trailing_zeros() as usize];
             observers &= observers - 1;
             match self.ledger.ops[op as usize].what {
-                Entry::Show(read) => self.lead_to(from, read, op == due, &groups, event, budget, &mut found)?,
-                Entry::Total(posting, read) => {
+                LedgerOp::Show(read) => self.lead_to(from, read, op == due, &groups, event, budget, &mut found)?,
+                LedgerOp::Total(posting, read) => {
                     let mut ready = Vec::new();
                     if self.ledger.reads[read as usize].as_ref() == Some(&from.balances) {
                         ready.push(from.clone());
@@ -488,52 +491,52 @@ impl<'a> Sweep<'a> {
                         found.extend(self.post(&one, posting, op, event));
                     }
                 }
-                Entry::Refuse(posting) => self.help(from, posting, false, event, &mut found),
-                Entry::Afford(posting) => self.help(from, posting, true, event, &mut found),
-                Entry::Post(_) => unreachable!("a posting observes nothing"),
+                LedgerOp::Refuse(posting) => self.help(from, posting, false, event, &mut found),
+                LedgerOp::Afford(posting) => self.help(from, posting, true, event, &mut found),
+                LedgerOp::Post(_) => unreachable!("a posting observes nothing"),
             }
         }
         Some(found)
     }
 
-    /// Postings in flight that must take effect and cannot any more once `posting` has, which leads from `from` to
-    /// `to`: before it.
+    /// Applies to `from` each required in-flight posting that would lack funds after `posting`, which leads from `from`
+    /// to `to`.
     fn post_before(
         &mut self,
-        from: &Configuration,
-        to: &Configuration,
+        from: &LedgerConfig,
+        to: &LedgerConfig,
         posting: Posting,
         event: u32,
-        found: &mut Vec<Configuration>,
+        found: &mut Vec<LedgerConfig>,
     ) {
         if posting.from == NOWHERE || self.ledger.may_overdraw || !self.is_thrifty {
             return;
         }
         for (op, other) in self.in_flight(to) {
-            if other.from == posting.from && self.is_poor(to, other) {
+            if other.from == posting.from && self.lacks_funds(to, other) {
                 found.extend(self.post(from, other, op, event));
             }
         }
     }
 
     /// The postings in flight that `one` owes.
-    fn in_flight(&self, one: &Configuration) -> Vec<(u32, Posting)> {
+    fn in_flight(&self, one: &LedgerConfig) -> Vec<(u32, Posting)> {
         let mut slots = one.owes & self.now.postings;
         let mut found = Vec::with_capacity(slots.count_ones() as usize);
         while slots != 0 {
             let op = self.now.at[slots.trailing_zeros() as usize];
             slots &= slots - 1;
-            if let Entry::Post(posting) = self.ledger.ops[op as usize].what {
+            if let LedgerOp::Post(posting) = self.ledger.ops[op as usize].what {
                 found.push((op, posting));
             }
         }
         found
     }
 
-    /// What brings `from` nearer to where `posting` can take effect (`can`), or cannot: single postings to its account,
-    /// or from it, and such as those need.
-    fn help(&mut self, from: &Configuration, posting: Posting, can: bool, event: u32, found: &mut Vec<Configuration>) {
-        // Several together may help where none does by itself.
+    /// Adds successors of `from` that help `posting` succeed (if `can`) or fail: single postings to or from its
+    /// account, and the postings that those depend on.
+    fn help(&mut self, from: &LedgerConfig, posting: Posting, can: bool, event: u32, found: &mut Vec<LedgerConfig>) {
+        // Several postings together may help where no single one does.
         self.now.is_exact &= !self.is_thrifty;
         let lost = self.sorts.iter().enumerate().filter(|&(sort, of)| {
             let used = from.used.iter().filter(|&&other| other as usize == sort).count();
@@ -575,8 +578,8 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// What can be posted in `from`, equal postings together.
-    fn groups(&self, from: &Configuration) -> Vec<Group> {
+    /// Returns the postings available in `from`, with equal ones grouped.
+    fn groups(&self, from: &LedgerConfig) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for (op, posting) in self.in_flight(from) {
             match groups.iter_mut().find(|group| group.posting == posting) {
@@ -616,17 +619,17 @@ impl<'a> Sweep<'a> {
         groups
     }
 
-    /// All ways from `from` to what a read has shown.
+    /// Follows every combination of postings that leads from `from` to the result of `read`.
     #[expect(clippy::too_many_arguments, reason = "what is found is collected over several reads")]
     fn lead_to(
         &mut self,
-        from: &Configuration,
+        from: &LedgerConfig,
         read: u32,
         is_due: bool,
         groups: &[Group],
         event: u32,
         budget: &mut Budget<'_>,
-        found: &mut Vec<Configuration>,
+        found: &mut Vec<LedgerConfig>,
     ) -> Option<()> {
         let Some(read) = &self.ledger.reads[read as usize] else {
             return Some(());
@@ -639,7 +642,7 @@ impl<'a> Sweep<'a> {
             })
             .collect();
         let far: Vec<i64> = read.iter().zip(&from.balances).map(|(to, from)| to - from).collect();
-        let mut ways = Ways::new(groups, has_begun, far);
+        let mut ways = Combinations::new(groups, has_begun, far);
         let lost = if self.sorts.is_empty() {
             0
         } else if !self.is_thrifty {
@@ -652,7 +655,7 @@ impl<'a> Sweep<'a> {
             if is_due { due } else { open }
         };
         if self.is_thrifty {
-            // One more than the fewest that will do.
+            // Allow one more than the minimum that suffices.
             for most in 0..=lost {
                 ways.find(most, budget)?;
                 if !ways.found.is_empty() {
@@ -671,15 +674,15 @@ impl<'a> Sweep<'a> {
             let mut left: Vec<(u32, Posting)> = way;
             match self.post_all(from, &mut left, event) {
                 Some(to) => found.push(to),
-                // Others may lend what is missing for a while.
+                // Other postings might have covered the shortfall temporarily.
                 None => self.now.is_exact = false,
             }
         }
         Some(())
     }
 
-    /// `from` after all postings `left`, in an order in which each can be; `None` where there is none.
-    fn post_all(&mut self, from: &Configuration, left: &mut Vec<(u32, Posting)>, event: u32) -> Option<Configuration> {
+    /// Applies all postings in `left` to `from` in some valid order. Returns `None` if there is no such order.
+    fn post_all(&mut self, from: &LedgerConfig, left: &mut Vec<(u32, Posting)>, event: u32) -> Option<LedgerConfig> {
         if left.is_empty() {
             return Some(from.clone());
         }
@@ -697,14 +700,14 @@ impl<'a> Sweep<'a> {
     }
 }
 
-/// Whether the ascending `part` is in `whole`, as often as it is.
+/// Returns whether the sorted multiset `part` is contained in `whole`.
 fn is_part(part: &[u32], whole: &[u32]) -> bool {
     let mut rest = whole.iter();
     part.len() <= whole.len() && part.iter().all(|one| rest.any(|other| other == one))
 }
 
-/// The order in which `placements` post; what changes nothing gets its place as soon as its answer is right. `None`
-/// where something never does.
+/// Builds an order from `placements`, placing each read-only operation as soon as its response is correct. Returns
+/// `None` if one is never placed.
 fn order(
     ledger: &Ledger,
     needs_money: bool,
@@ -713,7 +716,7 @@ fn order(
     placements: &[Placement],
 ) -> Option<Vec<u32>> {
     let mut supplies: Vec<VecDeque<u32>> = vec![VecDeque::new(); sorts.len()];
-    let mut book = Book {
+    let mut book = LedgerReplay {
         ledger,
         needs_money,
         balances: ledger.initial.clone(),
@@ -728,9 +731,9 @@ fn order(
             let index = called as u32;
             called += 1;
             match op.what {
-                Entry::Post(posting) if op.returned == NEVER => supplies[sorts[&posting] as usize].push_back(index),
-                Entry::Show(_) | Entry::Refuse(_) | Entry::Afford(_) => book.wait(index),
-                Entry::Post(_) | Entry::Total(..) => {}
+                LedgerOp::Post(posting) if op.returned == NEVER => supplies[sorts[&posting] as usize].push_back(index),
+                LedgerOp::Show(_) | LedgerOp::Refuse(_) | LedgerOp::Afford(_) => book.wait(index),
+                LedgerOp::Post(_) | LedgerOp::Total(..) => {}
             }
         }
         while let Some(placement) = placements.get(next).filter(|placement| placement.event == event) {
@@ -746,8 +749,8 @@ fn order(
     book.waiting.iter().find(is_late).is_none().then_some(book.order)
 }
 
-/// The ledger along an order.
-struct Book<'a> {
+/// The state of the ledger while an order is being built.
+struct LedgerReplay<'a> {
     ledger: &'a Ledger,
     needs_money: bool,
     balances: Vec<i64>,
@@ -756,27 +759,27 @@ struct Book<'a> {
     order: Vec<u32>,
 }
 
-impl Book<'_> {
+impl LedgerReplay<'_> {
     fn is_seen(&self, index: u32) -> bool {
         let has = |op: u32| self.is_posted.get(op as usize).is_some_and(|&is_posted| is_posted);
         match self.ledger.ops[index as usize].what {
-            Entry::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&self.balances),
-            Entry::Afford(posting) => !self.needs_money || !self.is_poor(posting),
-            Entry::Refuse(posting) => {
-                let is_poor = self.is_poor(posting);
+            LedgerOp::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&self.balances),
+            LedgerOp::Afford(posting) => !self.needs_money || !self.lacks_funds(posting),
+            LedgerOp::Refuse(posting) => {
+                let lacks_funds = self.lacks_funds(posting);
                 let of = |saga: u32| self.ledger.sagas[saga as usize];
                 !self.needs_money
                     || match posting.saga {
-                        Saga::None => is_poor,
-                        Saga::Begin(saga) => is_poor || has(of(saga).0),
+                        Saga::None => lacks_funds,
+                        Saga::Begin(saga) => lacks_funds || has(of(saga).0),
                         Saga::End(saga) => !has(of(saga).0) || has(of(saga).1),
                     }
             }
-            Entry::Post(_) | Entry::Total(..) => false,
+            LedgerOp::Post(_) | LedgerOp::Total(..) => false,
         }
     }
 
-    fn is_poor(&self, posting: Posting) -> bool {
+    fn lacks_funds(&self, posting: Posting) -> bool {
         posting.from != NOWHERE && !self.ledger.may_overdraw && self.balances[posting.from as usize] < posting.amount
     }
 
@@ -789,7 +792,7 @@ impl Book<'_> {
     }
 
     fn post(&mut self, by: u32) {
-        if let Entry::Post(posting) | Entry::Total(posting, _) = self.ledger.ops[by as usize].what {
+        if let LedgerOp::Post(posting) | LedgerOp::Total(posting, _) = self.ledger.ops[by as usize].what {
             posting.apply(&mut self.balances);
         }
         self.order.push(by);

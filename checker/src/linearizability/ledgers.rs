@@ -1,13 +1,14 @@
 //! Ledgers: accounts whose balances are read as a whole, and to which operations post.
 //!
-//! Owns the operations in that form. A saga is two postings, of which the second needs the first. Which operation began
-//! one is told by the answers: a saga begins and ends once, so where an operation says that it did, no other can have.
+//! This module lowers operations to that form. A saga is two postings, the second of which depends on the first.
+//! Responses identify the operation that began a saga: it begins and ends only once, so if one operation reports
+//! success, no other can have succeeded.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::budget::Budget;
-use super::ledger_sweep::{Swept, sweep};
+use super::ledger_sweep::{LedgerOutcome, sweep};
 use super::lower::{Lowered, Moment, NEVER, NONE, Timed, by_call, by_time, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, Operation, OperationId};
@@ -16,10 +17,10 @@ use crate::models::{self, Accounts, DataType};
 /// No account.
 pub(super) const NOWHERE: u32 = u32::MAX;
 
-/// Greatest sum of all amounts.
+/// The maximum sum of all amounts.
 const AMOUNTS_MAX: u64 = 1 << 60;
 
-/// The part that a posting has in a saga, which is named by its place in [`Ledger::sagas`].
+/// The role of a posting in a saga, which is identified by its index in [`Ledger::sagas`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Saga {
     None,
@@ -27,7 +28,7 @@ pub(super) enum Saga {
     End(u32),
 }
 
-/// What goes from one account to another.
+/// A movement of money from one account to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Posting {
     pub(super) from: u32,
@@ -37,7 +38,7 @@ pub(super) struct Posting {
 }
 
 impl Posting {
-    /// By how much it changes `account`.
+    /// Returns the net change to `account`.
     pub(super) fn change(&self, account: u32) -> i64 {
         i64::from(self.to == account) * self.amount - i64::from(self.from == account) * self.amount
     }
@@ -60,40 +61,41 @@ impl Posting {
     }
 }
 
-/// What an operation did to a ledger.
+/// The effect of an operation on a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Entry {
-    /// The balances were these, by their place in [`Ledger::reads`].
+pub(super) enum LedgerOp {
+    /// Read the balances at this index of [`Ledger::reads`].
     Show(u32),
     Post(Posting),
-    /// As `Post`, and the balances before were these.
+    /// Like `Post`, but also observed the balances before the posting.
     Total(Posting, u32),
-    /// It could not be posted: there was too little in the account, or the saga was not where it had to be.
+    /// The posting was rejected: funds were insufficient, or the saga was in the wrong state.
     Refuse(Posting),
-    /// It changed nothing, and needed as much in the account.
+    /// Changed nothing, but required the account to cover the amount.
     Afford(Posting),
 }
 
-/// The operations on one ledger by call.
+/// The operations on one ledger, sorted by call.
 pub(super) struct Ledger {
-    pub(super) ops: Vec<Timed<Entry>>,
-    /// `None` for what no ledger can show.
+    pub(super) ops: Vec<Timed<LedgerOp>>,
+    /// `None` for a result that no ledger state can produce.
     pub(super) reads: Rc<[Option<Vec<i64>>]>,
     pub(super) initial: Vec<i64>,
-    /// For each saga the operation that can have begun it, and the one that can have ended it; or [`NONE`].
+    /// For each saga, the operations that may have begun and ended it, or [`NONE`].
     pub(super) sagas: Vec<(u32, u32)>,
     pub(super) may_overdraw: bool,
 }
 
 impl Lowered for Ledger {
-    type What = Entry;
+    type Effect = LedgerOp;
 
-    fn ops(&self) -> &[Timed<Entry>] {
+    fn ops(&self) -> &[Timed<LedgerOp>] {
         &self.ops
     }
 }
 
-/// The operations that may have begun or ended one saga: whether they say so, and where they are.
+/// The indices of the operations that may have begun or ended one saga, split into successful ones and those of unknown
+/// outcome.
 #[derive(Default)]
 struct Steps {
     said: Vec<usize>,
@@ -109,7 +111,7 @@ impl Steps {
         }
     }
 
-    /// The only one that can have; `Err`: there are several.
+    /// Returns the only candidate, or `Err` if there are several.
     fn only(&self) -> Result<Option<usize>, ()> {
         match (&self.said[..], &self.unknown[..]) {
             (&[one], _) | (&[], &[one]) => Ok(Some(one)),
@@ -122,7 +124,7 @@ impl Steps {
 /// The sagas of a ledger by name.
 #[derive(Default)]
 struct Sagas {
-    /// Their numbers, with the steps that begin and end them.
+    /// Each saga's number and the steps that begin and end it.
     steps: BTreeMap<Atom, (u32, Steps, Steps)>,
 }
 
@@ -136,8 +138,8 @@ impl Sagas {
 }
 
 impl Ledger {
-    /// The operations `ids` as they were known at `until`; `None` when one of them is not of a ledger, or nobody can
-    /// say what a saga holds.
+    /// Lowers the operations `ids` as known at `until`. Returns `None` if one of them is not a ledger operation, or if
+    /// the amount that a saga holds is ambiguous.
     pub(super) fn new(
         history: &History,
         model: &dyn DataType,
@@ -163,7 +165,7 @@ impl Ledger {
     }
 
     fn of(known: Vec<(usize, Operation, models::Entry)>, sagas: &mut Sagas, accounts: Accounts) -> Option<Self> {
-        // For each saga what it holds, and between which accounts.
+        // For each saga, its source account, destination account and held amount.
         let mut held: Vec<Option<(u32, u32, i64)>> = vec![None; sagas.steps.len()];
         let mut steps = vec![(None, None); sagas.steps.len()];
         for (saga, begins, ends) in sagas.steps.values() {
@@ -190,7 +192,7 @@ impl Ledger {
         let amounts = initial.iter().map(|balance| balance.unsigned_abs());
         let mut sum = amounts.fold(0u64, u64::saturating_add);
         let total = |balances: &[i64]| balances.iter().map(|&balance| i128::from(balance)).sum::<i128>();
-        // Where nothing is added and nothing held, the total never changes.
+        // Without deposits or sagas, the total is constant.
         let is_closed = sagas.steps.is_empty();
         let may_add = known.iter().any(|(.., entry)| matches!(entry, models::Entry::Add(..)));
         for (at, operation, entry) in known {
@@ -201,25 +203,25 @@ impl Ledger {
                 saga,
             };
             let done = |posting: Posting, done: Option<bool>| match done {
-                Some(false) => Some(Entry::Refuse(posting)),
+                Some(false) => Some(LedgerOp::Refuse(posting)),
                 None if operation.returned.is_some() => None,
-                _ => Some(Entry::Post(posting)),
+                _ => Some(LedgerOp::Post(posting)),
             };
             let what = match entry {
                 models::Entry::Nothing => None,
-                models::Entry::Never => Some(Entry::Show(show(None))),
+                models::Entry::Never => Some(LedgerOp::Show(show(None))),
                 models::Entry::Balances(read) => {
                     let is_possible = may_add || !is_closed || total(&read) == total(&initial);
-                    Some(Entry::Show(show(is_possible.then_some(read))))
+                    Some(LedgerOp::Show(show(is_possible.then_some(read))))
                 }
                 models::Entry::Add(account, amount, held) => {
                     sum = sum.checked_add(amount.unsigned_abs())?;
                     let posting = post(NOWHERE as usize, account, amount, Saga::None);
                     Some(match held {
-                        None => Entry::Post(posting),
+                        None => LedgerOp::Post(posting),
                         Some(held) => {
                             let before = held.checked_sub(amount).map(|before| vec![before]);
-                            Entry::Total(posting, show(before))
+                            LedgerOp::Total(posting, show(before))
                         }
                     })
                 }
@@ -227,8 +229,8 @@ impl Ledger {
                     sum = sum.checked_add(amount.unsigned_abs())?;
                     let posting = post(from, to, amount, Saga::None);
                     match done(posting, is_done) {
-                        Some(Entry::Post(_)) if from == to || amount == 0 => {
-                            operation.returned.map(|_| Entry::Afford(posting))
+                        Some(LedgerOp::Post(_)) if from == to || amount == 0 => {
+                            operation.returned.map(|_| LedgerOp::Afford(posting))
                         }
                         what => what,
                     }
@@ -238,28 +240,28 @@ impl Ledger {
                     let saga = sagas.of(name).0;
                     let can_be = steps[saga as usize].0 == Some(at);
                     let posting = post(from, NOWHERE as usize, amount, Saga::Begin(saga));
-                    done(posting, is_done).filter(|what| can_be || matches!(what, Entry::Refuse(_)))
+                    done(posting, is_done).filter(|what| can_be || matches!(what, LedgerOp::Refuse(_)))
                 }
                 models::Entry::Settle(name, is_confirmed, is_done) => {
                     let saga = sagas.of(name).0;
                     let can_be = steps[saga as usize].1 == Some(at);
                     match held[saga as usize] {
-                        // Only one that was refused, it seems.
+                        // The saga was settled, but apparently every attempt to begin it failed.
                         None if is_done == Some(true) => return None,
                         None => None,
                         Some((from, to, amount)) => {
                             let to = if is_confirmed { to } else { from };
                             let posting = post(NOWHERE as usize, to as usize, amount, Saga::End(saga));
-                            done(posting, is_done).filter(|what| can_be || matches!(what, Entry::Refuse(_)))
+                            done(posting, is_done).filter(|what| can_be || matches!(what, LedgerOp::Refuse(_)))
                         }
                     }
                 }
             };
-            // What is right whatever the balances are has its place in the order all the same.
+            // An operation that is correct for any balances still needs a position in the order.
             let idle = post(NOWHERE as usize, NOWHERE as usize, 0, Saga::None);
-            let what = what.or(operation.returned.map(|_| Entry::Afford(idle)));
+            let what = what.or(operation.returned.map(|_| LedgerOp::Afford(idle)));
             if let Some(what) = what
-                && (operation.returned.is_some() || matches!(what, Entry::Post(_)))
+                && (operation.returned.is_some() || matches!(what, LedgerOp::Post(_)))
             {
                 ops.push(Timed::new(&operation, at, what)?);
             }
@@ -285,7 +287,7 @@ impl Ledger {
         })
     }
 
-    /// The operations that returned, by return; equal returns in the order of the history.
+    /// Returns the completed operations sorted by return, with ties in history order.
     pub(super) fn by_return(&self) -> Vec<u32> {
         let ops = &self.ops;
         let mut order = by_time(ops.len() as u32, |op| ops[op as usize].returned);
@@ -297,9 +299,9 @@ impl Ledger {
     pub(super) fn decide(&self, budget: &mut Budget<'_>) -> Decision {
         let in_partition = |order: Vec<u32>| order.into_iter().map(|op| self.ops[op as usize].at).collect();
         match sweep(self, budget) {
-            Swept::Order(order) => Decision::Order(in_partition(order)),
-            Swept::GaveUp => Decision::Undecided,
-            Swept::Stuck(due, before) => {
+            LedgerOutcome::Order(order) => Decision::Order(in_partition(order)),
+            LedgerOutcome::GaveUp => Decision::Undecided,
+            LedgerOutcome::Stuck(due, before) => {
                 let due = &self.ops[due as usize];
                 let mut contradiction = Contradiction::everything();
                 contradiction.add(due.at, due.returned);

@@ -1,12 +1,12 @@
 //! Lists with distinct elements that are read as a whole: every read is a position.
 //!
-//! The longest read fixes the order of the elements that anybody saw. All other reads must be prefixes of it; a read of
-//! length n stands between the n-th append and the next. Appends that nobody saw come after all reads, or, of unknown
-//! outcome, not at all. So everything has its place but for the order among reads of one length and among unseen
-//! appends, which the order of their calls settles; what is left is to hold the order against real time in one pass.
-//! (The inference of Elle, Kingsbury and Alvaro 2020, for one object, where it is complete.)
+//! The longest read fixes the order of all observed elements. Every other read must be a prefix of it, and a read of
+//! length n lies between the n-th append and the next. Unobserved appends come after all reads or, if their outcome is
+//! unknown, are omitted. This fixes everything except the order among reads of equal length and among unobserved
+//! appends, which are sorted by call. One pass then checks the order against real time. (This is the inference of Elle,
+//! Kingsbury and Alvaro 2020, for a single object, where it is complete.)
 //!
-//! Linear in the size of the answers.
+//! The running time is linear in the size of the responses.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
@@ -16,28 +16,28 @@ use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, OperationId};
 use crate::models::{Action, DataType};
 
-/// What an operation on a list did.
+/// The effect of an operation on a list.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ListOp<'h> {
     Append(Atom),
     Read(&'h [Atom]),
 }
 
-/// The operations of one list by call.
-pub(super) struct Lists<'h> {
+/// The operations of one list, sorted by call.
+pub(super) struct ListOps<'h> {
     ops: Vec<Timed<ListOp<'h>>>,
 }
 
-impl<'h> Lowered for Lists<'h> {
-    type What = ListOp<'h>;
+impl<'h> Lowered for ListOps<'h> {
+    type Effect = ListOp<'h>;
 
     fn ops(&self) -> &[Timed<ListOp<'h>>] {
         &self.ops
     }
 }
 
-impl<'h> Lists<'h> {
-    /// The operations `ids` as they were known at `until`; `None` when one of them is not of a list.
+impl<'h> ListOps<'h> {
+    /// Lowers the operations `ids` as known at `until`. Returns `None` if one of them is not a list operation.
     pub(super) fn new(
         history: &'h History,
         model: &dyn DataType,
@@ -58,7 +58,7 @@ impl<'h> Lists<'h> {
             };
             ops.push(Timed::new(&operation, at, what)?);
         }
-        Some(Lists { ops: by_call(ops) })
+        Some(ListOps { ops: by_call(ops) })
     }
 
     pub(super) fn decide(&self) -> Decision {
@@ -89,13 +89,13 @@ impl<'h> Lists<'h> {
         let mut position: HashMap<Atom, usize, FxBuildHasher> = HashMap::default();
         for (place, &element) in elements.iter().enumerate() {
             if position.insert(element, place).is_some() {
-                // Perhaps it was appended twice: not for this method.
+                // The element may have been appended twice, which this method does not handle.
                 return Ok(None);
             }
         }
         let mut appends = vec![NONE; elements.len()];
         let mut unseen = Vec::new();
-        // Reads by length, those of one length by call.
+        // Reads, to be sorted by length and then by call.
         let mut reads: Vec<(usize, u32)> = Vec::new();
         for (index, op) in (0..).zip(&self.ops) {
             match op.what {
@@ -132,7 +132,8 @@ impl<'h> Lists<'h> {
         Ok(Some(order))
     }
 
-    /// `ops`, what shows the appends among them, and the appends of all that they read.
+    /// Builds a contradiction from `ops`, the reads that observe the appends among them, and the appends of every
+    /// element that they read.
     fn contradiction(
         &self,
         ops: &[u32],
@@ -142,7 +143,7 @@ impl<'h> Lists<'h> {
         let mut contradiction = Contradiction::default();
         for &index in ops {
             contradiction.add(index, self.ops[index as usize].returned);
-            // That an element has a place is known from a read: the shortest one.
+            // An element's position is known only from a read; use the one that returned first.
             if let ListOp::Append(element) = self.ops[index as usize].what
                 && let Some(&place) = position.get(&element)
             {

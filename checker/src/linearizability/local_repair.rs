@@ -1,29 +1,29 @@
-//! Refused compare-and-sets that found no gap in an order: a piece of the order around each is arranged anew, with them
-//! in it.
+//! Places failed compare-and-sets that found no gap by reordering a segment of the order around each.
 //!
-//! A piece that begins and ends where a block does can be put in any order of its own, as long as it respects real time
-//! within: what stands before and behind stays there. The first value is the one that the piece finds, and what it
-//! leaves is wiped out by the write behind it. So a piece with its misses is a small register of its own, which the
-//! settling sweep decides. A piece that is not enough is made longer, a few times.
+//! A segment that starts and ends at block boundaries can be reordered in any way that respects real time within it,
+//! without moving anything before or after it. Its initial value is given, and its final value is overwritten by the
+//! next write. A segment with its misses is therefore a small register history, which the just-in-time sweep decides.
+//! If that fails, the segment is extended, a bounded number of times.
 //!
-//! Owns the choice of pieces. The order as a whole is held against real time and values before anybody sees it.
+//! This module chooses the segments. The complete order is checked against real time and the values before it is
+//! returned.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
-use super::lower::{CellOp, Cells, NEVER, What, by_call};
+use super::lower::{CellOp, Cells, NEVER, RegisterOp, by_call};
 use super::portfolio::Decision;
 use super::settling;
 
-/// Operations on each side of the gaps of a miss that a piece has at first, and at most.
+/// The initial and maximum numbers of operations that a segment includes on each side of a miss's gaps.
 const REACH: usize = 24;
 const REACH_MAX: usize = 1 << 11;
 
-/// Most writes of unknown outcome that are offered to one piece.
+/// The maximum number of writes of unknown outcome offered to one segment.
 const BREAKERS_MAX: usize = 16;
 
-/// Steps of the sweep for one piece.
+/// The step limit of the sweep for one segment.
 const STEPS_MAX: u64 = 1 << 16;
 
 /// A miss without a gap, and the gaps that real time allows it.
@@ -34,8 +34,8 @@ pub(super) struct UnplacedCas {
     pub(super) last: usize,
 }
 
-/// `order` with all misses: those `placed` as `(gap, miss)`, sorted, and the unplaced ones. `None` when that was not
-/// found.
+/// Returns `order` with all misses inserted: `placed`, given as sorted `(gap, miss)` pairs, and `unplaced`. Returns
+/// `None` if no arrangement is found.
 pub(super) fn arrange(
     cells: &Cells,
     order: &[u32],
@@ -55,7 +55,7 @@ pub(super) fn arrange(
             let start = block_start(cells, order, unplaced[next].first.saturating_sub(reach)).max(copied);
             let mut end = unplaced[next].last;
             let mut after = next;
-            // Others that want to be in the same piece.
+            // Include the other misses that fall into the same segment.
             while after < unplaced.len() && unplaced[after].first <= end + reach {
                 end = end.max(unplaced[after].last);
                 after += 1;
@@ -74,7 +74,7 @@ pub(super) fn arrange(
                 None => reach *= 4,
             }
         };
-        // What stands before the piece, and the misses in gaps up to its start.
+        // Copy the operations before the segment, and the misses in the gaps up to its start.
         for place in copied..=start {
             while let Some(&(_, miss)) = misses.next_if(|&&(gap, _)| gap as usize <= place) {
                 merged.push(miss);
@@ -96,7 +96,7 @@ pub(super) fn arrange(
     is_legal(cells, &merged).then_some(merged)
 }
 
-/// The place at or before `place` at which a block begins.
+/// Returns the nearest block boundary at or before `place`.
 fn block_start(cells: &Cells, order: &[u32], mut place: usize) -> usize {
     while place > 0 && !is_write(cells, order, place) {
         place -= 1;
@@ -104,7 +104,7 @@ fn block_start(cells: &Cells, order: &[u32], mut place: usize) -> usize {
     place
 }
 
-/// The place at or behind `place` at which a block has ended.
+/// Returns the nearest block boundary at or after `place`.
 fn block_end(cells: &Cells, order: &[u32], mut place: usize) -> usize {
     while place < order.len() && !is_write(cells, order, place) {
         place += 1;
@@ -114,7 +114,7 @@ fn block_end(cells: &Cells, order: &[u32], mut place: usize) -> usize {
 
 fn is_write(cells: &Cells, order: &[u32], place: usize) -> bool {
     let op = order.get(place).map(|&op| cells.ops[op as usize].what);
-    matches!(op, None | Some(What::Write(_)))
+    matches!(op, None | Some(RegisterOp::Write(_)))
 }
 
 /// The value before the operation at `place`.
@@ -125,19 +125,19 @@ fn held(cells: &Cells, order: &[u32], place: usize) -> u32 {
         .unwrap_or(cells.initial)
 }
 
-/// Writes of unknown outcome that nobody saw: each may have taken effect anywhere before a write, and then a miss finds
-/// its value.
+/// Returns the unobserved writes of unknown outcome. Each may have taken effect just before any write, giving a miss a
+/// different value to find.
 fn breakers(cells: &Cells, order: &[u32]) -> Vec<u32> {
     let mut is_placed = vec![false; cells.ops.len()];
     order.iter().for_each(|&op| is_placed[op as usize] = true);
     let is_breaker = |&op: &u32| {
         let CellOp { what, returned, .. } = cells.ops[op as usize];
-        !is_placed[op as usize] && returned == NEVER && matches!(what, What::Write(_))
+        !is_placed[op as usize] && returned == NEVER && matches!(what, RegisterOp::Write(_))
     };
     (0..cells.ops.len() as u32).filter(is_breaker).collect()
 }
 
-/// `ops` in an order of their own, with the first of `breakers` where they are needed.
+/// Orders `ops` as a standalone history, using the first few `breakers` where needed.
 fn arranged(cells: &Cells, initial: u32, ops: &[u32], breakers: &[u32]) -> Option<Vec<u32>> {
     let bound = ops.len();
     let ops: Vec<u32> = ops.iter().chain(breakers.iter().take(BREAKERS_MAX)).copied().collect();
@@ -152,12 +152,12 @@ fn arranged(cells: &Cells, initial: u32, ops: &[u32], breakers: &[u32]) -> Optio
         .map(|(at, &op)| {
             let op = cells.ops[op as usize];
             let what = match op.what {
-                What::Read(value) => What::Read(name(value)),
-                What::Write(value) => What::Write(name(value)),
-                What::Cas(from, to) => What::Cas(name(from), name(to)),
-                What::Miss(value) => What::Miss(name(value)),
+                RegisterOp::Read(value) => RegisterOp::Read(name(value)),
+                RegisterOp::Write(value) => RegisterOp::Write(name(value)),
+                RegisterOp::Cas(from, to) => RegisterOp::Cas(name(from), name(to)),
+                RegisterOp::Miss(value) => RegisterOp::Miss(name(value)),
             };
-            // What happened without an answer happened, and within the piece.
+            // An operation of unknown outcome that is already in the order must take effect within the segment.
             let is_bound = (at as usize) < bound;
             let returned = op.returned.min(if is_bound { NEVER - 1 } else { NEVER });
             CellOp {
@@ -180,16 +180,16 @@ fn arranged(cells: &Cells, initial: u32, ops: &[u32], breakers: &[u32]) -> Optio
     }
 }
 
-/// Whether `order` respects real time, and every operation finds the value that it says.
+/// Returns whether `order` respects real time and every operation finds the value that it reports.
 fn is_legal(cells: &Cells, order: &[u32]) -> bool {
     let (mut value, mut latest) = (cells.initial, 0);
     order.iter().all(|&op| {
         let op = &cells.ops[op as usize];
         latest = op.call.max(latest);
         let fits = match op.what {
-            What::Read(from) | What::Cas(from, _) => from == value,
-            What::Miss(from) => from != value,
-            What::Write(_) => true,
+            RegisterOp::Read(from) | RegisterOp::Cas(from, _) => from == value,
+            RegisterOp::Miss(from) => from != value,
+            RegisterOp::Write(_) => true,
         };
         value = op.what.writes().unwrap_or(value);
         fits && op.returned >= latest

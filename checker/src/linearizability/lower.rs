@@ -1,7 +1,8 @@
-//! The operations of one register, in the form that the fast methods for registers work on.
+//! Lowers the operations of one register to the form that the fast register methods use.
 //!
-//! Owns the way from a partition to a [`Cells`]: values become small integers, calls come in order, operations that say
-//! nothing are left out. Owns also what was known at an earlier moment ([`known_at`]), for all data types.
+//! A partition becomes a [`Cells`]: values are mapped to small integers, operations are sorted by call, and
+//! uninformative ones are dropped. For all data types, [`known_at`] reconstructs an operation as it was known at an
+//! earlier moment.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
@@ -12,44 +13,45 @@ use crate::models::{Action, DataType};
 /// The return of an operation that never returned.
 pub(super) const NEVER: u64 = u64::MAX;
 
-/// No operation, no value.
+/// The sentinel for a missing operation or value.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// What an operation on a register did. Values are indices below [`Cells::values`].
+/// The effect of an operation on a register. Values are indices below [`Cells::values`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum What {
+pub(super) enum RegisterOp {
     Read(u32),
     Write(u32),
-    /// A compare-and-set that was done, to another value; one without a return is done or does nothing.
+    /// A successful compare-and-set that changed the value. One that never returned either succeeds or does nothing.
     Cas(u32, u32),
-    /// A compare-and-set that found another value than this.
+    /// A failed compare-and-set: the register did not hold this value.
     Miss(u32),
 }
 
-impl What {
-    /// The value that the operation leaves behind, if that does not depend on what it found.
+impl RegisterOp {
+    /// Returns the register's value after the operation, if the operation determines it.
     pub(super) fn leaves(self) -> Option<u32> {
         match self {
-            What::Read(value) | What::Write(value) | What::Cas(_, value) => Some(value),
-            What::Miss(_) => None,
+            RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas(_, value) => Some(value),
+            RegisterOp::Miss(_) => None,
         }
     }
 
-    /// The value that the operation brings, if it brings one.
+    /// Returns the value that the operation writes, if any.
     pub(super) fn writes(self) -> Option<u32> {
         match self {
-            What::Write(value) | What::Cas(_, value) => Some(value),
-            What::Read(_) | What::Miss(_) => None,
+            RegisterOp::Write(value) | RegisterOp::Cas(_, value) => Some(value),
+            RegisterOp::Read(_) | RegisterOp::Miss(_) => None,
         }
     }
 }
 
-/// One operation, and when.
+/// An operation with its call and return times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Timed<W> {
-    /// One more than recorded: 0 is before everything.
+    /// The recorded time plus one, so that 0 precedes everything.
     pub(super) call: u64,
-    /// As `call`; [`NEVER`] when the outcome is unknown, and then the operation may still have had an effect.
+    /// Shifted like `call`. [`NEVER`] if the outcome is unknown, in which case the operation may still have taken
+    /// effect.
     pub(super) returned: u64,
     pub(super) what: W,
     /// Index in the partition.
@@ -57,7 +59,7 @@ pub(super) struct Timed<W> {
 }
 
 impl<W> Timed<W> {
-    /// `None` for the largest times, which are the marks of this module.
+    /// Returns `None` for the largest times, which are reserved as sentinels.
     pub(super) fn new(operation: &Operation, at: usize, what: W) -> Option<Self> {
         let shifted = |time: u64| time.checked_add(1).filter(|&time| time != NEVER);
         Some(Timed {
@@ -71,22 +73,22 @@ impl<W> Timed<W> {
         })
     }
 
-    /// When it returned.
+    /// Returns the moment of the operation's return.
     pub(super) fn moment(&self) -> Moment {
         (self.returned, self.at)
     }
 }
 
-/// One operation on a register; a read or a miss has returned.
-pub(super) type CellOp = Timed<What>;
+/// An operation on a register. Reads and misses are always completed.
+pub(super) type CellOp = Timed<RegisterOp>;
 
-/// What a fast method works on: operations by call.
+/// The input of a fast method: operations sorted by call.
 pub(super) trait Lowered: Sized {
-    /// What the operations do.
-    type What: Copy;
+    /// The effect of an operation.
+    type Effect: Copy;
 
-    /// By call.
-    fn ops(&self) -> &[Timed<Self::What>];
+    /// Returns the operations, sorted by call.
+    fn ops(&self) -> &[Timed<Self::Effect>];
 
     /// The moments at which operations returned, in order.
     fn moments(&self) -> Vec<Moment> {
@@ -97,11 +99,11 @@ pub(super) trait Lowered: Sized {
     }
 }
 
-/// A return, and of equal ones whose: they are in the order of the history.
+/// A return time, and the operation's index to break ties in history order.
 pub(super) type Moment = (u64, u32);
 
-/// The operation at `at` as it was known at `until`, when everything up to that moment had returned: without an outcome
-/// while it was in flight, `None` before its call. Everything is known when no moment is given.
+/// Returns the operation at `at` as it was known once all returns up to `until` had happened: without an outcome if it
+/// was in flight, and `None` if it had not been called. If `until` is `None`, everything is known.
 #[inline(always)]
 pub(super) fn known_at(mut operation: Operation, at: usize, until: Option<Moment>) -> Option<Operation> {
     if let Some(moment) = until {
@@ -118,11 +120,11 @@ pub(super) fn known_at(mut operation: Operation, at: usize, until: Option<Moment
     Some(operation)
 }
 
-/// Fewest things for which [`by_time`] does not just sort.
+/// The minimum count for which [`by_time`] uses a bucket sort.
 const BUCKETS_MIN: u32 = 256;
 
-/// The numbers below `count` by `time`. Quick where times are spread evenly and nearly in order, as those of a history
-/// are: each goes to the place that its time suggests, and then only neighbours are left to be sorted.
+/// Returns `0..count` sorted by `time`. This bucket sort is fast when times are evenly spread and nearly sorted, as
+/// they are in a history: each index goes to the bucket for its time, leaving only neighbours to sort.
 pub(super) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
     let ended = (0..count).map(&time).filter(|&time| time != NEVER);
     let (least, greatest) = ended.fold((NEVER, 0), |(least, greatest), time| {
@@ -133,7 +135,7 @@ pub(super) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
         sorted.sort_by_key(|&index| time(index));
         return sorted;
     }
-    // At most as many buckets as things, and one for what never ends.
+    // Use at most one bucket per index, plus one for `NEVER`.
     let span = greatest - least;
     let shift = (u64::BITS - span.leading_zeros()).saturating_sub(count.ilog2());
     let last = (span >> shift) as usize + 1;
@@ -141,7 +143,7 @@ pub(super) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
         NEVER => last,
         time => ((time - least) >> shift) as usize,
     };
-    // First how many things each bucket has, then where its next one goes; that is its end at last.
+    // Holds first the size of each bucket, then its next free position, and finally its end.
     let mut ends = vec![0u32; last + 1];
     (0..count).for_each(|index| ends[bucket(index)] += 1);
     let mut start = 0;
@@ -164,7 +166,7 @@ pub(super) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
     sorted
 }
 
-/// Sorts `ops` by call, where the history is not in that order.
+/// Sorts `ops` by call unless they are already sorted.
 pub(super) fn by_call<W>(mut ops: Vec<Timed<W>>) -> Vec<Timed<W>> {
     if !ops.is_sorted_by_key(|op| op.call) {
         ops.sort_by_key(|op| op.call);
@@ -172,11 +174,11 @@ pub(super) fn by_call<W>(mut ops: Vec<Timed<W>>) -> Vec<Timed<W>> {
     ops
 }
 
-/// The operations of one register by call.
+/// The operations of one register, sorted by call.
 #[derive(Clone, Debug)]
 pub(super) struct Cells {
     pub(super) ops: Vec<CellOp>,
-    /// How many values there are, the initial one among them.
+    /// The number of distinct values, including the initial one.
     pub(super) values: u32,
     pub(super) initial: u32,
     /// Whether there are compare-and-sets.
@@ -184,7 +186,7 @@ pub(super) struct Cells {
 }
 
 impl Cells {
-    /// The operations `ids` as they were known at `until`, or `None` when one of them is not of a register.
+    /// Lowers the operations `ids` as known at `until`. Returns `None` if one of them is not a register operation.
     pub(super) fn new(
         history: &History,
         model: &dyn DataType,
@@ -192,7 +194,7 @@ impl Cells {
         initial: Option<Atom>,
         until: Option<Moment>,
     ) -> Option<Self> {
-        let mut names = Names::new(history, ids.len(), initial);
+        let mut names = ValueIds::new(history, ids.len(), initial);
         let initial = match initial {
             Some(atom) => names.name(atom),
             None => names.fresh(),
@@ -206,15 +208,15 @@ impl Cells {
             };
             let what = match model.action(history, &operation)? {
                 Action::Nothing => continue,
-                Action::Read(value) => What::Read(names.name(value)),
-                Action::Write(value) => What::Write(names.name(value)),
+                Action::Read(value) => RegisterOp::Read(names.name(value)),
+                Action::Write(value) => RegisterOp::Write(names.name(value)),
                 Action::Cas { from, to, done } => {
                     compares = true;
                     match (from == to, done) {
-                        (_, Some(false)) => What::Miss(names.name(from)),
-                        (true, Some(true)) => What::Read(names.name(from)),
+                        (_, Some(false)) => RegisterOp::Miss(names.name(from)),
+                        (true, Some(true)) => RegisterOp::Read(names.name(from)),
                         (true, None) => continue,
-                        (false, _) => What::Cas(names.name(from), names.name(to)),
+                        (false, _) => RegisterOp::Cas(names.name(from), names.name(to)),
                     }
                 }
                 _ => return None,
@@ -231,7 +233,7 @@ impl Cells {
 }
 
 impl Cells {
-    /// The operations that returned, by return; equal returns in the order of the history.
+    /// Returns the completed operations sorted by return, with ties in history order.
     pub(super) fn by_return(&self) -> Vec<u32> {
         let ops = &self.ops;
         let mut order = by_time(ops.len() as u32, |op| ops[op as usize].returned);
@@ -244,26 +246,26 @@ impl Cells {
 }
 
 impl Lowered for Cells {
-    type What = What;
+    type Effect = RegisterOp;
 
     fn ops(&self) -> &[CellOp] {
         &self.ops
     }
 }
 
-/// Small integers for atoms: a table where the atoms lie close together, else a map.
-pub(super) struct Names {
+/// Maps atoms to small integers, using a table if the atoms are dense and a hash map otherwise.
+pub(super) struct ValueIds {
     pub(super) count: u32,
     null: u32,
-    /// Names of the integers from `least` on.
+    /// The IDs of the integers starting at `least`.
     integers: Vec<u32>,
     least: i64,
     texts: Vec<u32>,
     others: HashMap<Atom, u32, FxBuildHasher>,
 }
 
-impl Names {
-    /// The values of `count` operations are to be named, which no table should outgrow.
+impl ValueIds {
+    /// Creates a mapping for the values of `count` operations. Table sizes are at most proportional to `count`.
     pub(super) fn new(history: &History, count: usize, initial: Option<Atom>) -> Self {
         let (mut least, mut greatest) = history.integers().unwrap_or((0, 0));
         if let Some(Atom::Integer(integer)) = initial {
@@ -273,13 +275,13 @@ impl Names {
         let table = |size: u64| vec![NONE; if size <= room { size as usize } else { 0 }];
         let span = greatest.abs_diff(least).saturating_add(1);
         let (integers, texts) = (table(span), table(history.texts() as u64));
-        // About every second operation brings a value of its own, where there are that many.
+        // When there are this many values, about every other operation introduces a new one.
         let others = if integers.is_empty() || texts.is_empty() {
             count / 2
         } else {
             0
         };
-        Names {
+        ValueIds {
             count: 0,
             null: NONE,
             integers,

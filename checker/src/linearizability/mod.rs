@@ -1,19 +1,23 @@
-//! Linearizability (Herlihy and Wing 1990): can every operation be given one moment between its call and its return,
-//! such that the operations, in the order of those moments, answer as the model does?
+//! Linearizability (Herlihy and Wing 1990): can every operation be assigned a point between its call and its return
+//! such that, in that order, all responses agree with the model?
 //!
-//! Owns the way from a history to a [`Report`]: partition by key, ask the methods in turn, and then either replay the
-//! order that was found against the model or explain why there is none. The pieces: `portfolio` has the table of the
-//! methods and chooses; `lower` brings operations into their form. The fast methods are `zones` with `misses` and
-//! `windows`, `settling` with `flight`, `paths`, `settle_replay` and `spare`, `lists`, `sets` with `set_sweep`,
-//! `ledgers` with `ledger_sweep`, `ways` and `ledger_core`, `dependencies`, and `elements` with `queues`, `stacks` and
-//! `priorities`; `timeline`, `bits` and `search`, with `automaton` and `state_sweep` for few states, find an order in
-//! any model, which `object` hides from all that need not know its types. `witness` verifies an order; `core` with
-//! `excerpt`, `freedom` and `wild` finds what makes a history impossible; `refusal`, `sentence`, `prose`, `picture`,
-//! `page` and `report` say why. `online` and `in_order` check while a history comes about.
+//! This module turns a history into a [`Report`]. It partitions by key, tries the methods in turn, and then either
+//! replays the resulting order against the model or explains why no order exists.
 //!
-//! A verdict is never guessed: *linearizable* carries an order that was replayed, *not linearizable* follows from an
-//! exhausted search: of a whole partition, or of a core with all others free; where that is beyond the budget, from the
-//! proof of a fast method, and the refusal says so. A spent budget says *unknown*.
+//! `portfolio` lists the methods and chooses among them, and `lower` converts operations to their input form. The fast
+//! methods are `zones` (with `failed_cas` and `local_repair`), `settling` (with `flight`, `paths`, `settle_replay` and
+//! `spare`), `lists`, `sets` (with `set_sweep`), `ledgers` (with `ledger_sweep`, `ways` and `ledger_core`),
+//! `dependencies`, and `elements` (with `queues`, `stacks` and `priorities`). `timeline`, `bits` and `search` find an
+//! order for any model, helped by `automaton` and `state_sweep` if it has few states; `object` erases the model's
+//! types.
+//!
+//! `witness` verifies an order. `core` (with `excerpt`, `freedom` and `interference`) finds the operations that make a
+//! history impossible, and `refusal`, `sentence`, `prose`, `picture`, `page` and `report` present them. `online` and
+//! `in_order` check a history while it is being recorded.
+//!
+//! A verdict is never a guess. *Linearizable* carries an order that was replayed. *Not linearizable* follows from an
+//! exhaustive search, either of a whole partition or of a core with all other operations free; if that exceeds the
+//! budget, it follows from a fast method's proof, and the refusal says so. An exhausted budget yields *unknown*.
 
 mod automaton;
 mod bits;
@@ -63,11 +67,11 @@ mod tests;
 
 use crate::budget;
 use crate::history::{History, OperationId, OwnedValue};
-use crate::models::{self, Misfit, Model, ModelError, Visitor};
+use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
 
 pub use budget::Spent;
 pub use in_order::{InOrder, OutOfOrder};
-pub use online::{CallId, Online, OnlineCheck};
+pub use online::{CallId, OnlineCheck, OnlineVerdict};
 pub use page::{PAGE_OPERATIONS_MAX, page};
 pub use picture::{PICTURE_OPERATIONS_MAX, picture};
 pub use portfolio::Method;
@@ -75,7 +79,7 @@ pub use refusal::{Attempt, OperationLine, Refusal};
 pub use report::{Report, Unfinished, Verdict, has_answers};
 pub use witness::{Witness, WitnessError};
 
-use budget::{Budget, Purse};
+use budget::{Budget, SharedBudget};
 use object::{AnyCompiled, AnyModel};
 use partition::Partitions;
 use portfolio::Decided;
@@ -84,17 +88,17 @@ use search::Outcome;
 use timeline::Item;
 use witness::Replay;
 
-/// How far a check goes.
+/// The limits and initial state of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Most steps of the search, over all keys; then the verdict is unknown. A step is one operation tried in one
-    /// configuration. No wall clock: the same history gives the same verdict everywhere.
+    /// The maximum number of search steps across all keys, after which the verdict is unknown. A step tries one
+    /// operation in one configuration. No wall clock is involved, so a history gets the same verdict on every machine.
     pub steps_max: u64,
-    /// Most configurations that the search keeps for one key; then the verdict is unknown. One takes some tens of
-    /// bytes, and an eighth of a byte for each operation in flight.
+    /// The maximum number of configurations kept for one key, beyond which the verdict is unknown. Each takes a few
+    /// tens of bytes, plus one bit per in-flight operation.
     pub configurations_max: u64,
-    /// Most steps to shrink a refusal; then the core may not be minimal, and says so. To explain one may cost as much
-    /// as this and `steps_max` together, on top of the check.
+    /// The maximum number of steps for shrinking a core. If they run out, the refusal reports that the core may not be
+    /// minimal. Explaining a refusal may cost this plus `steps_max`, in addition to the check.
     pub core_steps_max: u64,
     /// The initial value of a register, for models that have one.
     pub initial: Option<OwnedValue>,
@@ -113,8 +117,8 @@ impl Default for Options {
 }
 
 impl Options {
-    /// A [`steps_max`](Self::steps_max) that the length of `history` alone does not spend: the default, or fifty steps
-    /// for each operation if that is more.
+    /// Returns a [`steps_max`](Self::steps_max) that the length of `history` alone cannot exhaust: the default or fifty
+    /// steps per operation, whichever is greater.
     pub fn steps_for(history: &History) -> u64 {
         Self::default().steps_max.max(50 * history.len() as u64)
     }
@@ -123,28 +127,29 @@ impl Options {
 /// Why a check did not start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckError {
-    /// There is no such model, or it cannot begin as it was told to.
+    /// The model does not exist, or the initial state is invalid for it.
     #[error(transparent)]
     Model(#[from] ModelError),
-    /// An operation that the model cannot mean.
+    /// An operation has no meaning in the model.
     #[error(transparent)]
-    Misfit(#[from] Misfit),
+    Mismatch(#[from] ModelMismatch),
 }
 
 /// Checks `history` against the model called `model`, one of [`MODELS`](crate::models::MODELS).
 ///
 /// # Errors
 ///
-/// When there is no such model, it cannot begin as `options` say, or an operation does not fit it.
+/// Fails if the model does not exist, the initial state in `options` is invalid for it, or an operation does not fit
+/// it.
 pub fn check_history(history: &History, model: &str, options: &Options) -> Result<Report, CheckError> {
     check_history_guided(history, model, options, Guide::default())
 }
 
-/// As [`check_history`], with what the caller knows.
+/// Like [`check_history`], with a [`Guide`] from the caller.
 ///
 /// # Errors
 ///
-/// As [`check_history`].
+/// See [`check_history`].
 pub fn check_history_guided(
     history: &History,
     model: &str,
@@ -153,7 +158,7 @@ pub fn check_history_guided(
 ) -> Result<Report, CheckError> {
     struct Check<'a>(&'a History, &'a Options, Guide<'a>);
     impl Visitor for Check<'_> {
-        type Output = Result<Report, Misfit>;
+        type Output = Result<Report, ModelMismatch>;
         fn visit<M: Model>(self, model: &M) -> Self::Output {
             check_guided(self.0, model, self.1, self.2)
         }
@@ -165,11 +170,12 @@ pub fn check_history_guided(
     )??)
 }
 
-/// Verifies `witness` against `history` and the model called `model`, which begins as `initial`: without any search.
+/// Verifies `witness` against `history` and the model named `model`, starting from `initial`. Performs no search.
 ///
 /// # Errors
 ///
-/// When there is no such model, or it cannot begin so; within that, what is wrong with the witness.
+/// The outer result fails if the model does not exist or the initial state is invalid for it. The inner result fails if
+/// the witness is wrong.
 pub fn verify_history(
     history: &History,
     model: &str,
@@ -186,44 +192,49 @@ pub fn verify_history(
     models::visit(model, initial, Verify(history, witness))
 }
 
-/// What a caller adds to a check besides its [`Options`].
+/// Optional inputs to a check besides its [`Options`].
 #[derive(Clone, Copy, Default)]
 pub struct Guide<'a> {
-    /// An order in which the operations may have taken effect: by the log index at which each was applied, say.
-    /// Operations that need not have happened may be missing. If it explains the history, that is the verdict; if it
-    /// does not, the other methods are asked, and [`Report::order`] says why it did not.
+    /// A candidate order of the operations, such as by the log index at which each was applied. Operations that need
+    /// not have happened may be omitted. If the order explains the history, it decides the verdict. Otherwise the other
+    /// methods run, and [`Report::order`] says why it failed.
     pub order: Option<&'a [OperationId]>,
-    /// Asked every few thousand steps; once it says yes, the verdict is unknown. For a deadline on the caller's clock.
+    /// Polled every few thousand steps; once it returns `true`, the verdict is unknown. Use it to enforce a wall-clock
+    /// deadline.
     pub should_stop: Option<&'a dyn Fn() -> bool>,
 }
 
 /// Checks `history` against `model`.
 ///
-/// Of several keys that are not linearizable the one is reported that went wrong first: whose unexplainable operation
-/// returned earliest.
+/// If several keys are not linearizable, reports the one whose unexplainable operation returned earliest.
 ///
 /// # Errors
 ///
-/// When an operation does not fit the model.
-pub fn check<M: Model>(history: &History, model: &M, options: &Options) -> Result<Report, Misfit> {
+/// Fails if an operation does not fit the model.
+pub fn check<M: Model>(history: &History, model: &M, options: &Options) -> Result<Report, ModelMismatch> {
     check_guided(history, model, options, Guide::default())
 }
 
-/// As [`check`], with what the caller knows.
+/// Like [`check`], with a [`Guide`] from the caller.
 ///
 /// # Errors
 ///
-/// When an operation does not fit the model.
+/// Fails if an operation does not fit the model.
 pub fn check_guided<M: Model>(
     history: &History,
     model: &M,
     options: &Options,
     guide: Guide<'_>,
-) -> Result<Report, Misfit> {
+) -> Result<Report, ModelMismatch> {
     check_any(history, model, options, guide)
 }
 
-fn check_any(history: &History, model: &dyn AnyModel, options: &Options, guide: Guide<'_>) -> Result<Report, Misfit> {
+fn check_any(
+    history: &History,
+    model: &dyn AnyModel,
+    options: &Options,
+    guide: Guide<'_>,
+) -> Result<Report, ModelMismatch> {
     let partitions = Partitions::new(history);
     let (unknown_outcomes, succeeded) = history.outcomes();
     let mut report = Report {
@@ -256,7 +267,7 @@ fn check_any(history: &History, model: &dyn AnyModel, options: &Options, guide: 
         model,
         options,
         budget: Budget::new(options.steps_max, options.configurations_max, guide.should_stop),
-        purse: Purse::new(
+        shared_budget: SharedBudget::new(
             options.steps_max.saturating_add(options.core_steps_max),
             guide.should_stop,
         ),
@@ -284,10 +295,11 @@ fn check_any(history: &History, model: &dyn AnyModel, options: &Options, guide: 
     Ok(report)
 }
 
-/// The part of the budget that a search may take which is drawn to what must return, and may overlook an order.
-const DRAWN_SHARE: u64 = 4;
+/// The fraction of the budget for the heuristic search, which is directed at the operation that must return and may
+/// miss an order.
+const DIRECTED_SHARE: u64 = 4;
 
-/// Most steps of a search for what a method has refused and cannot explain.
+/// The step limit for searching a partition that a method refused but could not explain.
 const REFUSED_STEPS_MAX: u64 = 100_000;
 
 fn refused_order(error: &WitnessError) {
@@ -295,41 +307,41 @@ fn refused_order(error: &WitnessError) {
 }
 
 /// A key that is not linearizable.
-struct Refused<'a> {
-    /// When it became impossible, or no later.
+struct RefusedKey<'a> {
+    /// A lower bound on the time at which the key became impossible.
     returned: u64,
-    why: Why<'a>,
+    why: RefusalState<'a>,
 }
 
-enum Why<'a> {
+enum RefusalState<'a> {
     Explained(Box<Refusal>),
-    /// Still to be explained: the operations of the key, and the one that the search could not get beyond.
+    /// Not yet explained. Holds the key's operations and the one that the search could not get past.
     Searched(&'a [OperationId], OperationId),
 }
 
-/// One check on its way through the partitions.
+/// The state of a check as it works through the partitions.
 struct Check<'a> {
     should_stop: Option<&'a dyn Fn() -> bool>,
     history: &'a History,
     model: &'a dyn AnyModel,
     options: &'a Options,
     budget: Budget<'a>,
-    /// For explaining refusals.
-    purse: Purse<'a>,
+    /// The budget for explaining refusals.
+    shared_budget: SharedBudget<'a>,
     witness: Witness,
-    /// Verifies each order as soon as there is one, while its operations are at hand; unless the history is refused
-    /// anyway.
+    /// Verifies each order as soon as it is found, while its operations are still in cache. Skipped once the history is
+    /// refused.
     replay: Replay<'a>,
-    /// The keys that went wrong; the one that did first is reported.
-    refused: Vec<Refused<'a>>,
-    /// The first key that was given up.
+    /// The keys that are not linearizable. The first to fail is reported.
+    refused: Vec<RefusedKey<'a>>,
+    /// The first key on which the search gave up.
     unfinished: Option<Unfinished>,
     /// Keys decided, by method.
     decided: [usize; Method::ALL.len()],
 }
 
 impl<'a> Check<'a> {
-    fn decide(&mut self, ids: &'a [OperationId]) -> Result<(), Misfit> {
+    fn decide(&mut self, ids: &'a [OperationId]) -> Result<(), ModelMismatch> {
         let (history, model) = (self.history, self.model);
         match portfolio::decide(history, model, ids, &mut self.budget) {
             None => self.search(ids),
@@ -342,18 +354,18 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// Refuses `ids`, of which `method` says that they are impossible, as far as the search can show it.
+    /// Refuses `ids`, which `method` found impossible, with as much evidence as the search can provide.
     fn refuse_by(
         &mut self,
         ids: &'a [OperationId],
         method: Method,
         mut impossible: portfolio::Impossible,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ModelMismatch> {
         let (history, model) = (self.history, self.model);
         let refusal = loop {
-            match refusal::explain(history, model, ids, &impossible, self.options, &self.purse)? {
+            match refusal::explain(history, model, ids, &impossible, self.options, &self.shared_budget)? {
                 Explained::Refusal(refusal) => break refusal,
-                // An order of everything known at that moment, which the method has called impossible.
+                // The search found an order for the very moment that the method found impossible.
                 Explained::Later if impossible.is_proven => return self.search(ids),
                 Explained::Unknown => return self.refuse_unexplained(ids, method, &impossible),
                 Explained::Later => {}
@@ -368,24 +380,24 @@ impl<'a> Check<'a> {
         Ok(())
     }
 
-    /// Refuses `ids`, which `method` calls impossible without anything that explains it: by a search if it is short,
-    /// else on the word of `method`, as it was known at the moment that it has named, if it says the same of that; else
-    /// with everything known.
+    /// Refuses `ids`, which `method` found impossible but for which there is no explanation. Tries a short search
+    /// first, and otherwise relies on `method`: at the moment that it named if it confirms that moment, or else for the
+    /// complete history.
     fn refuse_unexplained(
         &mut self,
         ids: &'a [OperationId],
         method: Method,
         impossible: &portfolio::Impossible,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ModelMismatch> {
         let (history, model) = (self.history, self.model);
         if refusal::is_searched(history, model, ids) {
             let compiled = model.compile(history, ids, &|_| true)?;
             let items = items(history, ids, &*compiled);
             let most = self.options.steps_max.min(REFUSED_STEPS_MAX);
-            let mut budget = self.purse.budget(most, self.options.configurations_max);
+            let mut budget = self.shared_budget.budget(most, self.options.configurations_max);
             let most = budget.steps;
             let outcome = compiled.search(&items, &mut budget, 0);
-            self.purse.pay(most - budget.steps);
+            self.shared_budget.pay(most - budget.steps);
             if self.conclude(ids, &items, outcome).is_ok() {
                 return Ok(());
             }
@@ -400,14 +412,14 @@ impl<'a> Check<'a> {
         Ok(())
     }
 
-    /// The general search, for what no fast method decides.
-    fn search(&mut self, ids: &'a [OperationId]) -> Result<(), Misfit> {
+    /// Runs the general search on a partition that no fast method decides.
+    fn search(&mut self, ids: &'a [OperationId]) -> Result<(), ModelMismatch> {
         let compiled = self.model.compile(self.history, ids, &|_| true)?;
         let items = items(self.history, ids, &*compiled);
-        let most = self.budget.steps / DRAWN_SHARE;
-        let mut drawn = Budget::new(most, self.options.configurations_max, self.should_stop);
-        let order = compiled.search_drawn(&items, &mut drawn);
-        self.budget.steps -= most - drawn.steps;
+        let most = self.budget.steps / DIRECTED_SHARE;
+        let mut directed = Budget::new(most, self.options.configurations_max, self.should_stop);
+        let order = compiled.search_directed(&items, &mut directed);
+        self.budget.steps -= most - directed.steps;
         let outcome = match order {
             Some(order) => Outcome::Order(order),
             None => compiled.search(&items, &mut self.budget, 0),
@@ -420,7 +432,8 @@ impl<'a> Check<'a> {
         Ok(())
     }
 
-    /// Takes what a search has found out about `ids`; `Err`: nothing but that so many returns can be explained.
+    /// Records the outcome of a search of `ids`. If it was inconclusive, returns `Err` with the number of returns that
+    /// it explained.
     fn conclude(&mut self, ids: &'a [OperationId], items: &[Item], outcome: Outcome) -> Result<(), u32> {
         match outcome {
             Outcome::Order(order) => {
@@ -429,7 +442,10 @@ impl<'a> Check<'a> {
             }
             Outcome::Impossible { due, earliest, .. } => {
                 let returned = items[earliest as usize].returned.expect("an item that is due returns");
-                self.refuse(returned, Why::Searched(ids, ids[items[due as usize].step as usize]));
+                self.refuse(
+                    returned,
+                    RefusalState::Searched(ids, ids[items[due as usize].step as usize]),
+                );
             }
             Outcome::Exhausted { returns } => return Err(returns),
         }
@@ -446,15 +462,15 @@ impl<'a> Check<'a> {
 
     fn refuse_for(&mut self, refusal: Box<Refusal>) {
         let returned = refusal.stuck.returned.expect("an operation that is stuck has returned");
-        self.refuse(returned, Why::Explained(refusal));
+        self.refuse(returned, RefusalState::Explained(refusal));
     }
 
-    fn refuse(&mut self, returned: u64, why: Why<'a>) {
-        self.refused.push(Refused { returned, why });
+    fn refuse(&mut self, returned: u64, why: RefusalState<'a>) {
+        self.refused.push(RefusedKey { returned, why });
     }
 
     /// The refusal of the key that went wrong first.
-    fn first_refusal(&mut self) -> Result<Option<Box<Refusal>>, Misfit> {
+    fn first_refusal(&mut self) -> Result<Option<Box<Refusal>>, ModelMismatch> {
         loop {
             let returns = self
                 .refused
@@ -466,20 +482,28 @@ impl<'a> Check<'a> {
             };
             let refused = &mut self.refused[first];
             match &refused.why {
-                Why::Explained(refusal) => return Ok(Some(refusal.clone())),
-                &Why::Searched(ids, due) => {
-                    let refusal =
-                        refusal::explain_searched(self.history, self.model, ids, due, self.options, &self.purse)?;
-                    // It may have become impossible later than the search could tell, and another key before.
+                RefusalState::Explained(refusal) => return Ok(Some(refusal.clone())),
+                &RefusalState::Searched(ids, due) => {
+                    let refusal = refusal::explain_searched(
+                        self.history,
+                        self.model,
+                        ids,
+                        due,
+                        self.options,
+                        &self.shared_budget,
+                    )?;
+                    // This key may have become impossible later than the search's bound, so another key may now be
+                    // first.
                     refused.returned = refusal.stuck.returned.expect("an operation that is stuck has returned");
-                    refused.why = Why::Explained(Box::new(refusal));
+                    refused.why = RefusalState::Explained(Box::new(refusal));
                 }
             }
         }
     }
 }
 
-/// What has to be searched: every operation of the partition but the reads of unknown outcome, which say nothing.
+/// Returns the items to search: all operations of the partition except reads of unknown outcome, which carry no
+/// information.
 fn items(history: &History, ids: &[OperationId], compiled: &dyn AnyCompiled) -> Vec<Item> {
     let mut items = Vec::with_capacity(ids.len());
     for (step, &id) in ids.iter().enumerate() {

@@ -1,8 +1,8 @@
-//! A model as an object, for all that is long and asks little of it.
+//! Type-erased models, for code that is large but rarely calls the model.
 //!
-//! What explains a refusal is thousands of lines, and generic over the model they would be compiled once for each of
-//! the nineteen. So only what runs for every step of a search or of a replay knows the model's types; everything else
-//! sees these three objects.
+//! Explaining a refusal takes thousands of lines, which would be compiled once for each of the nineteen models if they
+//! were generic. Only the code that runs on every step of a search or replay knows the model's types; everything else
+//! uses these three traits.
 
 use super::budget::Budget;
 use super::interference::interfere;
@@ -10,14 +10,14 @@ use super::search::{self, Outcome};
 use super::timeline::Item;
 use super::witness::{self, WitnessError};
 use crate::history::{History, Operation, OperationId};
-use crate::models::{Compiled, DataType, Misfit, Model, Specification};
+use crate::models::{Compiled, DataType, Model, ModelMismatch, Specification};
 
-/// A [`Model`] without its types.
+/// A type-erased [`Model`].
 pub(super) trait AnyModel: DataType {
-    /// As [`Model::name`].
+    /// See [`Model::name`].
     fn name(&self) -> &'static str;
 
-    /// As [`Model::remark`].
+    /// See [`Model::remark`].
     fn remark(
         &self,
         history: &History,
@@ -25,49 +25,54 @@ pub(super) trait AnyModel: DataType {
         called: &mut dyn Iterator<Item = Operation>,
     ) -> Option<String>;
 
-    /// One key of `history` before its first operation.
+    /// Returns the initial state of a key of `history`.
     fn start<'a>(&'a self, history: &'a History) -> Box<dyn AnyState<'a> + 'a>;
 
-    /// Replays `order`, that of one key, and notes in `placed` what is in it.
+    /// Replays the `order` of one key and marks its operations in `placed`.
     fn replay(&self, history: &History, order: &[OperationId], placed: &mut Box<[u64]>) -> Result<(), WitnessError>;
 
-    /// As [`Model::compile`].
+    /// See [`Model::compile`].
     fn compile<'h>(
         &'h self,
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Box<dyn AnyCompiled + 'h>, Misfit>;
+    ) -> Result<Box<dyn AnyCompiled + 'h>, ModelMismatch>;
 }
 
-/// The state of one key on its way through an order.
+/// The state of one key during a replay.
 pub(super) trait AnyState<'a> {
-    /// As [`Model::apply`].
+    /// See [`Model::apply`].
     fn apply(&mut self, operation: &Operation) -> bool;
 
-    /// Whether `operation` can come next; the state stays as it is.
+    /// Returns whether `operation` can come next, without changing the state.
     fn accepts(&self, operation: &Operation) -> bool;
 
-    /// Whether `one` can come next, and leaves what `other` leaves.
+    /// Returns whether `one` can come next and leads to the same state as `other`.
     fn is_same_after(&self, one: &Operation, other: &Operation) -> bool;
 
-    /// As [`Model::show`].
+    /// See [`Model::show`].
     fn show(&self) -> String;
 }
 
-/// A [`Compiled`] partition without its types.
+/// A type-erased [`Compiled`] partition.
 pub(super) trait AnyCompiled {
     /// Whether the operation at `step` changes nothing.
     fn is_read_only(&self, step: usize) -> bool;
 
-    /// As [`search::search`].
+    /// See [`search::search`].
     fn search(&self, items: &[Item], budget: &mut Budget<'_>, tails_max: usize) -> Outcome;
 
-    /// As [`search::search_drawn`].
-    fn search_drawn(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>>;
+    /// See [`search::search_directed`].
+    fn search_directed(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>>;
 
-    /// As [`search`](Self::search), where others may [interfere](super::interference) if `is_wild`.
-    fn search_among_others(self: Box<Self>, items: Vec<Item>, is_wild: bool, budget: &mut Budget<'_>) -> Outcome;
+    /// Like [`search`](Self::search), but with [interference](super::interference) if `has_interference`.
+    fn search_among_others(
+        self: Box<Self>,
+        items: Vec<Item>,
+        has_interference: bool,
+        budget: &mut Budget<'_>,
+    ) -> Outcome;
 }
 
 impl<M: Model> AnyModel for M {
@@ -85,7 +90,7 @@ impl<M: Model> AnyModel for M {
     }
 
     fn start<'a>(&'a self, history: &'a History) -> Box<dyn AnyState<'a> + 'a> {
-        Box::new(Key {
+        Box::new(ModelState {
             model: self,
             history,
             state: self.initial(),
@@ -101,25 +106,25 @@ impl<M: Model> AnyModel for M {
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Box<dyn AnyCompiled + 'h>, Misfit> {
+    ) -> Result<Box<dyn AnyCompiled + 'h>, ModelMismatch> {
         Ok(Box::new(Model::compile(self, history, partition, counts)?))
     }
 }
 
-struct Key<'a, M: Model> {
+struct ModelState<'a, M: Model> {
     model: &'a M,
     history: &'a History,
     state: M::State,
 }
 
-impl<M: Model> Key<'_, M> {
+impl<M: Model> ModelState<'_, M> {
     fn after(&self, operation: &Operation) -> Option<M::State> {
         let mut after = self.state.clone();
         self.model.apply(&mut after, self.history, operation).then_some(after)
     }
 }
 
-impl<'a, M: Model> AnyState<'a> for Key<'a, M> {
+impl<'a, M: Model> AnyState<'a> for ModelState<'a, M> {
     fn apply(&mut self, operation: &Operation) -> bool {
         self.model.apply(&mut self.state, self.history, operation)
     }
@@ -146,12 +151,17 @@ impl<S: Specification> AnyCompiled for Compiled<S> {
         search::search(&self.specification, &self.steps, items, budget, tails_max)
     }
 
-    fn search_drawn(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>> {
-        search::search_drawn(&self.specification, &self.steps, items, budget)
+    fn search_directed(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>> {
+        search::search_directed(&self.specification, &self.steps, items, budget)
     }
 
-    fn search_among_others(self: Box<Self>, mut items: Vec<Item>, is_wild: bool, budget: &mut Budget<'_>) -> Outcome {
-        let interfered = if is_wild {
+    fn search_among_others(
+        self: Box<Self>,
+        mut items: Vec<Item>,
+        has_interference: bool,
+        budget: &mut Budget<'_>,
+    ) -> Outcome {
+        let interfered = if has_interference {
             interfere(*self, &mut items)
         } else {
             Err(*self)

@@ -1,38 +1,38 @@
-//! Checking while a history comes about: calls and returns are told one by one, and the first return that nothing
-//! explains is told back at once.
+//! Online checking: calls and returns are fed in one by one, and the first unexplainable return is reported
+//! immediately.
 //!
-//! Nothing is kept of what has been decided. For each key there is every *configuration* in which it may be: a state,
-//! the operations in flight that have taken effect already (each with the state that it found, to hold its answer
-//! against), and those of unknown outcome that were used. A return that a configuration has not foreseen is given its
-//! place there, after any other operations in flight (just-in-time linearization: Lowe 2017, section 5); where that
-//! leaves no configuration, the history has become impossible. Memory depends on how many operations are in flight and
-//! of unknown outcome, not on how many there were; distinct texts and lists are kept, integers are not.
+//! Decided operations are discarded. For each key, the checker keeps every possible *configuration*: a state, the
+//! in-flight operations that have already taken effect (each with the state that it saw, for checking its response),
+//! and the operations of unknown outcome that were used. If a returning operation is not yet placed in a configuration,
+//! it is placed then, after any choice of other in-flight operations (just-in-time linearization: Lowe 2017, section
+//! 5). If no configuration survives, the history is impossible. Memory depends on the number of operations that are in
+//! flight or of unknown outcome, not on the total; distinct strings and lists are retained, but integers are not.
 //!
-//! Owns neither a history nor an explanation: who wants one keeps the history, and asks [`check`](super::check) for it.
-//! [`InOrder`](super::InOrder) costs less where the order of the effects is known.
+//! The checker stores no history and gives no explanation; to get one, keep the history and call
+//! [`check`](super::check). [`InOrder`](super::InOrder) is cheaper if the order of effects is known.
 
 use std::collections::BTreeMap;
 
 use crate::history::{Atom, History, Op, Operation, Output, Value};
 use crate::models::Model;
 
-/// Names an operation in flight of one [`Online`]; a name is used again once its operation has returned.
+/// Identifies an in-flight operation of an [`OnlineCheck`]. An ID is reused once its operation has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(u32);
 
-/// What became of a history.
+/// The verdict on the history so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Online {
+pub enum OnlineVerdict {
     /// Everything so far can be explained.
     Possible,
     /// Nothing explains the return of `call`.
     Impossible {
-        /// The operation, by the name that it had.
+        /// The ID that the operation had while in flight.
         call: CallId,
-        /// How many calls and returns there have been up to that return, those of the same time included.
+        /// The number of calls and returns up to that return, including simultaneous ones.
         event: usize,
     },
-    /// A key had too many configurations, or a return took too many steps; that key is not looked at any more.
+    /// A key had too many configurations, or a return took too many steps. That key is no longer checked.
     GaveUp,
 }
 
@@ -44,18 +44,18 @@ struct Open {
     is_lost: bool,
 }
 
-/// How a key may be.
+/// One possible state of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Configuration<S> {
+struct OnlineConfig<S> {
     state: S,
-    /// Operations in flight that have taken effect, by name, and the states that they found.
+    /// The in-flight operations that have taken effect, sorted by ID, with the states that they saw.
     placed: Vec<(CallId, S)>,
-    /// Operations of unknown outcome that have taken effect, by name.
+    /// The operations of unknown outcome that have taken effect, sorted by ID.
     used: Vec<CallId>,
 }
 
-impl<S: Eq> Configuration<S> {
-    /// Whether everything that `other` can become, `self` can.
+impl<S: Eq> OnlineConfig<S> {
+    /// Returns whether `self` can reach every state that `other` can.
     fn dominates(&self, other: &Self) -> bool {
         self.state == other.state
             && self.placed == other.placed
@@ -63,19 +63,19 @@ impl<S: Eq> Configuration<S> {
     }
 }
 
-/// One key.
+/// The configurations and open operations of one key.
 #[derive(Clone, Debug)]
 struct Object<S> {
-    /// Empty once it was given up.
-    configurations: Vec<Configuration<S>>,
+    /// Empty once the checker has given up on the key.
+    configurations: Vec<OnlineConfig<S>>,
     open: Vec<CallId>,
 }
 
-/// Holds a history against a model while it comes about.
+/// Checks a history against a model while it is being recorded.
 ///
 /// ```
 /// use checker::history::{Op, Output};
-/// use checker::linearizability::{Online, OnlineCheck};
+/// use checker::linearizability::{OnlineCheck, OnlineVerdict};
 /// use checker::models::KeyValue;
 ///
 /// let mut check = OnlineCheck::new(KeyValue);
@@ -83,32 +83,32 @@ struct Object<S> {
 /// check.complete(write, 20, Output::Ok);
 /// let read = check.invoke(2, 30, Op::read("x"));
 /// check.complete(read, 40, Output::value(""));
-/// assert!(matches!(check.settle(50), Online::Impossible { call, event: 4 } if call == read));
+/// assert!(matches!(check.settle(50), OnlineVerdict::Impossible { call, event: 4 } if call == read));
 /// ```
 #[derive(Clone, Debug)]
 pub struct OnlineCheck<M: Model> {
     model: M,
     configurations_max: usize,
-    /// No operations, only the values that they name.
+    /// Holds only interned values, no operations.
     values: History,
     calls: Vec<Option<Open>>,
     vacant: Vec<CallId>,
     objects: BTreeMap<Atom, Object<M::State>>,
-    /// Returns at the present time: what is called at that time is concurrent with them.
+    /// Returns at the current time. They are deferred because calls at the same time are concurrent with them.
     returning: Vec<(CallId, Output<Atom>)>,
     now: u64,
     events: usize,
-    verdict: Online,
+    verdict: OnlineVerdict,
 }
 
 impl<M: Model> OnlineCheck<M> {
-    /// A check that keeps at most 1,024 configurations for each key.
+    /// Creates a checker that keeps at most 1,024 configurations per key.
     pub fn new(model: M) -> Self {
         Self::with_configurations(model, 1 << 10)
     }
 
-    /// A check that keeps at most `configurations_max` configurations for each key, and takes at most 64 times as many
-    /// steps for a return.
+    /// Creates a checker that keeps at most `configurations_max` configurations per key and takes at most 64 times as
+    /// many steps per return.
     pub fn with_configurations(model: M, configurations_max: usize) -> Self {
         OnlineCheck {
             model,
@@ -120,15 +120,15 @@ impl<M: Model> OnlineCheck<M> {
             returning: Vec::new(),
             now: 0,
             events: 0,
-            verdict: Online::Possible,
+            verdict: OnlineVerdict::Possible,
         }
     }
 
-    /// A call at `time`, which is never smaller than that of what was told before. The operation fits the model.
+    /// Records an invocation at `time`, which must not precede any earlier event. The operation must fit the model.
     ///
     /// # Panics
     ///
-    /// When there have been more than 4 GiB of distinct text.
+    /// Panics if the distinct strings exceed 4 GiB.
     pub fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> CallId {
         self.settle(time);
         self.events += 1;
@@ -152,7 +152,7 @@ impl<M: Model> OnlineCheck<M> {
         };
         self.calls[call.0 as usize] = Some(open);
         let initial = || Object {
-            configurations: vec![Configuration {
+            configurations: vec![OnlineConfig {
                 state: self.model.initial(),
                 placed: Vec::new(),
                 used: Vec::new(),
@@ -163,12 +163,12 @@ impl<M: Model> OnlineCheck<M> {
         call
     }
 
-    /// The return of `call`, which is in flight, at `time`. It is judged as soon as something is told of a later time.
+    /// Records the return of the in-flight `call` at `time`. It is checked as soon as a later time is reported.
     ///
     /// # Panics
     ///
-    /// When there have been more than 4 GiB of distinct text.
-    pub fn complete(&mut self, call: CallId, time: u64, output: Output<Value<'_>>) -> Online {
+    /// Panics if the distinct strings exceed 4 GiB.
+    pub fn complete(&mut self, call: CallId, time: u64, output: Output<Value<'_>>) -> OnlineVerdict {
         self.settle(time);
         self.events += 1;
         let output = self
@@ -179,7 +179,7 @@ impl<M: Model> OnlineCheck<M> {
         self.verdict
     }
 
-    /// `call` will never return; it may take effect at any moment, or never.
+    /// Records that `call` will never return. It may take effect at any time, or never.
     pub fn lose(&mut self, call: CallId) {
         let open = self.calls[call.0 as usize].as_mut().expect("what is lost is in flight");
         open.is_lost = true;
@@ -194,11 +194,11 @@ impl<M: Model> OnlineCheck<M> {
         self.forget_used(call);
     }
 
-    /// Judges all returns before `time`; what becomes of the history is told once and for all.
-    pub fn settle(&mut self, time: u64) -> Online {
+    /// Checks all returns before `time`. Once the history is impossible, the verdict is final.
+    pub fn settle(&mut self, time: u64) -> OnlineVerdict {
         if time > self.now {
             for (call, output) in std::mem::take(&mut self.returning) {
-                if !matches!(self.verdict, Online::Impossible { .. }) {
+                if !matches!(self.verdict, OnlineVerdict::Impossible { .. }) {
                     self.judge(call, output);
                 }
             }
@@ -207,12 +207,12 @@ impl<M: Model> OnlineCheck<M> {
         self.verdict
     }
 
-    /// How many configurations there are, over all keys.
+    /// Returns the number of configurations across all keys.
     pub fn configurations(&self) -> usize {
         self.objects.values().map(|object| object.configurations.len()).sum()
     }
 
-    /// How many operations are in flight or of unknown outcome.
+    /// Returns the number of operations that are in flight or of unknown outcome.
     pub fn open(&self) -> usize {
         self.calls.len() - self.vacant.len()
     }
@@ -225,7 +225,7 @@ impl<M: Model> OnlineCheck<M> {
         let key = due.op.key();
         let mut object = self.objects.remove(&key).expect("it was called");
         let was_given_up = object.configurations.is_empty();
-        let mut kept: Vec<Configuration<M::State>> = Vec::new();
+        let mut kept: Vec<OnlineConfig<M::State>> = Vec::new();
         let mut steps = 64 * self.configurations_max;
         let mut is_overfull = false;
         for mut configuration in std::mem::take(&mut object.configurations) {
@@ -245,10 +245,10 @@ impl<M: Model> OnlineCheck<M> {
         }
         if is_overfull {
             kept.clear();
-            self.verdict = Online::GaveUp;
+            self.verdict = OnlineVerdict::GaveUp;
         } else if kept.is_empty() && !was_given_up {
             let event = self.events;
-            self.verdict = Online::Impossible { call, event };
+            self.verdict = OnlineVerdict::Impossible { call, event };
         }
         object.configurations = kept;
         object.open.retain(|&other| other != call);
@@ -258,13 +258,14 @@ impl<M: Model> OnlineCheck<M> {
         lost.into_iter().for_each(|call| self.forget_used(call));
     }
 
-    /// Adds to `kept` every way to let `due` take effect in `from`, after others. `false`: that took too many steps.
+    /// Adds to `kept` every way for `due` to take effect in `from`, possibly after other operations. Returns `false` if
+    /// the steps run out.
     fn place(
         &self,
-        from: Configuration<M::State>,
+        from: OnlineConfig<M::State>,
         (call, due): (CallId, &Operation),
         open: &[CallId],
-        kept: &mut Vec<Configuration<M::State>>,
+        kept: &mut Vec<OnlineConfig<M::State>>,
         steps: &mut usize,
     ) -> bool {
         let mut tried = vec![from];
@@ -292,15 +293,16 @@ impl<M: Model> OnlineCheck<M> {
         true
     }
 
-    /// `here` once `other` has taken effect, if that can matter.
+    /// Returns `here` after `other` takes effect, if that can matter.
     fn before_due(
         &self,
-        here: &Configuration<M::State>,
+        here: &OnlineConfig<M::State>,
         other: CallId,
         open: &[CallId],
-    ) -> Option<Configuration<M::State>> {
+    ) -> Option<OnlineConfig<M::State>> {
         let Open { operation, is_lost } = self.calls[other.0 as usize].expect("it is in flight");
-        // What it gives out is known with its answer alone, and comes in time at its return: identifiers have no order.
+        // A generated identifier is known only from the response. Identifiers are unordered, so placing the operation
+        // at its return is early enough.
         if matches!(operation.op, Op::Generate { .. }) {
             return None;
         }
@@ -337,11 +339,11 @@ impl<M: Model> OnlineCheck<M> {
         self.calls[call.0 as usize].is_some_and(|open| open.is_lost)
     }
 
-    /// Forgets a lost operation that has taken effect whatever the case.
+    /// Forgets a lost operation that has taken effect in every configuration.
     fn forget_used(&mut self, call: CallId) {
         let open = self.calls[call.0 as usize].expect("what is lost is open");
         let object = self.objects.get_mut(&open.operation.op.key()).expect("it was called");
-        let is_used = |configuration: &Configuration<M::State>| configuration.used.binary_search(&call).is_ok();
+        let is_used = |configuration: &OnlineConfig<M::State>| configuration.used.binary_search(&call).is_ok();
         if object.configurations.is_empty() || object.configurations.iter().all(is_used) {
             for configuration in &mut object.configurations {
                 configuration.used.retain(|&used| used != call);
@@ -357,8 +359,8 @@ impl<M: Model> OnlineCheck<M> {
     }
 }
 
-/// Adds `configuration` unless one in `kept` can become all that it can, and drops those of which it can.
-fn keep<S: Eq>(kept: &mut Vec<Configuration<S>>, configuration: Configuration<S>) {
+/// Adds `configuration` unless one in `kept` dominates it, and drops those that it dominates.
+fn keep<S: Eq>(kept: &mut Vec<OnlineConfig<S>>, configuration: OnlineConfig<S>) {
     if !kept.iter().any(|other| other.dominates(&configuration)) {
         kept.retain(|other| !configuration.dominates(other));
         kept.push(configuration);

@@ -1,7 +1,8 @@
-//! A whole history as a page: clients as lanes, operations as bars with the moment at which each took effect.
+//! Renders a whole history as an HTML page: clients are lanes, and operations are bars marked with their linearization
+//! points.
 //!
-//! Owns what of a history a page holds, and how much. How it looks, and moving about in it, is in `page.html`, which
-//! loads nothing from anywhere. Times are true to scale.
+//! This module selects and limits the data. Styling and navigation are in `page.html`, which loads no external
+//! resources. Time is drawn to scale.
 
 use std::collections::BTreeMap;
 
@@ -12,47 +13,48 @@ use serde::Serialize;
 use super::{Report, Verdict};
 use crate::history::{Clock, History, Operation, OperationId};
 
-/// Most operations in a page; of a refusal those before the return that is impossible, else the first.
+/// The maximum number of operations on a page. A refusal shows those leading up to the impossible return; other
+/// verdicts show the first ones.
 pub const PAGE_OPERATIONS_MAX: usize = 20_000;
 
-/// Most characters of an operation, and of a reason.
+/// The maximum lengths, in characters, of an operation's label and of the reason.
 const LABEL_CHARS_MAX: usize = 160;
 const REASON_CHARS_MAX: usize = 20_000;
 
-/// The page, with a mark where the data go.
+/// The page template, with a placeholder for the data.
 const PAGE: &str = include_str!("page.html");
 const MARK: &str = "\"DATA\"";
 
-/// What the page is made of. Times are relative to `start`.
+/// The data embedded in the page. Times are relative to `start`.
 #[derive(Serialize)]
 struct Data {
     title: String,
     verdict: &'static str,
     reason: String,
-    /// How many operations there are in all.
+    /// The total number of operations in the history.
     operations: usize,
-    /// The first time in the page, as a text since it may be more than a number of JavaScript holds; and how long the
-    /// page goes on.
+    /// The earliest time on the page, as a string because it may not fit a JavaScript number. `length` is the duration
+    /// shown.
     start: String,
     length: u64,
-    /// How many steps of the clock are a second; 0: they are none of time.
+    /// Clock ticks per second, or 0 for a logical clock.
     second: u64,
     lanes: Vec<String>,
-    /// Lane, call, return (−1: never), the moment of effect (−1: none is known), its place in the order from 1 (0:
-    /// none), kind and label. Kinds: 0 any, 1 core, 2 context, 3 what cannot be placed.
+    /// Lane, call, return (−1 if never), linearization point (−1 if unknown), 1-based position in the order (0 if
+    /// none), kind and label. The kinds are 0 ordinary, 1 core, 2 context and 3 unplaceable.
     bars: Vec<(u32, u64, i64, i64, usize, u8, String)>,
-    /// What was done to the system: name, from, until.
+    /// The name, start and end of each disturbance.
     bands: Vec<(String, u64, u64)>,
 }
 
-/// The page of `history`, of which `report` was made, under a `title`: a whole HTML file of bounded size.
+/// Renders `history` and its `report` as a self-contained HTML file of bounded size with the given `title`.
 pub fn page(history: &History, report: &Report, title: &str) -> String {
     let refusal = report.refusal();
     let mut ids: Vec<OperationId> = history.ids().collect();
     ids.sort_by_key(|&id| (history.call(id), id));
     if ids.len() > PAGE_OPERATIONS_MAX {
         let until = refusal.and_then(|refusal| refusal.stuck.returned);
-        // A little of what came after it, too.
+        // Include some later operations too.
         let called = until.map_or(0, |until| ids.partition_point(|&id| history.call(id) <= until));
         let end = (called + PAGE_OPERATIONS_MAX / 10).clamp(PAGE_OPERATIONS_MAX, ids.len());
         ids = ids[end - PAGE_OPERATIONS_MAX..end].to_vec();
@@ -110,7 +112,7 @@ pub fn page(history: &History, report: &Report, title: &str) -> String {
             .map(|one| (one.name.clone(), since(one.from), since(one.until.unwrap_or(end))))
             .collect(),
     };
-    // Within a script nothing but `<` could end it.
+    // Only `<` could end the script element early.
     let data = serde_json::to_string(&data)
         .expect("texts and numbers are JSON")
         .replace('<', "\\u003c");
@@ -124,8 +126,8 @@ fn cut(text: &str, most: usize) -> String {
     }
 }
 
-/// The names of the lanes, and that of each client. A client that comes after another has gone for good takes over its
-/// lane: Jepsen gives a process that has lost an answer a new number.
+/// Returns the lane names and each client's lane. A client that starts after another has finished reuses its lane,
+/// because Jepsen renumbers a process after a lost response.
 fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, u32>) {
     let mut spans: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
     for &id in ids {
@@ -158,7 +160,7 @@ fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, 
     (names, of_client)
 }
 
-/// When each operation took effect in the order that was found, or in the longest legal prefix, and its place in that.
+/// Returns each operation's linearization point and position in the witness or the longest legal prefix.
 fn effects(
     history: &History,
     report: &Report,

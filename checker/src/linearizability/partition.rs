@@ -1,23 +1,23 @@
-//! The operations of a history by key: each key is checked alone (Herlihy and Wing 1990, theorem 1: linearizability is
-//! local).
+//! Partitions a history by key, so that each key is checked separately (Herlihy and Wing 1990, theorem 1:
+//! linearizability is local).
 
 use super::lower::NONE;
 use crate::history::{History, OperationId};
 
 /// The operations of each key.
 pub(super) struct Partitions {
-    /// Key by key, those of a key in the order of the history.
+    /// Grouped by key, in history order within each key.
     ids: Vec<OperationId>,
     /// End of each key in `ids`; keys in the order of their first operation.
     ends: Vec<u32>,
-    /// For each key of the history its place in `ends`.
+    /// For each key of the history, its index in `ends`.
     places: Vec<u32>,
 }
 
 impl Partitions {
     pub(super) fn new(history: &History) -> Self {
         let mut places = vec![NONE; history.keys().len()];
-        // First how many operations each key has, then where the next of it goes; that is its end at last.
+        // Holds first each key's operation count, then its next free position, and finally its end.
         let mut ends: Vec<u32> = Vec::new();
         for key in history.key_places() {
             let place = &mut places[key as usize];
@@ -47,7 +47,7 @@ impl Partitions {
         Partitions { ids, ends, places }
     }
 
-    /// How many keys there are.
+    /// Returns the number of keys.
     pub(super) fn len(&self) -> usize {
         self.ends.len()
     }
@@ -58,7 +58,7 @@ impl Partitions {
         &self.ids[start as usize..self.ends[index] as usize]
     }
 
-    /// The key of `id`.
+    /// Returns the index of the partition that contains `id`.
     pub(super) fn of(&self, history: &History, id: OperationId) -> usize {
         self.places[history.key_place(id) as usize] as usize
     }

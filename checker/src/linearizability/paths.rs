@@ -1,23 +1,22 @@
-//! The placements that led to each configuration of a sweep, as a tree that is pruned to what survives.
+//! The placements that led to each configuration of a sweep, stored as a tree from which dead branches are pruned.
 
 use super::lower::NONE;
 
-/// One placement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Placement {
-    /// An operation; or, from [`SUPPLY`] on, one of a supply.
+    /// An operation or, at [`SUPPLY`] and above, a supply.
     pub(super) by: u32,
     /// The return at which it was placed.
     pub(super) event: u32,
 }
 
-/// The first of the names of supplies.
+/// The first ID that denotes a supply.
 pub(super) const SUPPLY: u32 = 1 << 31;
 
 /// Placements before the first pruning.
 const PRUNE_AT_LEAST: usize = 1 << 16;
 
-/// A tree of placements: a path is named by its last one, the empty path by [`NONE`].
+/// A tree of placements. A path is identified by its last node, and the empty path by [`NONE`].
 #[derive(Debug, Default)]
 pub(super) struct Paths {
     /// Each placement with the one before it, which has a smaller index.
@@ -31,7 +30,7 @@ impl Paths {
         self.nodes.len() as u32 - 1
     }
 
-    /// Drops what none of `paths` needs, now and then, and renames them.
+    /// Periodically drops the nodes that none of `paths` needs, and renumbers the paths.
     pub(super) fn collect<'p>(&mut self, paths: impl Iterator<Item = &'p mut u32>) {
         if self.nodes.len() < self.prune_at.max(PRUNE_AT_LEAST) {
             return;
@@ -40,7 +39,7 @@ impl Paths {
         let mut renamed = vec![NONE; self.nodes.len()];
         for path in &paths {
             let mut node = **path;
-            // Any other name than `NONE` will do as a mark.
+            // Any value other than `NONE` marks the node as live.
             while node != NONE && renamed[node as usize] == NONE {
                 renamed[node as usize] = 0;
                 node = self.nodes[node as usize].0;

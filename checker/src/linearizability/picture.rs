@@ -1,8 +1,8 @@
-//! A refusal as a picture: clients as lanes, operations as bars along the clock, the culprit in red.
+//! Draws a refusal: clients are lanes, operations are bars along the time axis, and the culprit is red.
 //!
-//! Owns the drawing, a self-contained SVG of bounded size. Time is drawn by rank, not to scale, so that a long pause
-//! takes no room. What was done to the system meanwhile is a band across the lanes. Numbers in circles are the
-//! linearization points of the longest legal prefix.
+//! The result is a self-contained SVG of bounded size. Time is drawn by rank, not to scale, so a long pause takes no
+//! room. Disturbances are bands across the lanes. Circled numbers are the linearization points of the longest legal
+//! prefix.
 
 use std::fmt::Write as _;
 
@@ -10,22 +10,23 @@ use super::refusal::Refusal;
 use crate::history::{Disturbance, History, OperationId};
 use crate::text::{escaped, wrapped};
 
-/// Most operations in a picture: core and context, and then those nearest before the stuck return.
+/// The maximum number of operations in a picture. Core and context come first, then the operations just before the
+/// stuck return.
 pub const PICTURE_OPERATIONS_MAX: usize = 60;
 
-/// Most characters of an operation in its bar.
+/// The maximum length of a bar's label, in characters.
 const LABEL_CHARS_MAX: usize = 22;
 
-/// Most disturbances in a picture.
+/// The maximum number of disturbances in a picture.
 const BANDS_MAX: usize = 24;
 
-/// Measures in pixels: the names of the clients, one step of time, one lane.
+/// Dimensions in pixels: the margin for client names, one time step, and one lane.
 const MARGIN: usize = 90;
 const STEP: usize = 44;
 const LANE: usize = 34;
 const TOP: usize = 30;
 
-/// The picture of `refusal`, which is one of `history`: a whole SVG file.
+/// Renders `refusal`, which must belong to `history`, as a complete SVG file.
 pub fn picture(history: &History, refusal: &Refusal) -> String {
     let shown = shown(history, refusal);
     let operation = |id: OperationId| history.operation(id);
@@ -89,7 +90,7 @@ pub fn picture(history: &History, refusal: &Refusal) -> String {
     svg + "</svg>\n"
 }
 
-/// Core and context, then what was called last before the stuck operation returned, as many as there is room for.
+/// Returns the core, the context, and as many of the last operations called before the stuck return as fit.
 fn shown(history: &History, refusal: &Refusal) -> Vec<OperationId> {
     let mut shown: Vec<OperationId> = refusal
         .core
@@ -112,13 +113,13 @@ fn shown(history: &History, refusal: &Refusal) -> Vec<OperationId> {
     shown
 }
 
-/// The last disturbances that touch the time shown.
+/// Returns the last disturbances that overlap the time range shown.
 fn bands(history: &History, (from, until): (u64, u64)) -> impl Iterator<Item = &Disturbance> {
     let all = history.disturbances().iter().rev();
     all.filter(move |one| one.touches(from, until)).take(BANDS_MAX)
 }
 
-/// A disturbance as a band across all lanes, with its name at the top.
+/// Draws a disturbance as a band across all lanes, with its name at the top.
 fn band(svg: &mut String, disturbance: &Disturbance, (from, to): (usize, usize), bottom: usize) {
     let width = (to - from.min(to)).max(STEP / 8);
     let label: String = disturbance.name.chars().take(LABEL_CHARS_MAX).collect();

@@ -1,6 +1,6 @@
 //! The methods, in the order in which they are tried on each partition.
 //!
-//! | method | decides | rests on |
+//! | method | decides | based on |
 //! |---|---|---|
 //! | [`Method::Order`] | any model, when the caller knows an order: replay it | its replay |
 //! | [`Method::Zones`] | registers whose observed values are each written once | Gibbons and Korach 1997 |
@@ -9,31 +9,31 @@
 //! | [`Method::Queue`] | queues with distinct elements | Henzinger, Sezgin and Vafeiadis 2013 |
 //! | [`Method::Stack`] | stacks with distinct elements | Lee and Mathur 2025 |
 //! | [`Method::Priorities`] | priority queues with distinct elements | Lee and Mathur 2025 |
-//! | [`Method::Elements`] | sets, within a budget where the whole is read | Herlihy and Wing 1990: locality; Lowe 2017 |
-//! | [`Method::Dependencies`] | transactions that write each value once to a key | Kingsbury and Alvaro 2020; of registers within a budget |
+//! | [`Method::Elements`] | sets; within a budget if the whole set is read | Herlihy and Wing 1990: locality; Lowe 2017 |
+//! | [`Method::Dependencies`] | transactions that write each value once to a key | Kingsbury and Alvaro 2020; for registers, within a budget |
 //! | [`Method::Ledger`] | banks and counters, within a budget | Lowe 2017; postings commute |
 //! | [`Method::Search`] | anything, within a budget | Wing and Gong 1993, Lowe 2017 |
 //!
-//! The order that a fast method finds is replayed against the model before the verdict is given; the few operations
-//! that it says contradict each other are where the search for a core begins, and a refusal rests on that core. One
-//! that cannot decide says so, and the next one is asked.
+//! An order from a fast method is replayed against the model before the verdict is given. A contradiction from a fast
+//! method is the starting point of the search for a core, and the refusal is based on that core. If a method cannot
+//! decide, the next one is tried.
 //!
-//! **What a "no" is worth.** The "no" of every fast method is a proof of its own: of zones and
-//! queues by the theorem that their modules state, of stacks and priorities because a choice that leaves the most room
-//! has met a dead end, of dependencies because they are a cycle, of positions because the longest read leaves each
-//! operation one place, and of settling, sets and ledgers because every configuration is kept until another can do all
-//! that it can. What is of unknown outcome is taken as whatever would help. So where the search finds neither a core
-//! nor an order within its budget, the verdict is still the method's, and the refusal says only that; where it finds an
-//! order, which was replayed, the method is not believed.
+//! **Why a "no" can be trusted.** Every fast method's "no" is itself a proof: for zones and queues, by the theorems
+//! stated in their modules; for stacks and priorities, because the least constraining choice reached a dead end; for
+//! dependencies, because they form a cycle; for positions, because the longest read leaves each operation one position;
+//! and for the register, set and ledger sweeps, because a configuration is dropped only if another dominates it.
+//! Operations of unknown outcome are assumed to do whatever helps. If the search finds neither a core nor an order
+//! within its budget, the method's verdict therefore stands, and the refusal claims nothing more. If the search finds
+//! an order that passes replay, the method is overruled.
 //!
-//! Owns the choice, and the earliest return that is impossible (by halving: a fast method is cheap enough to be asked
-//! again).
+//! This module chooses the method and finds the earliest impossible return by bisection, since a fast method is cheap
+//! to rerun.
 
 use super::budget::Budget;
 use super::dependencies::Dependencies;
 use super::elements::Elements;
 use super::ledgers::Ledger;
-use super::lists::Lists;
+use super::lists::ListOps;
 use super::lower::{Cells, Lowered, Moment, NEVER, Timed};
 use super::sets::Sets;
 use super::{settling, zones};
@@ -47,21 +47,21 @@ pub enum Method {
     Order,
     /// Zones with chains of compare-and-sets.
     Zones,
-    /// The settling sweep.
+    /// The just-in-time sweep for registers.
     Settling,
     /// Positions in a list.
     Positions,
     /// The order of elements in a queue.
     Queue,
-    /// What is at the bottom of a stack.
+    /// Recursive search for the bottom element of a stack.
     Stack,
-    /// Elements of a priority queue, the best first.
+    /// The elements of a priority queue, in priority order.
     Priorities,
-    /// The elements of a set, each by the methods for registers, or all together in a sweep.
+    /// The elements of a set, either each as a register or all together in a sweep.
     Elements,
-    /// What transactions show of each other.
+    /// The dependencies between transactions.
     Dependencies,
-    /// What operations post to accounts.
+    /// A sweep over the postings to accounts.
     Ledger,
     /// The general search.
     Search,
@@ -83,7 +83,7 @@ impl Method {
         Method::Search,
     ];
 
-    /// The name in reports.
+    /// Returns the name used in reports.
     pub fn name(self) -> &'static str {
         match self {
             Method::Order => "order",
@@ -101,31 +101,31 @@ impl Method {
     }
 }
 
-/// What a fast method says. Operations are indices in the partition.
+/// The result of a fast method. Operations are indices into the partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     /// An order that should explain everything.
     Order(Vec<u32>),
-    /// There is none, because of these.
+    /// No order exists, because of this contradiction.
     Impossible(Contradiction),
-    /// The method does not tell.
+    /// The method cannot decide.
     Undecided,
 }
 
-/// Few operations that no order explains, as a history of their own.
+/// A few operations that, taken as a standalone history, have no valid order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Contradiction {
     ops: Vec<u32>,
-    /// For each its return where that counts, else 0.
+    /// Each operation's return time if it is relevant, or else 0.
     returns: Vec<u64>,
-    /// All operations called until then are meant, and `ops` are only those that stand out.
+    /// If set, the contradiction involves all operations called so far, and `ops` lists only the notable ones.
     is_everything: bool,
-    /// An order of everything that had returned before the latest return, where the method has one at hand.
+    /// An order of all operations that returned before the latest return, if the method has one.
     pub(super) before: Option<Vec<u32>>,
 }
 
 impl Contradiction {
-    /// The contradiction of all operations called until the latest return that is added.
+    /// Returns a contradiction that involves all operations called up to the latest return added to it.
     pub(super) fn everything() -> Self {
         Contradiction {
             is_everything: true,
@@ -164,12 +164,12 @@ impl Contradiction {
         self
     }
 
-    /// Whether an operation was named that has returned.
+    /// Returns whether the contradiction includes a completed operation.
     pub(super) fn has_returned(&self) -> bool {
         self.returns.iter().any(|&returned| returned != 0 && returned != NEVER)
     }
 
-    /// The latest return that counts; operations are indices in the partition.
+    /// Returns the latest relevant return. The operations must be indices into the partition.
     fn latest(&self) -> Moment {
         let returns = self.returns.iter().copied().zip(self.ops.iter().copied());
         returns
@@ -185,22 +185,22 @@ pub(super) enum Decided {
     Impossible(Impossible),
 }
 
-/// The earliest moment at which a partition became impossible, as far as a fast method knows. A core found by the
-/// search and a replay of the prefix are what a refusal says of it.
+/// The earliest moment at which a partition became impossible, according to a fast method. A refusal backs this up with
+/// a core from the search and a replay of the prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Impossible {
-    /// Operations that contradict each other, in the order of the history; none when the method names only the moment.
+    /// The contradicting operations, in history order. Empty if the method identifies only the moment.
     pub(super) contradiction: Vec<OperationId>,
     /// An order that explains every operation that had returned before.
     pub(super) prefix: Vec<OperationId>,
     /// The operation that could not return.
     pub(super) stuck: OperationId,
-    /// Whether the method was asked about this very moment, of which no later answer was known. Otherwise it inferred
-    /// it from the returns of the contradiction, and what had not returned by then may still have told.
+    /// Whether the method ran on exactly this moment, without knowledge of later responses. Otherwise the moment was
+    /// inferred from the contradiction's returns, and later responses may have contributed.
     pub(super) is_proven: bool,
 }
 
-/// Asks the fast methods for `ids`, one partition. `None`: none of them can tell.
+/// Runs the fast methods on the partition `ids`. Returns `None` if none of them can decide.
 pub(super) fn decide(
     history: &History,
     model: &dyn DataType,
@@ -210,8 +210,9 @@ pub(super) fn decide(
     decide_from(history, model, ids, Question::First, budget)
 }
 
-/// As [`decide`], for a partition that was possible before `impossible` and need not have become impossible there
-/// already: when did it, asked of each moment with nothing known of later answers? `None`: the methods cannot tell.
+/// Like [`decide`], for a partition that was possible before `impossible` but may have become impossible only later.
+/// Finds that moment, testing each candidate without knowledge of later responses. Returns `None` if the methods cannot
+/// decide.
 pub(super) fn decide_later(
     history: &History,
     model: &dyn DataType,
@@ -225,7 +226,7 @@ pub(super) fn decide_later(
     }
 }
 
-/// Whether a fast method says that `ids` are impossible as they were known when `stuck` returned.
+/// Returns whether a fast method finds `ids` impossible as they were known when `stuck` returned.
 pub(super) fn is_impossible_at(
     history: &History,
     model: &dyn DataType,
@@ -243,18 +244,18 @@ pub(super) fn is_impossible_at(
 /// The return of `stuck`, one of `ids`.
 pub(super) fn moment(history: &History, ids: &[OperationId], stuck: OperationId) -> Option<Moment> {
     let (returned, place) = history.returned(stuck).zip(ids.binary_search(&stuck).ok())?;
-    // Times are one more than recorded.
+    // Lowered times are the recorded times plus one.
     Some((returned.saturating_add(1), place as u32))
 }
 
-/// What the methods are asked.
+/// A query for the fast methods.
 #[derive(Clone, Copy)]
 enum Question<'a> {
-    /// Whether there is an order, and when not: since when.
+    /// Is there an order, and if not, from which moment on?
     First,
-    /// Since when there is none, which is not before this.
+    /// From which moment on, no earlier than this one, is there no order?
     After(&'a Impossible),
-    /// Whether there is one of what was known at a moment.
+    /// Is there an order of the operations as known at this moment?
     At(Moment),
 }
 
@@ -274,7 +275,7 @@ fn decide_from(
             })
         }
         Kind::List => {
-            let lower = |until| Lists::new(history, model, ids, until);
+            let lower = |until| ListOps::new(history, model, ids, until);
             ask(ids, question, lower, |lists| (Method::Positions, lists.decide()))
         }
         Kind::Queue => {
@@ -318,8 +319,8 @@ fn decide_from(
     }
 }
 
-/// Asks `method` about what `lower` makes of the partition, as it was known at a moment if that is given; and on a no
-/// for the earliest return at which it says so, unless the question is about one moment.
+/// Runs `method` on the lowered partition, as known at the question's moment if it has one. For other questions, a "no"
+/// is followed by a search for the earliest impossible return.
 fn ask<L: Lowered>(
     ids: &[OperationId],
     question: Question<'_>,
@@ -352,7 +353,7 @@ fn ask<L: Lowered>(
         let place = moments.iter().position(|&moment| id(moment.1) == from.stuck)?;
         let hint = place + 1;
         let prefix = from.prefix.iter();
-        // Places in the partition, which is in the order of the history.
+        // Convert to indices into the partition, which is in history order.
         earliest.prefix = prefix
             .filter_map(|id| ids.binary_search(id).ok().map(|at| at as u32))
             .collect();
@@ -360,7 +361,7 @@ fn ask<L: Lowered>(
     } else if let Some(prefix) = earliest.contradiction.before.take() {
         earliest.prefix = prefix;
     } else if let Some(before) = last_before(&known, earliest.stuck) {
-        // Most often everything before can be explained.
+        // Usually everything earlier can be explained.
         match method(&lower(Some(before))?) {
             (_, Decision::Order(prefix)) => earliest.prefix = prefix,
             (_, Decision::Undecided) => return None,
@@ -401,8 +402,8 @@ fn last_before<L: Lowered>(known: &L, moment: Moment) -> Option<Moment> {
     returns.filter(|&other| other.0 != NEVER && other < moment).max()
 }
 
-/// The earliest return so far that a method calls impossible, why, and an order of what had returned before some
-/// earlier one.
+/// The earliest return found impossible so far, its contradiction, and an order of the operations completed up to some
+/// earlier return.
 struct Earliest {
     by: Method,
     contradiction: Contradiction,
@@ -413,9 +414,9 @@ struct Earliest {
 }
 
 impl Earliest {
-    /// Narrows down where the partition became impossible: what had returned by the first `possible` of `moments` can
-    /// be explained, what had by the first `impossible` cannot. The last contradiction says `hint`, which is right most
-    /// often; otherwise by twice as many each time, and then by halves.
+    /// Narrows down the moment at which the partition became impossible. The first `possible` of `moments` can be
+    /// explained, and the first `impossible` cannot. Tries `hint`, which comes from the last contradiction and is
+    /// usually right, then gallops, and then bisects.
     fn approach<L: Lowered>(
         &mut self,
         moments: &[Moment],

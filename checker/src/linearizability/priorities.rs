@@ -1,34 +1,34 @@
 //! Priority queues with distinct elements.
 //!
-//! Larger elements never stand in the way of smaller ones, so the smallest comes first: it is taken out as early as it
-//! can be and put in as late as it can be, and is then inside for as short a time as possible. The next one is taken
-//! out at the first moment at which no smaller one is inside, and so on; a removal that found nothing comes last, as if
-//! for an element larger than all. Each choice leaves the most room to the larger ones, so a dead end is a proof. (The
-//! elements come in the order in which Lee and Mathur 2025 take them away; the greedy choice of moments is this
-//! project's.)
+//! Larger elements never block smaller ones, so the smallest is scheduled first: it is removed as early and inserted as
+//! late as possible, which minimizes its time in the queue. The next one is removed at the first moment at which no
+//! smaller one is present, and so on. An empty removal is scheduled last, as if it removed an element larger than all
+//! others. Each choice leaves the most room for the larger elements, so a dead end is a proof. (The elements are
+//! processed in the order of Lee and Mathur 2025; the greedy choice of times is this project's.)
 //!
-//! Insertions of unknown outcome happened exactly when their element was taken out. O(n log n).
+//! An insertion of unknown outcome is taken to have happened if and only if its element was removed. Runs in O(n log
+//! n).
 
 use super::elements::{Covered, Element, Elements};
 use super::lower::{NEVER, NONE};
 use super::portfolio::Contradiction;
 
-/// Most elements of a contradiction that is worth telling.
+/// The maximum number of elements in a contradiction that is worth reporting.
 const CONTRADICTION_MAX: usize = 32;
 
-/// The time that an element spends inside.
+/// The interval that an element spends in the queue.
 #[derive(Clone, Copy)]
 struct Stay {
     element: Element,
     start: u64,
-    /// [`NEVER`] when it stays.
+    /// [`NEVER`] if the element is never removed.
     end: u64,
 }
 
-/// The best one leaves first.
+/// Highest priority first.
 impl Elements {
-    /// The operations in an order that a priority queue allows from which the least leaves first, or the greatest.
-    /// `None`: not decided.
+    /// Returns an order that is valid for a min-queue or, if `greatest_first`, a max-queue. Returns `None` if
+    /// undecided.
     pub(super) fn by_priority(&self, greatest_first: bool) -> Result<Option<Vec<u32>>, Contradiction> {
         let rank = |element: &Element| {
             let value = i128::from(self.value(element));
@@ -48,7 +48,7 @@ impl Elements {
         self.call(element.remove).max(self.call(element.insert))
     }
 
-    /// `elements` with the best first.
+    /// `elements` must be sorted by priority, highest first.
     fn prioritised(&self, elements: &[Element], empties: &[u32]) -> Result<Option<Vec<u32>>, Contradiction> {
         let mut covered = Covered::default();
         let mut stays: Vec<Stay> = Vec::with_capacity(elements.len());
@@ -65,7 +65,7 @@ impl Elements {
             covered.cover(start, end);
             stays.push(Stay { element, start, end });
         }
-        // At one moment: those leave that were inside; then it is as empty as it gets; then others come.
+        // Within one instant, removals come first, then the queue is at its emptiest, and then insertions follow.
         let mut places: Vec<(u64, u8, u32, u32)> = Vec::with_capacity(2 * stays.len() + empties.len());
         for (rank, stay) in (0..).zip(&stays) {
             let Element { insert, remove } = stay.element;
@@ -91,10 +91,11 @@ impl Elements {
         Ok(Some(places.into_iter().map(|(.., op)| op).collect()))
     }
 
-    /// The contradiction between `element`, or the removal `empty` that found nothing, and what was inside all along.
+    /// Returns the contradiction between `element` (or the empty removal `empty`) and the elements that blocked it
+    /// throughout.
     fn in_the_way(&self, stays: &[Stay], element: Element, empty: u32) -> Result<Option<Vec<u32>>, Contradiction> {
         let mut together = Vec::new();
-        // From when to when each of them waited, and how many are better.
+        // Each waiting interval, with the number of higher-priority elements.
         let mut waits = Vec::new();
         if empty == NONE {
             together.push(element);
@@ -126,7 +127,7 @@ impl Elements {
                 together.push(stay.element);
                 let earliest = self.earliest_removal(&stay.element);
                 if stay.end != NEVER && earliest < stay.end {
-                    // It would have gone sooner, if it could: at any moment before its end something better was inside.
+                    // This element was itself blocked: until its removal, a higher-priority element was always present.
                     waits.push((earliest, stay.end - 1, rank));
                 }
             }

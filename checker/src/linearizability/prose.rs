@@ -1,14 +1,14 @@
-//! How a refusal looks as text: aligned lines, wrapped to a width.
+//! Formats a refusal as aligned, wrapped text.
 
 use std::fmt;
 
 use super::refusal::{Attempt, OperationLine, Refusal};
 use crate::text::wrapped;
 
-/// Width of a refusal that is displayed without saying how wide, in columns.
+/// The default width of a refusal, in columns.
 const WIDTH: usize = 100;
 
-/// Most lines of a core that are shown; the rest is counted.
+/// The maximum number of core lines shown. The rest are only counted.
 const LINES_SHOWN_MAX: usize = 40;
 
 impl fmt::Display for OperationLine {
@@ -25,16 +25,16 @@ impl fmt::Display for Refusal {
 }
 
 impl Refusal {
-    /// The refusal for a terminal of `width` columns: the stuck operation, core and context, the reason, the nearest
-    /// orders, and the moment. Lines of operations are never broken.
+    /// Formats the refusal for a terminal of `width` columns: the stuck operation, core and context, the reason, the
+    /// nearest orders, and the time. Operation lines are never wrapped.
     pub fn text(&self, width: usize) -> String {
         let is_shown = self.said_by.is_none();
         let mut text = String::from(if self.is_first {
             "first operation that cannot be placed:\n"
         } else if !is_shown {
-            "with its return the history is impossible (whether it was before was not found out within the budget):\n"
+            "the history is impossible when this operation returns (possibly earlier; the budget ran out):\n"
         } else {
-            "operation that cannot be placed (whether it is the first was not found out within the budget):\n"
+            "operation that cannot be placed (possibly not the first; the budget ran out):\n"
         });
         push_lines(&mut text, &[(&self.stuck, "")]);
         let minimal = if self.is_core_minimal {
@@ -78,9 +78,7 @@ impl Refusal {
                 "it became impossible{end}, with event {event} of {events} (calls and returns); the longest legal prefix has {length} operation{plural}"
             )
         } else {
-            format!(
-                "it is impossible{end}, with event {event} of {events} (calls and returns), and may have been before"
-            )
+            format!("it is impossible{end}, with event {event} of {events} (calls and returns), and possibly earlier")
         };
         text + &wrapped(&moment, width, "")
     }

@@ -1,27 +1,27 @@
 //! First-in-first-out queues with distinct elements.
 //!
-//! An element that was taken out was put in, once, and not later. Elements leave in the order in which they came: one
-//! that was put in before another was called to be leaves before it. And a removal that found nothing needs a moment at
-//! which nothing was inside. **Theorem** (Henzinger, Sezgin and Vafeiadis 2013): that is all, so a violation needs two
-//! elements, or one empty answer. (Lee and Mathur 2025 take the linearizable case apart element by element, which is
-//! what `order` does.)
+//! Every removed element was inserted, once, and not after its removal. Elements leave in arrival order: if one
+//! insertion returned before another was called, its element leaves first. An empty removal needs a moment at which the
+//! queue was empty. **Theorem** (Henzinger, Sezgin and Vafeiadis 2013): these conditions are sufficient, so a violation
+//! involves two elements or one empty removal. (Lee and Mathur 2025 decompose the linearizable case element by element,
+//! as `sequence` does.)
 //!
-//! An insertion of unknown outcome happened exactly when its element was taken out. A removal of unknown outcome may
-//! have taken any element that nobody else took; it is given one only where that one would be in the way, the most
-//! pressing first. Where such removals and empty answers meet, the method may not decide.
+//! An insertion of unknown outcome is taken to have happened if and only if its element was removed. A removal of
+//! unknown outcome may have taken any otherwise unremoved element; it is assigned one only if that element would block
+//! others, earliest deadline first. If such removals interact with empty removals, the method may be unable to decide.
 //!
 //! O(n log n).
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::elements::{Covered, Element, Elements, Gathered};
+use super::elements::{Covered, Element, Elements, OpsByElement};
 use super::lower::{Lowered, NEVER, NONE};
 use super::portfolio::Contradiction;
 
 /// First in, first out.
 impl Elements {
-    /// The operations in an order that a queue allows; `None`: not decided.
+    /// Returns an order that is valid for a queue, or `None` if undecided.
     pub(super) fn as_queue(&self) -> Result<Option<Vec<u32>>, Contradiction> {
         let Some(mut gathered) = self.gather()? else {
             return Ok(None);
@@ -42,18 +42,18 @@ impl Elements {
         }
     }
 
-    /// Gives every element that nobody took, and that one put in later overtook or an empty answer denies, a removal
-    /// that may have taken it. `false`: there are not enough, which decides nothing. `Err`: nothing could have taken
-    /// it.
-    fn clear_the_way(&self, gathered: &mut Gathered) -> Result<bool, Contradiction> {
-        let Gathered {
+    /// Assigns a removal of unknown outcome to every unremoved element that was overtaken by a later one or is
+    /// contradicted by an empty removal. Returns `false`, which is inconclusive, if there are too few such removals,
+    /// and `Err` if nothing could have taken an element.
+    fn clear_the_way(&self, gathered: &mut OpsByElement) -> Result<bool, Contradiction> {
+        let OpsByElement {
             elements,
             offered,
             spare,
             empties,
         } = gathered;
-        // Calls before which what was inside must be gone when an operation returns: insertions of what was taken,
-        // empty answers.
+        // Each entry requires all elements inserted before a call to be gone by a return. They come from removed
+        // elements and from empty removals.
         let mut denials: Vec<(u64, u64, [u32; 2])> = Vec::new();
         for element in elements.iter().filter(|element| element.remove != NONE) {
             let Element { insert, remove } = *element;
@@ -61,7 +61,7 @@ impl Elements {
         }
         denials.extend(empties.iter().map(|&op| (self.call(op), self.returned(op), [op, op])));
         denials.sort_unstable();
-        // From each on, the earliest return.
+        // The earliest return in each suffix.
         let mut earliest = vec![(NEVER, [NONE; 2]); denials.len() + 1];
         for (place, &(_, returned, ops)) in denials.iter().enumerate().rev() {
             earliest[place] = earliest[place + 1].min((returned, ops));
@@ -104,9 +104,9 @@ impl Elements {
         Ok(true)
     }
 
-    /// The empty answers, each with a moment at which nothing need be inside, by that moment. `None`: it hangs on what
-    /// removals of unknown outcome took.
-    fn moments(&self, elements: &[Element], gathered: &Gathered) -> Result<Option<Vec<(u64, u32)>>, Contradiction> {
+    /// Pairs each empty removal with a time at which the queue can be empty, sorted by time. Returns `None` if that
+    /// depends on what removals of unknown outcome took.
+    fn moments(&self, elements: &[Element], gathered: &OpsByElement) -> Result<Option<Vec<(u64, u32)>>, Contradiction> {
         if gathered.empties.is_empty() {
             return Ok(Some(Vec::new()));
         }
@@ -132,16 +132,16 @@ impl Elements {
         Ok(Some(moments))
     }
 
-    /// The element was put in by then.
+    /// Returns the time by which `element` must have been inserted.
     fn is_in(&self, element: &Element) -> u64 {
         self.returned(element.insert).min(self.returned(element.remove))
     }
 
-    /// The elements in the order in which they come and go: again and again one that no other must come or leave
-    /// before. `None` when there is none.
+    /// Orders the elements by repeatedly picking one that no other must precede, in either insertion or removal.
+    /// Returns `None` if there is no such element.
     ///
-    /// At each of the free `moments` nothing is inside. Whoever was put in or taken out for sure before it has come and
-    /// gone; whoever must be before one of these is one of these as well, so that all of them can go first.
+    /// The queue is empty at each of the free `moments`, so an element that was certainly inserted or removed earlier
+    /// has both arrived and left. The same holds for any element that must precede it, so all of these can go first.
     fn sequence(&self, elements: &[Element], moments: &[(u64, u32)]) -> Option<Vec<Element>> {
         let span = |call: u64, returned: u64| Span { call, returned };
         let coming = elements
@@ -162,7 +162,7 @@ impl Elements {
                     if sides[index as usize] == 2 {
                         let element = &elements[index as usize];
                         let block = self.block(element, moments);
-                        // Who may leave first comes first, to keep few inside.
+                        // Prefer the element that can leave first, to keep the queue short.
                         ready.push(Reverse((block, self.call(element.remove), index)));
                     }
                 }
@@ -174,16 +174,16 @@ impl Elements {
         Some(sequence)
     }
 
-    /// How many of the free `moments` are before the element.
+    /// Returns the number of free `moments` before `element`.
     fn block(&self, element: &Element, moments: &[(u64, u32)]) -> usize {
         moments.partition_point(|&(moment, _)| moment <= self.is_in(element))
     }
 
-    /// Two elements of which one came before the other and left after it.
+    /// Finds an element that was inserted before another but removed after it.
     fn overtaking(&self, elements: &[Element]) -> Option<Contradiction> {
         let mut by_insert: Vec<&Element> = elements.iter().filter(|element| element.remove != NONE).collect();
         by_insert.sort_unstable_by_key(|element| self.call(element.insert));
-        // From each on, the element that was gone first.
+        // The earliest-removed element in each suffix.
         let mut first_gone: Vec<&Element> = Vec::with_capacity(by_insert.len());
         for &element in by_insert.iter().rev() {
             let first = match first_gone.last() {
@@ -209,7 +209,8 @@ impl Elements {
         worst.map(|(_, contradiction)| contradiction)
     }
 
-    /// The operations of `sequence`, and each empty answer at its moment. `None` when something finds no place.
+    /// Merges the operations of `sequence` with the empty removals at their times. Returns `None` if an operation
+    /// cannot be placed.
     fn merge(&self, sequence: &[Element], moments: &[(u64, u32)]) -> Option<Vec<u32>> {
         let mut order = Vec::with_capacity(self.ops().len());
         let mut answered = 0;
@@ -223,8 +224,8 @@ impl Elements {
         Some(order)
     }
 
-    /// Insertions and removals, each in the order of `sequence`, merged: a removal as soon as it may be. `None` when
-    /// one finds no place.
+    /// Interleaves the insertions and removals of `sequence`, placing each removal as early as possible. Returns `None`
+    /// if one cannot be placed.
     fn merge_block(&self, sequence: &[Element], order: &mut Vec<u32>) -> Option<()> {
         let earliest = |side: fn(&Element) -> u32| {
             let mut earliest = vec![NEVER; sequence.len() + 1];
@@ -251,16 +252,16 @@ impl Elements {
     }
 }
 
-/// When something can have happened.
+/// The interval in which an operation can take effect.
 #[derive(Clone, Copy)]
 struct Span {
     call: u64,
     returned: u64,
 }
 
-/// The elements of which no other must come first on one side, as elements are taken away.
+/// Tracks, for either insertions or removals, the elements that no remaining element must precede.
 struct Frontier {
-    /// Calls of the side's operations with their elements, and returns.
+    /// The call times and return times of these operations, each with its element.
     by_call: Vec<(u64, u32)>,
     by_return: Vec<(u64, u32)>,
     next_call: usize,

@@ -1,11 +1,11 @@
 //! Why a history is not linearizable, for the person who has to find the bug.
 //!
-//! Owns the explanation of one key: the operation that cannot be placed, the core, the longest legal prefix, the
-//! moment. The reason in words is in `sentence`, how all of it looks is in `prose` and `picture`.
+//! This module builds the explanation for one key: the operation that cannot be placed, the core, the longest legal
+//! prefix and the time. `sentence` words the reason; `prose` and `picture` render the result.
 
 use super::bits::Bits;
-use super::budget::Purse;
-use super::core::{Core, Found, Quest};
+use super::budget::SharedBudget;
+use super::core::{Core, CoreOutcome, CoreSearch};
 use super::excerpt::{Cut, Excerpt};
 use super::ledgers::Ledger;
 use super::object::AnyModel;
@@ -14,31 +14,31 @@ use super::search::Outcome;
 use super::sentence::{Case, Start};
 use super::{Method, Options, items, ledger_core, portfolio};
 use crate::history::{Clock, Disturbance, History, OperationId, Value};
-use crate::models::{Kind, Misfit};
+use crate::models::{Kind, ModelMismatch};
 
-/// Most states named in a sentence.
+/// The maximum number of states named in a sentence.
 const STATES_SHOWN_MAX: usize = 4;
 
-/// Most disturbances that stand beside a core.
+/// The maximum number of disturbances listed with a core.
 const DISTURBANCES_SHOWN_MAX: usize = 8;
 
-/// Most operations at the end of an order that an attempt keeps.
+/// The maximum number of trailing operations that an attempt keeps.
 const LAST_SHOWN_MAX: usize = 4;
 
-/// Operations on a ledger above which a core is not searched for with all others free.
+/// The largest ledger, in operations, for which a core is searched with all other operations free.
 const LEDGER_SEARCHED_MAX: usize = 48;
 
-/// Last operations that are tried first as a core: where a search has shown that all are impossible, and where a method
-/// only says so.
+/// The number of trailing operations first tried as a core: after a search has proven the history impossible, and after
+/// a method has only claimed it.
 const WINDOW_SEARCHED: usize = 4;
 const WINDOW_SAID: usize = 64;
 
-/// Operations that a method names, above which they are shrunk with at most so many steps.
+/// A contradiction with more operations than this is shrunk for at most `NAMED_STEPS_MAX` steps.
 const NAMED_MAX: usize = 24;
 const NAMED_STEPS_MAX: u64 = 20_000;
 
-/// Most steps to shrink a core where all other operations can matter to it: whatever they may have done has to be
-/// tried.
+/// The step limit for shrinking a core when every other operation is relevant, so that all their possible effects must
+/// be tried.
 const SHRINK_STEPS_AMONG_ALL: u64 = 200_000;
 
 fn shrink_steps_max(history: &History, model: &dyn AnyModel) -> u64 {
@@ -51,17 +51,17 @@ fn shrink_steps_max(history: &History, model: &dyn AnyModel) -> u64 {
 /// One operation in a report. Displays as `client 3  read "x" -> "a"  [21, 25]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OperationLine {
-    /// Which operation.
+    /// The operation's ID in the history.
     pub id: OperationId,
-    /// Who asked.
+    /// The client that invoked the operation.
     pub client: u32,
-    /// What was asked and answered, in words.
+    /// The request and the response, as text.
     pub described: String,
-    /// When it was called.
+    /// The call time.
     pub call: u64,
-    /// When it returned; `None`: never.
+    /// The return time, or `None` if the operation never returned.
     pub returned: Option<u64>,
-    /// What the times count.
+    /// The unit of the times.
     pub clock: Clock,
 }
 
@@ -89,95 +89,93 @@ impl OperationLine {
 /// Why the operations of one key have no order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The key in words; empty for a history without keys.
+    /// The key as text; empty for a history without keys.
     pub key: String,
-    /// The operation at whose return the history became impossible: cut there, with what had not returned of unknown
-    /// outcome, nothing explains it.
+    /// The operation whose return made the history impossible. If the history is cut there, with in-flight operations
+    /// treated as having unknown outcomes, no order explains it.
     pub stuck: OperationLine,
     /// Whether everything that had returned before `stuck` can be explained, so that no earlier return is impossible.
     /// `false` only when the budget was spent before the first such return was found.
     pub is_first: bool,
     /// Operations that are impossible together, in the order of their calls, `stuck` among them.
     ///
-    /// They stay impossible when every other operation of the key is *set free*: its answer no longer counts, and it
-    /// may or may not have taken effect between its call and its return (a compare-and-set then writes whatever it
-    /// found). So nothing outside the core could save it. One of the core that had not returned when `stuck` did has an
-    /// unknown outcome in this.
+    /// They stay impossible when every other operation on the key is *set free*: its response is ignored, and it may or
+    /// may not have taken effect between its call and its return (a free compare-and-set writes unconditionally).
+    /// Nothing outside the core can therefore resolve the contradiction. A core operation that had not returned when
+    /// `stuck` did is treated as having an unknown outcome.
     ///
-    /// Empty where `said_by` is given.
+    /// Empty if `said_by` is set.
     pub core: Vec<OperationLine>,
-    /// The method whose proof the verdict rests on, where no core could be shown within the budget.
+    /// The method whose proof the verdict relies on, if no core was found within the budget.
     pub said_by: Option<Method>,
-    /// Whether it was shown that setting free any single operation of the core makes the rest explainable, and that
-    /// nothing can be left out of the context. `false` only when the budget for it was spent.
+    /// Whether it was proven that freeing any single core operation makes the rest explainable, and that no context
+    /// operation can be omitted. `false` only if the budget for this ran out.
     pub is_core_minimal: bool,
-    /// Free operations that close the core, in the order of their calls: with them, and without any other operation,
-    /// the rest of the core is explainable as soon as one of it is set free. The write that a stale read returns is
-    /// one. Empty where it is not known which.
+    /// The free operations that close the core, sorted by call. With these and no others, the rest of the core is
+    /// explainable whenever one core operation is set free. An example is the write whose value a stale read returns.
+    /// Empty if unknown.
     pub context: Vec<OperationLine>,
-    /// An order that explains every operation which had returned before `stuck` did; as long as any. What had not
-    /// returned by then has an unknown outcome in it. Where `is_first` is false, an order for some earlier moment, or
-    /// none.
+    /// A longest order that explains every operation that returned before `stuck` did, treating operations still in
+    /// flight as having unknown outcomes. If `is_first` is false, this is an order for some earlier moment, or empty.
     pub legal_prefix: Vec<OperationId>,
-    /// Values that the key has after orders like `legal_prefix`: at most four, none of which `stuck` accepts. Orders in
-    /// which `stuck` took effect while it was in flight, otherwise than its answer tells, are left out.
+    /// Up to four values that the key has after orders like `legal_prefix`, none of which `stuck` accepts. Excludes
+    /// orders in which `stuck` took effect, while in flight, in a way that contradicts its response.
     pub states: Vec<String>,
-    /// How each of `states` came about.
+    /// The order that leads to each of `states`.
     pub attempts: Vec<Attempt>,
-    /// What was done to the system between the first call of the core (or of `stuck`) and the return of `stuck`, the
-    /// last of it; at most eight.
+    /// The last disturbances, at most eight, between the first call of the core (or of `stuck`) and the return of
+    /// `stuck`.
     pub disturbances: Vec<Disturbance>,
-    /// How many calls and returns the history has up to the return of `stuck`, which is the one that cannot be
-    /// explained.
+    /// The number of calls and returns up to the unexplainable return of `stuck`.
     pub event: usize,
-    /// How many calls and returns it has.
+    /// The total number of calls and returns in the history.
     pub events: usize,
     /// The reason in a sentence or two.
     pub sentence: String,
 }
 
-/// One way to explain everything before the stuck operation, which it then refuses.
+/// An order that explains everything before the stuck operation, but which that operation cannot follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
     /// The last operations of the order, at most four.
     pub last: Vec<OperationId>,
-    /// The same in words.
+    /// A description of each operation in `last`.
     pub described: Vec<String>,
-    /// How many operations the order has.
+    /// The number of operations in the order.
     pub length: usize,
-    /// The value that it leaves.
+    /// The key's value after the order.
     pub state: String,
 }
 
-/// What became of an explanation.
+/// The result of trying to explain a refusal.
 pub(super) enum Explained {
     Refusal(Box<Refusal>),
-    /// At the moment that a method named there is an order after all.
+    /// An order exists after all at the moment that the method named.
     Later,
-    /// Nothing was shown within the budget.
+    /// Nothing was proven within the budget.
     Unknown,
 }
 
-/// Whether a core of `ids` is searched for with all others free: of a long ledger it is not.
+/// Returns whether a core of `ids` is searched with all other operations free. This is false for long ledgers.
 pub(super) fn is_searched(history: &History, model: &dyn AnyModel, ids: &[OperationId]) -> bool {
     ids.len() <= LEDGER_SEARCHED_MAX || model.kind(history) != Kind::Ledger
 }
 
-/// Explains why `ids` are impossible, as a fast method says they are. All that is said is shown by the search, or
-/// replayed: the method is asked for nothing but where to look.
+/// Explains a fast method's claim that `ids` are impossible. Every statement is proven by search or replay; the method
+/// only indicates where to look.
 pub(super) fn explain(
     history: &History,
     model: &dyn AnyModel,
     ids: &[OperationId],
     known: &Impossible,
     options: &Options,
-    purse: &Purse<'_>,
-) -> Result<Explained, Misfit> {
+    shared_budget: &SharedBudget<'_>,
+) -> Result<Explained, ModelMismatch> {
     let cut = Cut::at(history, known.stuck);
     if !explains_before(history, model, ids, &known.prefix, cut) {
         return Ok(Explained::Unknown);
     }
-    let evidence = || Evidence {
+    let evidence = || CutEvidence {
         cut,
         is_first: true,
         orders: vec![known.prefix.clone()],
@@ -185,18 +183,19 @@ pub(super) fn explain(
     if !is_searched(history, model, ids) {
         let moment = portfolio::moment(history, ids, known.stuck).expect("what is stuck has returned");
         let ledger = Ledger::new(history, model, ids, Some(moment));
-        let core = ledger.and_then(|ledger| ledger_core::find(&ledger, ids, moment.1, options.core_steps_max, purse));
+        let core =
+            ledger.and_then(|ledger| ledger_core::find(&ledger, ids, moment.1, options.core_steps_max, shared_budget));
         return Ok(core.map_or(Explained::Unknown, |core| {
             Explained::Refusal(Box::new(refusal(history, model, known.stuck, core, evidence())))
         }));
     }
     let shrink_steps = if known.contradiction.len() > NAMED_MAX {
-        // It is little already, or as much as it must be: all that a list was read to hold, say.
+        // The contradiction is already small, or necessarily large, such as every item that a list read returned.
         options.core_steps_max.min(NAMED_STEPS_MAX)
     } else {
         options.core_steps_max
     };
-    let quest = Quest {
+    let core_search = CoreSearch {
         history,
         model,
         ids,
@@ -210,33 +209,32 @@ pub(super) fn explain(
         },
         steps: options.steps_max,
         shrink_steps: shrink_steps.min(shrink_steps_max(history, model)),
-        purse,
+        shared_budget,
     };
-    match quest.run()? {
-        Found::Core(core) if core.core.contains(&known.stuck) => Ok(Explained::Refusal(Box::new(refusal(
+    match core_search.run()? {
+        CoreOutcome::Core(core) if core.core.contains(&known.stuck) => Ok(Explained::Refusal(Box::new(refusal(
             history,
             model,
             known.stuck,
             core,
             evidence(),
         )))),
-        Found::Possible => Ok(Explained::Later),
-        Found::Core(_) | Found::Unknown => Ok(Explained::Unknown),
+        CoreOutcome::Possible => Ok(Explained::Later),
+        CoreOutcome::Core(_) | CoreOutcome::Unknown => Ok(Explained::Unknown),
     }
 }
 
-/// Explains why `ids` are impossible, which a search has shown; it could not get beyond the return of `due`, later
-/// answers known.
+/// Explains why `ids` are impossible, after a search that knew all responses could not get past the return of `due`.
 pub(super) fn explain_searched(
     history: &History,
     model: &dyn AnyModel,
     ids: &[OperationId],
     due: OperationId,
     options: &Options,
-    purse: &Purse<'_>,
-) -> Result<Refusal, Misfit> {
-    let (stuck, evidence) = first_impossible(history, model, ids, due, options, purse)?;
-    let quest = Quest {
+    shared_budget: &SharedBudget<'_>,
+) -> Result<Refusal, ModelMismatch> {
+    let (stuck, evidence) = first_impossible(history, model, ids, due, options, shared_budget)?;
+    let core_search = CoreSearch {
         history,
         model,
         ids,
@@ -247,26 +245,28 @@ pub(super) fn explain_searched(
         window: WINDOW_SEARCHED,
         steps: options.core_steps_max,
         shrink_steps: options.core_steps_max.min(shrink_steps_max(history, model)),
-        purse,
+        shared_budget,
     };
-    match quest.run()? {
-        Found::Core(core) => {
+    match core_search.run()? {
+        CoreOutcome::Core(core) => {
             let (stuck, core, evidence) = at_last_of_core(history, stuck, core, evidence);
             Ok(refusal(history, model, stuck, core, evidence))
         }
-        Found::Possible | Found::Unknown => unreachable!("everything together is a core, as a search has shown"),
+        CoreOutcome::Possible | CoreOutcome::Unknown => {
+            unreachable!("everything together is a core, as a search has shown")
+        }
     }
 }
 
-/// Where the first impossible return was not found out, the core may have been complete before the one that was named.
-/// It was impossible already when the last of it had returned: by then the others had done no more than they might have
-/// later.
+/// Moves the cut to the core's last return if `stuck` is not in the core, which can happen when the first impossible
+/// return was not determined. The core was already impossible then, since the other operations could do no more by that
+/// time than later.
 fn at_last_of_core(
     history: &History,
     stuck: OperationId,
     mut core: Core,
-    mut evidence: Evidence,
-) -> (OperationId, Core, Evidence) {
+    mut evidence: CutEvidence,
+) -> (OperationId, Core, CutEvidence) {
     let returned = |id: &&OperationId| evidence.cut.known(history.operation(**id), **id).returned.is_some();
     let last = core
         .core
@@ -285,9 +285,8 @@ fn at_last_of_core(
     (last, core, evidence)
 }
 
-/// The refusal of `ids` that rests on the proof of `method`, no core having been shown. It says that they are
-/// impossible at the return of `stuck` if there is a `prefix`, which may explain what had returned before; else once
-/// all of them had returned.
+/// Builds a refusal of `ids` that has no core and relies on the proof of `method`. Given a `prefix`, which may explain
+/// the earlier returns, it claims impossibility at the return of `stuck`; otherwise at the last return.
 pub(super) fn unexplained(
     history: &History,
     model: &dyn AnyModel,
@@ -303,7 +302,7 @@ pub(super) fn unexplained(
     };
     let cut = Cut::at(history, stuck);
     let prefix = prefix.filter(|prefix| explains_before(history, model, ids, prefix, cut));
-    let evidence = Evidence {
+    let evidence = CutEvidence {
         cut,
         is_first: prefix.is_some(),
         orders: prefix.map(<[OperationId]>::to_vec).into_iter().collect(),
@@ -324,15 +323,15 @@ pub(super) fn unexplained(
     Box::new(refusal)
 }
 
-/// What is known of the moment at which a history became impossible.
-struct Evidence {
+/// Facts about the moment at which a history became impossible.
+struct CutEvidence {
     cut: Cut,
     is_first: bool,
-    /// Orders of what had returned before, each leaving another state.
+    /// Orders of the operations that returned earlier, each ending in a different state.
     orders: Vec<Vec<OperationId>>,
 }
 
-/// What a search says of `ids` as they were known at one return.
+/// The result of searching `ids` as they were known at one return.
 enum Probe {
     /// The operation whose return no order gets past, and orders that lead up to it.
     Impossible(OperationId, Vec<Vec<OperationId>>),
@@ -346,18 +345,18 @@ fn probe(
     ids: &[OperationId],
     cut: Cut,
     options: &Options,
-    purse: &Purse<'_>,
-) -> Result<Probe, Misfit> {
+    shared_budget: &SharedBudget<'_>,
+) -> Result<Probe, ModelMismatch> {
     let mut called = ids.to_vec();
     called.retain(|&id| cut.was_called(history, id));
     let excerpt = Excerpt::new(history, called, cut);
     let all: Vec<OperationId> = excerpt.history.ids().collect();
     let compiled = model.compile(&excerpt.history, &all, &|_| true)?;
     let items = items(&excerpt.history, &all, &*compiled);
-    let mut budget = purse.budget(options.steps_max, options.configurations_max);
+    let mut budget = shared_budget.budget(options.steps_max, options.configurations_max);
     let most = budget.steps;
     let outcome = compiled.search(&items, &mut budget, STATES_SHOWN_MAX);
-    purse.pay(most - budget.steps);
+    shared_budget.pay(most - budget.steps);
     let id = |item: u32| excerpt.of[items[item as usize].step as usize];
     let whole = |order: Vec<u32>| -> Vec<OperationId> { order.into_iter().map(id).collect() };
     Ok(match outcome {
@@ -367,16 +366,16 @@ fn probe(
     })
 }
 
-/// The first return at which `ids` are impossible when nothing is known of later answers. That of `due` is
-/// tried first.
+/// Finds the first return at which `ids` are impossible without knowledge of later responses, trying the return of
+/// `due` first.
 fn first_impossible(
     history: &History,
     model: &dyn AnyModel,
     ids: &[OperationId],
     due: OperationId,
     options: &Options,
-    purse: &Purse<'_>,
-) -> Result<(OperationId, Evidence), Misfit> {
+    shared_budget: &SharedBudget<'_>,
+) -> Result<(OperationId, CutEvidence), ModelMismatch> {
     let mut returns: Vec<(u64, OperationId)> = ids
         .iter()
         .filter_map(|&id| history.returned(id).map(|returned| (returned, id)))
@@ -384,14 +383,14 @@ fn first_impossible(
     returns.sort_unstable();
     let place = |due| returns.partition_point(|&(returned, id)| (Some(returned), id) < (history.returned(due), due));
     let first = place(due);
-    // At the last return everything is known, and that is impossible. What had returned before the `possible`-th can be
-    // explained, once the first probe has confirmed it.
+    // At the last return all responses are known, so the history is impossible there. Everything before return
+    // `possible` can be explained, once the first probe confirms it.
     let (mut possible, mut impossible) = (first, returns.len() - 1);
     let (mut ahead, mut next) = (1, first);
     let (mut orders, mut before, mut is_first) = (None, None, true);
     loop {
         let cut = Cut::at(history, returns[next].1);
-        match probe(history, model, ids, cut, options, purse)? {
+        match probe(history, model, ids, cut, options, shared_budget)? {
             Probe::Impossible(reached, tails) => {
                 (impossible, orders) = (next, Some(tails));
                 if before.is_none() && place(reached) < possible {
@@ -411,22 +410,21 @@ fn first_impossible(
         ahead *= 2;
     }
     let stuck = returns[impossible].1;
-    // Where later answers told early, the orders of the last search end early, too.
+    // If later responses stopped the last search early, its orders end early too.
     let orders = match (before, orders) {
         (Some(before), _) => vec![before],
         (None, Some(orders)) if is_first => orders,
         (None, _) => Vec::new(),
     };
     let cut = Cut::at(history, stuck);
-    // A return is called the first only on orders that replay.
+    // Claim that this return is the first only if the orders pass replay.
     is_first &= orders
         .iter()
         .all(|order| explains_before(history, model, ids, order, cut));
-    Ok((stuck, Evidence { cut, is_first, orders }))
+    Ok((stuck, CutEvidence { cut, is_first, orders }))
 }
 
-/// Whether `order` explains everything that had returned before the operation of `cut` did: by the model, and against
-/// real time.
+/// Returns whether `order` explains every return before `cut`, according to both the model and real time.
 fn explains_before(
     history: &History,
     model: &dyn AnyModel,
@@ -455,13 +453,13 @@ fn explains_before(
 }
 
 /// The refusal of a key that is impossible at the return of `stuck`, because of `core`.
-fn refusal(history: &History, model: &dyn AnyModel, stuck: OperationId, core: Core, evidence: Evidence) -> Refusal {
+fn refusal(history: &History, model: &dyn AnyModel, stuck: OperationId, core: Core, evidence: CutEvidence) -> Refusal {
     let Core {
         core,
         context,
         is_minimal,
     } = core;
-    let Evidence { cut, is_first, orders } = evidence;
+    let CutEvidence { cut, is_first, orders } = evidence;
     let of_order = |order: &Vec<OperationId>| attempt(history, model, order, stuck, cut);
     let mut attempts: Vec<Attempt> = if is_first {
         orders.iter().filter_map(of_order).collect()
@@ -538,7 +536,7 @@ fn disturbances(history: &History, core: &[OperationId], stuck: OperationId) -> 
     last
 }
 
-/// Calls and returns up to the return of `stuck`, and in all.
+/// Returns the number of calls and returns up to the return of `stuck`, and the total.
 fn events(history: &History, stuck: OperationId) -> (usize, usize) {
     let end = history.returned(stuck).unwrap_or(u64::MAX);
     let (mut until, mut all) = (0, 0);
@@ -549,8 +547,8 @@ fn events(history: &History, stuck: OperationId) -> (usize, usize) {
     (until, all)
 }
 
-/// What `order` leaves; `None` when `stuck` could follow, as where it took effect while it was in flight otherwise than
-/// its answer tells.
+/// Describes the state after `order`. Returns `None` if `stuck` could follow, as when it took effect in flight in a way
+/// that contradicts its response.
 fn attempt(
     history: &History,
     model: &dyn AnyModel,

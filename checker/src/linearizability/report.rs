@@ -1,33 +1,33 @@
-//! What a check says: the verdict with its proof, and the figures of the search.
+//! The result of a check: the verdict, its proof, and search statistics.
 
 use std::fmt;
 
 use super::{Method, Refusal, Spent, Witness, WitnessError};
 use crate::history::{History, Import, Op, OperationId, Output, Value};
 
-/// The answer, with what proves it.
+/// Whether a history is linearizable, with the evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// There is an order; it has been replayed.
+    /// A valid order exists and was verified by replay.
     Linearizable(Witness),
-    /// There is none.
+    /// No valid order exists.
     NotLinearizable(Box<Refusal>),
-    /// The budget was spent before either was known.
+    /// The budget ran out before a decision.
     Unknown(Unfinished),
 }
 
-/// How far a search came that was given up.
+/// The progress of a search that gave up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unfinished {
-    /// The key in words; empty for a history without keys.
+    /// The key as text; empty for a history without keys.
     pub key: String,
-    /// Completed operations of the key that can be explained, by return.
+    /// The number of the key's completed operations, in return order, that can be explained.
     pub explained: usize,
-    /// Completed operations of the key.
+    /// The total number of the key's completed operations.
     pub completed: usize,
-    /// The budget of steps, over all keys: [`Options::steps_max`](super::Options::steps_max).
+    /// The step limit across all keys: [`Options::steps_max`](super::Options::steps_max).
     pub steps_max: u64,
-    /// What ran out.
+    /// The resource that ran out.
     pub spent: Spent,
 }
 
@@ -59,15 +59,15 @@ impl fmt::Display for Unfinished {
         }
         write!(
             f,
-            ": the first {} of {} completed operations can be explained, the rest is open",
+            ": the first {} of {} completed operations can be explained, and the rest are undecided",
             self.explained, self.completed
         )?;
         f.write_str("; a larger budget, fewer operations of unknown outcome or more keys would help")
     }
 }
 
-/// Whether anything in `history` was answered: what was refused was, too, but a transaction that was aborted says
-/// nothing.
+/// Returns whether any operation in `history` got a response. A rejection counts, but an aborted transaction does not,
+/// since it carries no information.
 pub fn has_answers(history: &History) -> bool {
     let is_answer = |op, output| !matches!((op, output), (_, None) | (Op::Txn { .. }, Some(Output::Done(false))));
     history
@@ -75,38 +75,38 @@ pub fn has_answers(history: &History) -> bool {
         .any(|operation| is_answer(operation.op, operation.output))
 }
 
-/// What [`check`](super::check) found.
+/// The result of [`check`](super::check).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// The model.
+    /// The name of the model.
     pub model: &'static str,
     /// Operations in the history.
     pub operations: usize,
     /// Operations without an outcome.
     pub unknown_outcomes: usize,
-    /// Operations that did what they were asked, or answered a question.
+    /// Operations that took effect as requested or returned a value.
     pub succeeded: usize,
     /// Whether [anything was answered](has_answers).
     pub has_answers: bool,
-    /// Keys, each checked alone.
+    /// The number of keys, each of which is checked separately.
     pub keys: usize,
-    /// What was left out of the history when it was read.
+    /// A summary of what was omitted when the history was imported.
     pub import: Import,
-    /// Steps of the search: operations tried in a configuration. The cost of the check where no fast method decided,
-    /// the same on every machine.
+    /// The number of search steps, each of which tries one operation in one configuration. This is a
+    /// machine-independent measure of cost when no fast method decides.
     pub steps: u64,
-    /// How many keys each method decided; those that none did are left out.
+    /// The number of keys that each method decided. Methods that decided none are omitted.
     pub methods: Vec<(Method, usize)>,
-    /// Whether the order that the caller knew explains the history; `None` when there was none. If it does not, that
-    /// alone refutes nothing: the verdict is that of the other methods.
+    /// Whether the caller's order explains the history, or `None` if none was given. A wrong order refutes nothing; the
+    /// other methods then decide the verdict.
     pub order: Option<Result<(), WitnessError>>,
-    /// The answer.
+    /// Whether the history is linearizable.
     pub verdict: Verdict,
 }
 
 impl Report {
-    /// Why the verdict *linearizable* is about nothing: no operation was answered, or none was left.
-    pub fn is_about_nothing(&self) -> Option<&'static str> {
+    /// Returns the reason if a *linearizable* verdict is vacuous: no operation got a response, or none was left.
+    pub fn vacuous_reason(&self) -> Option<&'static str> {
         if self.has_answers || !self.is_linearizable() {
             None
         } else if self.operations == 0 {
@@ -116,12 +116,12 @@ impl Report {
         }
     }
 
-    /// Whether the history is linearizable beyond doubt.
+    /// Returns whether the history was proven linearizable.
     pub fn is_linearizable(&self) -> bool {
         matches!(self.verdict, Verdict::Linearizable(_))
     }
 
-    /// The refusal, when the history is not linearizable.
+    /// Returns the refusal if the history is not linearizable.
     pub fn refusal(&self) -> Option<&Refusal> {
         match &self.verdict {
             Verdict::NotLinearizable(refusal) => Some(refusal),

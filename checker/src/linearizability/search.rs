@@ -1,25 +1,26 @@
 //! The search of Wing and Gong (1993) with Lowe's memoisation (2017), on configurations relative to the frontier.
 //!
-//! Works through the returns in order. An operation is placed *just in time*: when an operation must return that has
-//! not taken effect, some sequence of operations in flight that ends with it is placed first; nothing is placed
-//! otherwise. (Any linearization can be put into that form: what need not have happened by a return can happen after
-//! it.) A configuration is the next return, the state, and one bit for each operation in flight: memory does not grow
-//! with the square of the history.
+//! The search processes returns in order and places operations *just in time*: when an operation that has not taken
+//! effect must return, a sequence of in-flight operations ending with it is placed; nothing is placed otherwise. (Any
+//! linearization can be put into this form, since an effect that is not needed by a return can happen after it.) A
+//! configuration consists of the next return, the state, and one bit per in-flight operation, so memory is not
+//! quadratic in the length of the history.
 //!
-//! What keeps the search small, each exact:
+//! These exact reductions keep the search small:
 //!
 //! 1. A read-only operation in flight whose output fits the state is placed at once, without a branch.
-//! 2. Of equal operations in flight only the one that returns first is tried; of those without an outcome, the
-//!    earliest.
-//! 3. Operations without an outcome are tried last, and one whose effect the next operation would wipe out unseen is
-//!    not placed: the same configuration is reached without it.
-//! 4. A configuration is given up when one with the same state has failed that had used up fewer of those.
+//! 2. Among equal in-flight operations, only the first to return is tried; among equal operations of unknown outcome,
+//!    only the earliest.
+//! 3. Operations of unknown outcome are tried last. One whose effect the next operation would overwrite unobserved is
+//!    not placed, since the same configuration is reached without it.
+//! 4. A configuration is pruned if one with the same state has already failed while using a subset of its operations of
+//!    unknown outcome.
 //!
-//! What is not found soon is left to a [sweep](super::state_sweep), if the model has few states; the search goes on
-//! where that does not tell.
+//! If the search does not finish quickly and the model has few states, a [sweep](super::state_sweep) takes over. If
+//! that is inconclusive, the search runs again.
 //!
-//! Owns the search alone: no history, no clock, no model. Its budget counts steps: operations tried in a
-//! configuration.
+//! This module knows nothing of histories, clocks or models. Its budget counts steps, each of which tries one operation
+//! in one configuration.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
@@ -31,14 +32,14 @@ use super::state_sweep::sweep;
 use super::timeline::{Item, Timeline};
 use crate::models::Specification;
 
-/// What a search found.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// The items in an order that explains them all.
     Order(Vec<u32>),
-    /// No order explains the return of `due`, the `returns`-th in order. All returns before that of `earliest` can be
-    /// explained. The two are the same where there are `tails`; a sweep that writes down no order may get further than
-    /// any order does.
+    /// No order explains the return of `due`, which is return number `returns`. All returns before that of `earliest`
+    /// can be explained. The two are equal if there are `tails`; a sweep that records no order may get further than any
+    /// real order does.
     Impossible {
         due: u32,
         earliest: u32,
@@ -49,9 +50,10 @@ pub(super) enum Outcome {
     Exhausted { returns: u32 },
 }
 
-/// Looks for an order with `budget`, drawn to what reads in flight have shown: what brings the state nearest to that is
-/// tried first, and of what has no outcome nothing else. `None`: there may be one all the same.
-pub(super) fn search_drawn<S: Specification>(
+/// Searches heuristically within `budget`, directed at the results of in-flight reads. Operations that bring the state
+/// closest to one are tried first, and those of unknown outcome only if they bring it closer. `None` does not mean that
+/// no order exists.
+pub(super) fn search_directed<S: Specification>(
     specification: &S,
     steps: &[S::Step],
     items: &[Item],
@@ -64,12 +66,12 @@ pub(super) fn search_drawn<S: Specification>(
     let first = &steps[items[timeline.due() as usize].step as usize];
     specification.distance(&specification.initial(), first)?;
     let mut search = Search::<S, Box<[u64]>>::new(specification, steps, items, timeline);
-    search.is_drawn = true;
+    search.is_directed = true;
     (search.explore(budget) == Some(true)).then_some(search.trail)
 }
 
-/// Runs a search. `budget` is the steps left, and counts down. `tails_max` orders are kept of those that lead up to
-/// the return that cannot be explained, each into another state.
+/// Runs a search, deducting its steps from `budget`. Keeps up to `tails_max` orders that lead up to the unexplainable
+/// return, each ending in a different state.
 pub(super) fn search<S: Specification>(
     specification: &S,
     steps: &[S::Step],
@@ -92,7 +94,7 @@ pub(super) fn search<S: Specification>(
         if budget.spent.is_some() || !matches!(outcome, Outcome::Exhausted { .. }) {
             return outcome;
         }
-        // It takes long. Where there are few states, another way is short.
+        // The search is slow. With few states, a sweep is faster.
         let (mut automaton, taken) = Automaton::new(specification, steps, items);
         let swept = budget.part(budget.steps / 4 * 3, |budget| {
             sweep(&mut automaton, &taken, items, budget, tails_max)
@@ -107,7 +109,7 @@ pub(super) fn search<S: Specification>(
     run(budget)
 }
 
-/// Steps after which a search has not been quick.
+/// The step limit of the initial quick search.
 const QUICK_STEPS: u64 = 1 << 12;
 const QUICK_STEPS_PER_ITEM: u64 = 32;
 
@@ -137,8 +139,8 @@ pub(super) fn run<S: Specification, B: Bits>(
         orders: Vec::new(),
     };
     if tails_max > 0 {
-        // The same way once more, now that it is known where it ends: keeping the orders on the first way would copy
-        // one at each return.
+        // Repeat the search now that its end is known. Keeping the orders during the first pass would have copied one
+        // at every return.
         search.restart();
         search.tails = Some(tails);
         let mut same = Budget::of_steps(u64::MAX);
@@ -157,18 +159,18 @@ pub(super) fn run<S: Specification, B: Bits>(
     }
 }
 
-/// What can be tried in a configuration.
+/// The next move to try in a configuration.
 enum Candidate<S> {
-    /// Nothing any more.
+    /// No moves are left.
     None,
-    /// To let the due item return without effect.
+    /// Let the due item return without effect.
     Skip,
-    /// To place an item, which leads to the state.
+    /// Place this item, which leads to this state.
     Place(u32, S),
 }
 
 /// A configuration in which the due item has not taken effect, and how far its alternatives have been tried.
-struct Frame<S, B> {
+struct SearchFrame<S, B> {
     position: u32,
     /// Next candidate: nothing at all ([`SKIP`]), then the pending items, then the optional ones.
     cursor: u32,
@@ -177,10 +179,10 @@ struct Frame<S, B> {
     state: S,
     done: B,
     used: B,
-    /// Where the search is drawn: what can be placed, the best last, and whether items without an outcome are among it.
-    drawn: Vec<u32>,
+    /// For the directed search: the placeable items, best last, and whether they include items of unknown outcome.
+    ranked: Vec<u32>,
     has_optional: bool,
-    /// When an item was placed last that need not have been, and nothing has seen its effect: the state before it.
+    /// The state before the last placed item, if that item was optional and its effect is still unobserved.
     before_optional: Option<S>,
 }
 
@@ -192,10 +194,10 @@ struct Tails<S> {
     orders: Vec<Vec<u32>>,
 }
 
-/// Failed configurations: return, completed items placed, state; and a list of the sets of optional items used up.
+/// Maps each failed (return, placed completed items, state) to a list of the sets of optional items used.
 type Failed<S, B> = HashMap<(u32, B, S), u32, FxBuildHasher>;
 
-/// The candidate that lets the due item return without effect, where it may.
+/// The candidate that lets the due item return without effect, if that is allowed.
 const SKIP: u32 = 0;
 
 /// End of a list in [`Search::failed_used`].
@@ -208,13 +210,13 @@ struct Search<'a, S: Specification, B> {
     timeline: Timeline,
     /// For each optional item, by slot: the slot of the equal one that must be used before it.
     optional_before: Vec<u32>,
-    frames: Vec<Frame<S::State, B>>,
+    frames: Vec<SearchFrame<S::State, B>>,
     trail: Vec<u32>,
     failed: Failed<S::State, B>,
     failed_used: Vec<(B, u32)>,
     furthest: u32,
-    is_drawn: bool,
-    /// Work that no candidate has paid for: configurations that were compared.
+    is_directed: bool,
+    /// Configuration comparisons that have not yet been charged to the budget.
     unpaid: u64,
     tails: Option<Tails<S::State>>,
 }
@@ -233,7 +235,7 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
             failed: HashMap::default(),
             failed_used: Vec::new(),
             furthest: 0,
-            is_drawn: false,
+            is_directed: false,
             unpaid: 0,
             tails: None,
         }
@@ -255,7 +257,7 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
             .step(state, &self.steps[self.items[item as usize].step as usize])
     }
 
-    /// `Some(true)`: the trail explains everything. `None`: the budget is spent.
+    /// Returns `Some(true)` if the trail explains everything, and `None` if the budget runs out.
     fn explore(&mut self, budget: &mut Budget<'_>) -> Option<bool> {
         let (completed, optional) = self.timeline.widths();
         if self.timeline.len() == 0
@@ -339,28 +341,28 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         } else {
             SKIP
         };
-        self.frames.push(Frame {
+        self.frames.push(SearchFrame {
             position,
             cursor,
             trail,
             state,
             done,
             used,
-            drawn: Vec::new(),
+            ranked: Vec::new(),
             has_optional: false,
             before_optional,
         });
-        if self.is_drawn {
+        if self.is_directed {
             let mut frame = self.frames.pop().expect("pushed above");
-            // To hold every item against every read in flight is most of the work.
+            // Checking every item against every in-flight read is most of the work.
             self.unpaid += 8 * self.nearing(self.timeline.pending().len());
-            frame.drawn = self.near(&frame, false);
+            frame.ranked = self.near(&frame, false);
             self.frames.push(frame);
         }
         false
     }
 
-    /// Places every read-only item in flight that fits `state`; whether there was one.
+    /// Places every in-flight read-only item that fits `state`. Returns whether there were any.
     fn absorb(&mut self, state: &S::State, done: &mut B) -> bool {
         let mut any = false;
         for index in 0..self.timeline.pending().len() {
@@ -376,7 +378,7 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         any
     }
 
-    /// What the last frame tries next. `None`: the budget is spent.
+    /// Returns the last frame's next move, or `None` if the budget runs out.
     fn next_candidate(&mut self, budget: &mut Budget<'_>) -> Option<Candidate<S::State>> {
         let mut frame = self.frames.pop().expect("called with a frame");
         let candidate = self.candidate(&mut frame, budget);
@@ -384,13 +386,13 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         candidate
     }
 
-    fn candidate(&self, frame: &mut Frame<S::State, B>, budget: &mut Budget<'_>) -> Option<Candidate<S::State>> {
+    fn candidate(&self, frame: &mut SearchFrame<S::State, B>, budget: &mut Budget<'_>) -> Option<Candidate<S::State>> {
         if frame.cursor == SKIP {
             frame.cursor += 1;
             return Some(Candidate::Skip);
         }
-        if self.is_drawn {
-            return self.drawn_candidate(frame, budget);
+        if self.is_directed {
+            return self.directed_candidate(frame, budget);
         }
         let pending = self.timeline.pending();
         let optional = self.timeline.optional();
@@ -420,10 +422,14 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         }
     }
 
-    fn drawn_candidate(&self, frame: &mut Frame<S::State, B>, budget: &mut Budget<'_>) -> Option<Candidate<S::State>> {
+    fn directed_candidate(
+        &self,
+        frame: &mut SearchFrame<S::State, B>,
+        budget: &mut Budget<'_>,
+    ) -> Option<Candidate<S::State>> {
         loop {
             budget.step(1)?;
-            if let Some(item) = frame.drawn.pop() {
+            if let Some(item) = frame.ranked.pop() {
                 if let Some(state) = self.step(&frame.state, item) {
                     return Some(Candidate::Place(item, state));
                 }
@@ -432,19 +438,19 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
             } else {
                 frame.has_optional = true;
                 budget.step(self.nearing(self.timeline.optional().len()))?;
-                frame.drawn = self.near(frame, true);
+                frame.ranked = self.near(frame, true);
             }
         }
     }
 
-    /// Steps that it costs to see which of so many items lead near.
+    /// Returns the cost, in steps, of ranking `items` items by distance.
     fn nearing(&self, items: usize) -> u64 {
         items as u64 * (1 + self.timeline.pending().len() as u64 / 2)
     }
 
-    /// What can be placed in `frame`, the best last: what brings the state nearest to something that a read in flight
-    /// has shown. Of items without an outcome only such as bring it nearer at all.
-    fn near(&self, frame: &Frame<S::State, B>, is_optional: bool) -> Vec<u32> {
+    /// Returns the items that can be placed in `frame`, ranked by how close they bring the state to the result of an
+    /// in-flight read, best last. Items of unknown outcome are included only if they reduce the distance.
+    fn near(&self, frame: &SearchFrame<S::State, B>, is_optional: bool) -> Vec<u32> {
         let (pending, optional) = (self.timeline.pending(), self.timeline.optional());
         let due = self.timeline.due();
         let step = |item: u32| &self.steps[self.items[item as usize].step as usize];
@@ -486,8 +492,7 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
         near.into_iter().map(|(.., item)| item).collect()
     }
 
-    /// Whether one of `earlier`, not placed, can take the place of `item`: it is equal, and must take effect if `item`
-    /// must.
+    /// Returns whether an unplaced item of `earlier` can replace `item`: it must be equal, and required if `item` is.
     fn has_equal(&self, earlier: &[u32], item: u32, done: &B) -> bool {
         let replaces = |&other: &u32| {
             let (other_item, item) = (&self.items[other as usize], &self.items[item as usize]);

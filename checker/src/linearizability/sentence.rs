@@ -1,9 +1,10 @@
-//! The reason of a refusal in one English sentence, from the kind of the core.
+//! States the reason for a refusal in one English sentence, based on the shape of the core.
 //!
-//! Owns the kinds: a value read after it was overwritten, a value that nobody wrote, a miss that should have been a
-//! hit, an element taken twice, out of turn or not at all, a list that lacks an item. Each is *proved* from the history
-//! before it is said (no other operation of the key could save it), so a sentence is never a guess; what fits none gets
-//! the plain one. `taken` has those of queues, stacks and priority queues, `listed` those of lists.
+//! The recognized patterns are a value read after it was overwritten; a value that was never written; a compare-and-set
+//! that should have succeeded; an element removed twice, out of turn or not at all; and a list that lacks an item. Each
+//! is *proven* from the history before it is stated (no other operation on the key could explain it), so a sentence is
+//! never a guess. Anything else gets a generic sentence. `taken` covers queues, stacks and priority queues, and
+//! `listed` covers lists.
 
 mod listed;
 mod taken;
@@ -15,10 +16,10 @@ use crate::models::{self, Access, Kind, accesses};
 
 use taken::taken;
 
-/// Most operations of unknown outcome that are spoken of.
+/// The maximum number of operations of unknown outcome that a sentence mentions.
 const UNKNOWN_SPOKEN_MAX: usize = 3;
 
-/// A refusal, as far as its sentence needs it.
+/// The parts of a refusal that are needed to word its sentence.
 pub(super) struct Case<'a> {
     pub(super) history: &'a History,
     pub(super) stuck: OperationId,
@@ -28,17 +29,17 @@ pub(super) struct Case<'a> {
     pub(super) context: &'a [OperationId],
     /// Values that the key has after the nearest orders.
     pub(super) states: &'a [String],
-    /// What the model says of the stuck operation's answer.
+    /// The model's remark on the stuck operation's response.
     pub(super) remark: Option<String>,
     pub(super) start: Start,
 }
 
-/// What there was before the first operation.
+/// The state before the first operation.
 pub(super) struct Start {
-    held: Vec<Brought>,
-    /// Whether there was nothing, and `--initial` could say otherwise.
+    held: Vec<StoredValue>,
+    /// Whether the initial state is empty and `--initial` could override it.
     may_differ: bool,
-    /// Whether it is a register: then a list that was read is its value, and no collection.
+    /// Whether the object is a register, in which case a list is a plain value and not a collection.
     is_register: bool,
 }
 
@@ -69,7 +70,7 @@ impl Start {
 }
 
 impl Case<'_> {
-    /// The sentence.
+    /// Returns the first sentence whose pattern matches, or the generic one.
     pub(super) fn sentence(&self) -> String {
         let kinds = [
             Case::aborted_read,
@@ -84,12 +85,12 @@ impl Case<'_> {
         sentence + &self.unknown_outcomes()
     }
 
-    /// As it was known when the stuck operation returned.
+    /// Returns the operation as it was known when the stuck operation returned.
     fn operation(&self, id: OperationId) -> Operation {
         self.cut.known(self.history.operation(id), id)
     }
 
-    /// When it returned, be it after the stuck one.
+    /// Returns the operation's return time, even if it is after the cut.
     fn returned(&self, id: OperationId) -> u64 {
         self.history.returned(id).unwrap_or(u64::MAX)
     }
@@ -110,7 +111,7 @@ impl Case<'_> {
         format!("`{}` by client {client} {interval}", self.history.describe(id))
     }
 
-    /// When the stuck operation returned, in words.
+    /// Formats the return time of the stuck operation.
     fn end(&self) -> String {
         self.history.clock().time(self.returned(self.stuck))
     }
@@ -134,7 +135,7 @@ impl Case<'_> {
         Some(format!("{} cannot be right: {remark}.", self.said(self.stuck)))
     }
 
-    /// A value was found that only an operation brought which had failed: an aborted read (Adya 1999, G1a).
+    /// Detects an aborted read (Adya 1999, G1a): only a failed operation wrote the observed value.
     fn aborted_read(&self) -> Option<String> {
         let stuck = self.operation(self.stuck);
         let key = stuck.op.key();
@@ -143,15 +144,15 @@ impl Case<'_> {
         let is_failed = |&id: &OperationId| refused(&self.operation(id));
         let seen = self.seen(&stuck);
         let brings_more = |&id: &OperationId| {
-            let brought = brought(self.history, &self.operation(id));
-            brought.iter().any(|one| seen.contains(one))
+            let stored = stored(self.history, &self.operation(id));
+            stored.iter().any(|one| seen.contains(one))
         };
-        // The core says nothing else than that.
+        // The core must show nothing besides the aborted read.
         let others = self.core.iter().filter(|id| **id != self.stuck);
         if !self.context.iter().all(brings_more) || !others.copied().all(|id| is_failed(&id)) {
             return None;
         }
-        // What was dropped when the file was read, and what is in the history as refused.
+        // Failed operations were either dropped on import or recorded as rejected.
         let dropped = self.history.import().failed.iter().copied();
         let dropped = dropped.filter(|failed| failed.op.key() == key && failed.call <= end);
         let in_history = self.by_then().map(|id| self.operation(id)).filter(refused);
@@ -159,21 +160,21 @@ impl Case<'_> {
         if failed.is_empty() {
             return None;
         }
-        let brought: Vec<Brought> = self
+        let stored: Vec<StoredValue> = self
             .by_then()
             .filter(|id| *id != self.stuck && !is_failed(id))
-            .flat_map(|id| brought(self.history, &self.operation(id)))
+            .flat_map(|id| stored(self.history, &self.operation(id)))
             .chain(self.start.held.iter().copied())
             .collect();
         seen.into_iter().find_map(|seen| {
-            if is_empty(seen.1) || brought.contains(&seen) {
+            if is_empty(seen.1) || stored.contains(&seen) {
                 return None;
             }
-            // What is added to a counter is no value that it has.
+            // A counter's increment is not one of its values.
             let is_sum = matches!(stuck.output, Some(Output::Value(Atom::Integer(_))));
             let by = failed.iter().find(|failed| {
                 let adds = matches!(failed.op, Op::Add { .. });
-                !(adds && is_sum) && brought_if_done(self.history, failed).contains(&seen)
+                !(adds && is_sum) && stored_if_done(self.history, failed).contains(&seen)
             })?;
             let value = self.history.value(seen.1);
             let did = match by.op {
@@ -193,7 +194,7 @@ impl Case<'_> {
                 _ => format!("wrote {value}"),
             };
             Some(format!(
-                "{} has {value} from an operation that failed: client {} {did} and was told that it failed {}; nobody else had brought \
+                "{} has {value} from an operation that failed: client {} {did} and was told that it failed {}; nobody else had supplied \
                  {value} by {} (an aborted read).",
                 self.said(self.stuck),
                 by.client,
@@ -203,7 +204,7 @@ impl Case<'_> {
         })
     }
 
-    /// A value was found that had been overwritten, or that nobody wrote.
+    /// Detects an observed value that had been overwritten or was never written.
     fn stale_read(&self) -> Option<String> {
         let found = self.found(&self.operation(self.stuck))?;
         let of_register: Vec<bool> = OPERATIONS
@@ -222,7 +223,7 @@ impl Case<'_> {
         if writers.is_empty() && self.core.len() == 1 && self.context.is_empty() {
             let end = self.end();
             let unless = match as_json(value) {
-                Some(initial) if self.may_begin_with(found) => unless_begun(&initial),
+                Some(initial) if self.may_begin_with(found) => suggest_initial(&initial),
                 _ => String::new(),
             };
             return Some(format!(
@@ -250,7 +251,7 @@ impl Case<'_> {
         )
     }
 
-    /// Whether a value that `between` had replaced came back only by a write that failed.
+    /// Says whether `value`, after `between` replaced it, was rewritten by a failed write or not at all.
     fn again(&self, value: Atom, between: OperationId) -> String {
         let (key, since) = (self.operation(self.stuck).op.key(), self.operation(between).call);
         let failed = self.history.import().failed.iter().find(|failed| {
@@ -263,7 +264,7 @@ impl Case<'_> {
         let shown = self.history.value(value);
         match failed {
             Some(failed) => format!(
-                "{shown} was written again only by what failed, as by client {} {} (an aborted read)",
+                "{shown} was written again only by failed writes, such as that of client {} {} (an aborted read)",
                 failed.client,
                 self.history.clock().interval(failed.call, failed.returned)
             ),
@@ -271,7 +272,7 @@ impl Case<'_> {
         }
     }
 
-    /// Whether a register may have held `value` at the start, as far as the others tell.
+    /// Returns whether the other operations allow `value` as the register's initial value.
     fn may_begin_with(&self, value: Atom) -> bool {
         let speaks_against = |id: OperationId| {
             let operation = self.operation(id);
@@ -285,29 +286,28 @@ impl Case<'_> {
         self.start.may_differ && !self.by_then().any(speaks_against)
     }
 
-    /// What the registers that the stuck transaction has read must have held at the start, if that alone would explain
-    /// it.
-    fn registers_begun(&self) -> Option<String> {
+    /// Returns initial values for the registers that the stuck transaction read, if those alone would explain it.
+    fn implied_initial_state(&self) -> Option<String> {
         let stuck = self.operation(self.stuck);
-        let has_written = !brought_if_done(self.history, &stuck).is_empty();
+        let has_written = !stored_if_done(self.history, &stuck).is_empty();
         if !self.start.may_differ || self.core.len() != 1 || has_written {
             return None;
         }
         let others = || self.by_then().filter(|&id| id != self.stuck);
         let read = self.seen(&stuck);
-        let mut begun: Vec<Brought> = Vec::new();
+        let mut begun: Vec<StoredValue> = Vec::new();
         for &seen in &read {
             let (register, value) = seen;
             if is_empty(value) || begun.contains(&seen) {
                 continue;
             }
-            let is_of = |other: &Brought| other.0 == register;
-            let is_another = |other: &Brought| is_of(other) && *other != seen;
+            let is_of = |other: &StoredValue| other.0 == register;
+            let is_another = |other: &StoredValue| is_of(other) && *other != seen;
             let speaks_against = |id: OperationId| {
                 let operation = self.operation(id);
-                let brought = brought(self.history, &operation);
-                brought.contains(&seen)
-                    || self.precedes(id, self.stuck) && brought.iter().any(is_of)
+                let stored = stored(self.history, &operation);
+                stored.contains(&seen)
+                    || self.precedes(id, self.stuck) && stored.iter().any(is_of)
                     || self.seen(&operation).iter().any(is_another)
             };
             if read.iter().any(is_another) || others().any(speaks_against) {
@@ -315,7 +315,7 @@ impl Case<'_> {
             }
             begun.push(seen);
         }
-        let pair = |&(register, value): &Brought| {
+        let pair = |&(register, value): &StoredValue| {
             let register = as_json(self.history.value(register?))?;
             Some(format!("[{register},{}]", as_json(self.history.value(value))?))
         };
@@ -323,7 +323,7 @@ impl Case<'_> {
         (!pairs.is_empty()).then(|| format!("[{}]", pairs.join(",")))
     }
 
-    /// A compare-and-set was refused while the value was what it asked for.
+    /// Detects a compare-and-set that failed although the register held the expected value.
     fn false_miss(&self) -> Option<String> {
         let operation = self.operation(self.stuck);
         let (Op::Cas { from, .. }, Some(Output::Done(false))) = (operation.op, operation.output) else {
@@ -350,7 +350,7 @@ impl Case<'_> {
         ))
     }
 
-    /// A text was read without what had been appended to it.
+    /// Detects a read of a string that lacks an earlier append.
     fn lost_append(&self) -> Option<String> {
         let Some(Output::Value(Atom::Text(text))) = self.operation(self.stuck).output else {
             return None;
@@ -377,19 +377,19 @@ impl Case<'_> {
         ))
     }
 
-    /// The value that the register must have held at `operation`; none of another object.
+    /// Returns the value that the register must have held at `operation`, or `None` for other kinds of object.
     fn found(&self, operation: &Operation) -> Option<Atom> {
         found(operation).filter(|value| self.start.is_register || !matches!(value, Atom::List(_)))
     }
 
-    /// As [`found`](Self::found), of an operation that leaves the value as it is.
+    /// Like [`found`](Self::found), but only for operations that leave the value unchanged.
     fn found_by_now(&self, operation: &Operation) -> Option<Atom> {
         self.found(operation)
             .filter(|_| matches!(operation.op, Op::Read { .. }))
     }
 
-    /// What the answer of an operation shows to be there.
-    fn seen(&self, operation: &Operation) -> Vec<Brought> {
+    /// Returns the values that the response of `operation` shows to be present.
+    fn seen(&self, operation: &Operation) -> Vec<StoredValue> {
         let history = self.history;
         if let Some(value) = self.found(operation).or_else(|| taken(operation)) {
             return vec![(None, value)];
@@ -424,13 +424,16 @@ impl Case<'_> {
     fn plain(&self) -> String {
         let held = match self.states {
             [] => String::new(),
-            [only] => format!("; the nearest leave the key holding {only}"),
-            [first @ .., last] => format!("; the nearest leave the key holding {} or {last}", first.join(", ")),
+            [only] => format!("; the nearest orders leave the key holding {only}"),
+            [first @ .., last] => format!(
+                "; the nearest orders leave the key holding {} or {last}",
+                first.join(", ")
+            ),
         };
         let rest = if self.core.len() == 1 {
             let unless = self
-                .registers_begun()
-                .map_or_else(String::new, |initial| unless_begun(&initial));
+                .implied_initial_state()
+                .map_or_else(String::new, |initial| suggest_initial(&initial));
             format!("Nothing could have made it true, whichever of the other operations happened{unless}.")
         } else {
             let count = self.core.len();
@@ -443,14 +446,14 @@ impl Case<'_> {
         )
     }
 
-    /// Operations of unknown outcome that one might suspect.
+    /// Mentions the operations of unknown outcome that a reader might suspect.
     fn unknown_outcomes(&self) -> String {
         let end = self.returned(self.stuck);
         let seen = self.seen(&self.operation(self.stuck));
         let is_open = |id: &OperationId| {
             let operation = self.operation(*id);
-            // The answer may be right once this takes effect; the trouble is that it cannot have.
-            let explains = brought_if_done(self.history, &operation)
+            // The response might be correct if this operation took effect; the problem is that it cannot have.
+            let explains = stored_if_done(self.history, &operation)
                 .iter()
                 .any(|one| seen.contains(one));
             !explains
@@ -481,7 +484,7 @@ impl Case<'_> {
     }
 }
 
-/// Whether two values may be the same in some model: null is the empty text to a map of texts.
+/// Returns whether two values may be equal in some model. A string map treats null as the empty string.
 fn same(one: Atom, other: Atom) -> bool {
     one == other || is_empty(one) && is_empty(other)
 }
@@ -490,20 +493,20 @@ fn is_empty(value: Atom) -> bool {
     matches!(value, Atom::Null | Atom::Text(TextId::EMPTY))
 }
 
-/// A value that came to be somewhere: in a register of a transaction, or in the object itself.
-type Brought = (Option<Atom>, Atom);
+/// A value with its location: a transaction's register, or `None` for the object itself.
+type StoredValue = (Option<Atom>, Atom);
 
-/// What an operation that was not refused may have brought.
-fn brought(history: &History, operation: &Operation) -> Vec<Brought> {
+/// Returns the values that `operation` may have stored; none if it was rejected.
+fn stored(history: &History, operation: &Operation) -> Vec<StoredValue> {
     if operation.output == Some(Output::Done(false)) {
         Vec::new()
     } else {
-        brought_if_done(history, operation)
+        stored_if_done(history, operation)
     }
 }
 
-/// What an operation would bring if it were done.
-fn brought_if_done(history: &History, operation: &Operation) -> Vec<Brought> {
+/// Returns the values that `operation` would store if it succeeded.
+fn stored_if_done(history: &History, operation: &Operation) -> Vec<StoredValue> {
     match operation.op {
         Op::Write { value, .. }
         | Op::Cas { to: value, .. }
@@ -514,19 +517,19 @@ fn brought_if_done(history: &History, operation: &Operation) -> Vec<Brought> {
         | Op::Insert { value, .. } => vec![(None, value)],
         Op::Txn { value, .. } => {
             let accesses = accesses(history, value).unwrap_or_default().into_iter();
-            let brought = accesses.map(|access| match access {
+            let stored = accesses.map(|access| match access {
                 Access::Read(_) => Vec::new(),
                 Access::Write(register, value) => with_items(history, register, value),
                 Access::Append(register, item) => vec![(Some(register), item)],
             });
-            brought.flatten().collect()
+            stored.flatten().collect()
         }
         _ => Vec::new(),
     }
 }
 
-/// What `register` holds with `value`: that, and of a list each item.
-fn with_items(history: &History, register: Atom, value: Atom) -> Vec<Brought> {
+/// Pairs `register` with `value` and, if that is a list, with each of its items.
+fn with_items(history: &History, register: Atom, value: Atom) -> Vec<StoredValue> {
     let items = match value {
         Atom::List(list) => history.list(list),
         _ => &[],
@@ -535,7 +538,7 @@ fn with_items(history: &History, register: Atom, value: Atom) -> Vec<Brought> {
     all.map(|&value| (Some(register), value)).collect()
 }
 
-/// `value` as JSON, where that is short and plain.
+/// Returns `value` as JSON if it is short and simple.
 fn as_json(value: Value<'_>) -> Option<String> {
     let is_plain = |text: &str| text.len() <= 32 && text.chars().all(|letter| letter.is_ascii_alphanumeric());
     match value {
@@ -545,10 +548,10 @@ fn as_json(value: Value<'_>) -> Option<String> {
     }
 }
 
-/// `initial` is JSON, and stands as a shell takes it.
-fn unless_begun(initial: &str) -> String {
+/// Suggests `--initial` with the JSON `initial`, quoted for a shell.
+fn suggest_initial(initial: &str) -> String {
     let quote = if initial.starts_with(['"', '[']) { "'" } else { "" };
-    format!(", unless it began so: --initial {quote}{initial}{quote}")
+    format!(", unless that was the initial state: --initial {quote}{initial}{quote}")
 }
 
 /// The value that an object must have held, if it is a register.

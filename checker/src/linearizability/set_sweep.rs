@@ -1,17 +1,19 @@
-//! A set whose reads show the whole: a sweep over the calls and returns that keeps every configuration worth keeping.
+//! Decides sets that are read as a whole, with a sweep over calls and returns that keeps every non-dominated
+//! configuration.
 //!
-//! As in [`settling`](super::settling), whose rules apply to each element: a configuration is what is in the set, what
-//! each operation in flight still *owes*, and which are still *usable*. Two things are new.
+//! The rules of [`settling`](super::settling) apply to each element. A configuration consists of the set's contents,
+//! the effects that in-flight operations still *owe*, and the operations that are still *usable*. There are three
+//! additions.
 //!
-//! 1. The configurations agree on nearly all elements, so each keeps only where it differs from a common *base*.
-//! 2. An operation on one element concerns others only through a read of the whole. So before a return nothing is
-//!    placed but what turns its own element, or all that leads to what some read in flight has shown; everything else
-//!    can wait.
+//! 1. Configurations agree on nearly all elements, so each stores only its difference from a common *base*.
+//! 2. An operation on one element interacts with other elements only through a full read. At a return, the sweep
+//!    therefore places only operations that toggle the returning operation's element or that lead to the result of an
+//!    in-flight read. Everything else can wait.
 //!
-//! 3. An element that nothing can turn any more stays as it is, so the next read of the whole tells what it has to be.
-//!    That settles what took effect last where many operations returned unseen.
+//! 3. If nothing can toggle an element any more, the next full read determines its membership. This decides which
+//!    operation took effect last when many returned unobserved.
 //!
-//! Owns the sweep and the way back from its placements to an order of all operations.
+//! This module also reconstructs an order of all operations from the sweep's placements.
 
 use std::collections::VecDeque;
 
@@ -19,39 +21,36 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
+use super::flight::Slots;
 use super::lower::{NEVER, NONE, by_time};
 use super::paths::{Paths, Placement, SUPPLY};
 use super::sets::{SetOp, Sets};
 use super::spare::{CLOSELY, Spare};
 
-/// Most configurations at one moment.
+/// The maximum number of configurations at one time.
 const CONFIGURATIONS_MAX: usize = 1024;
 
-/// Above so many configurations counts are compared less closely.
+/// Above this many configurations, counts are compared less precisely.
 const CLOSELY_MAX: usize = 64;
 
-/// Most ways to one read of the whole that are followed.
+/// The maximum number of paths followed to one full read.
 const WAYS_MAX: usize = 32;
 
-/// A set of operations in flight, by slot.
-type Slots = u128;
-
-/// What a sweep found.
-pub(super) enum Swept {
+/// The result of a sweep.
+pub(super) enum SetOutcome {
     Order(Vec<u32>),
-    /// This operation cannot return; and an order of all that had returned before, where there is one at hand.
+    /// The operation that cannot return and, if available, an order of all operations that returned before it.
     Stuck(u32, Option<Vec<u32>>),
     GaveUp,
 }
 
-/// Sweeps over `sets`; where supplies were not counted to the last one and it got stuck, once more with supplies that
-/// have no end.
-pub(super) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> Swept {
-    match Sweep::new(sets, true).run(budget) {
+/// Sweeps over `sets`. If the sweep gets stuck with inexact supply counts, it runs again with unlimited supplies.
+pub(super) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> SetOutcome {
+    match SetSweep::new(sets, true).run(budget) {
         Ok(swept) => swept,
-        Err(Inexact) => match Sweep::new(sets, false).run(budget) {
-            Ok(stuck @ Swept::Stuck(..)) => stuck,
-            Ok(_) | Err(Inexact) => Swept::GaveUp,
+        Err(Inexact) => match SetSweep::new(sets, false).run(budget) {
+            Ok(stuck @ SetOutcome::Stuck(..)) => stuck,
+            Ok(_) | Err(Inexact) => SetOutcome::GaveUp,
         },
     }
 }
@@ -60,8 +59,8 @@ pub(super) fn sweep(sets: &Sets, budget: &mut Budget<'_>) -> Swept {
 struct Inexact;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Configuration {
-    /// Elements that are not as in the base, ascending.
+struct SetConfig {
+    /// The elements that differ from the base, ascending.
     differs: Vec<u32>,
     owes: Slots,
     usable: Slots,
@@ -71,7 +70,7 @@ struct Configuration {
     path: u32,
 }
 
-impl Configuration {
+impl SetConfig {
     fn dominates(&self, other: &Self, level: u8) -> bool {
         self.owes & !other.owes == 0
             && other.usable & !self.usable == 0
@@ -88,7 +87,7 @@ impl Configuration {
     }
 }
 
-/// Changes the counts of what `what` can do to its element and asks of it.
+/// Applies `change` to the counters for the ways in which `what` modifies or observes its element.
 fn count(coming: &mut [[u32; 3]], what: SetOp, change: impl Fn(&mut u32)) {
     let (element, makes, asks) = match what {
         SetOp::Find(element, _) => (element, None, true),
@@ -105,7 +104,7 @@ fn count(coming: &mut [[u32; 3]], what: SetOp, change: impl Fn(&mut u32)) {
     }
 }
 
-/// Puts `element` into an ascending list, or takes it out.
+/// Toggles `element` in a sorted list.
 fn turn(list: &mut Vec<u32>, element: u32) {
     match list.binary_search(&element) {
         Ok(place) => drop(list.remove(place)),
@@ -113,47 +112,47 @@ fn turn(list: &mut Vec<u32>, element: u32) {
     }
 }
 
-/// Operations in flight on one element: out, and in.
+/// The in-flight operations on one element, indexed by membership: absent, then present.
 #[derive(Clone, Copy, Debug, Default)]
-struct OfElement {
-    /// What owes nothing once the element is so.
+struct ElementSlots {
+    /// The operations that are satisfied once the element has this membership.
     content: [Slots; 2],
-    /// What can make it so, whatever it was; and what has to.
+    /// The operations that set this membership unconditionally; those in `turns` must change it.
     puts: [Slots; 2],
     turns: [Slots; 2],
 }
 
-/// A read of the whole in flight.
-struct Whole {
+/// An in-flight read of the whole set.
+struct FullRead {
     slot: Slots,
-    /// Where it differs from the base; [`NONE`] is among it where no set is so.
+    /// The elements in which the result differs from the base. Contains [`NONE`] if no set can match.
     differs: Vec<u32>,
 }
 
-struct Sweep<'a> {
+struct SetSweep<'a> {
     sets: &'a Sets,
-    /// Whether supplies have an end.
+    /// Whether supplies are finite.
     counts: bool,
     base: Vec<bool>,
-    /// How many are in the base.
+    /// The number of elements in the base.
     inside: usize,
     at: Vec<u32>,
     vacant: Vec<u32>,
-    elements: HashMap<u32, OfElement, FxBuildHasher>,
-    wholes: Vec<Whole>,
+    elements: HashMap<u32, ElementSlots, FxBuildHasher>,
+    wholes: Vec<FullRead>,
     /// Sorts of operations of unknown outcome.
     sorts: HashMap<(u32, bool), u32, FxBuildHasher>,
-    /// For each element: operations not called yet that make it out, that make it in, and that ask for it.
+    /// For each element, the numbers of future operations that remove it, add it and observe it.
     coming: Vec<[u32; 3]>,
-    /// Reads of the whole not called yet, the next one last.
+    /// The full reads not yet called, in reverse order.
     wholes_coming: Vec<u32>,
-    configurations: Vec<Configuration>,
+    configurations: Vec<SetConfig>,
     paths: Paths,
     level: u8,
     is_exact: bool,
 }
 
-impl<'a> Sweep<'a> {
+impl<'a> SetSweep<'a> {
     fn new(sets: &'a Sets, counts: bool) -> Self {
         let mut coming = vec![[0; 3]; sets.elements as usize];
         let mut wholes_coming = Vec::new();
@@ -164,7 +163,7 @@ impl<'a> Sweep<'a> {
             }
         }
         wholes_coming.reverse();
-        Sweep {
+        SetSweep {
             sets,
             counts,
             base: vec![false; sets.elements as usize],
@@ -176,7 +175,7 @@ impl<'a> Sweep<'a> {
             sorts: HashMap::default(),
             coming,
             wholes_coming,
-            configurations: vec![Configuration {
+            configurations: vec![SetConfig {
                 differs: Vec::new(),
                 owes: 0,
                 usable: 0,
@@ -190,7 +189,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    fn run(mut self, budget: &mut Budget<'_>) -> Result<Swept, Inexact> {
+    fn run(mut self, budget: &mut Budget<'_>) -> Result<SetOutcome, Inexact> {
         let ops = &self.sets.ops;
         let mut by_return = by_time(ops.len() as u32, |op| ops[op as usize].returned);
         by_return.retain(|&op| ops[op as usize].returned != NEVER);
@@ -200,13 +199,15 @@ impl<'a> Sweep<'a> {
             let end = ops[due as usize].returned;
             while ops.get(called).is_some_and(|op| op.call <= end) {
                 if !self.call(called as u32) {
-                    return Ok(Swept::GaveUp);
+                    return Ok(SetOutcome::GaveUp);
                 }
                 called += 1;
             }
             match self.settle(due, event, budget) {
-                None => return Ok(Swept::GaveUp),
-                Some(false) if self.is_exact => return Ok(Swept::Stuck(due, self.order(&by_return[..event as usize]))),
+                None => return Ok(SetOutcome::GaveUp),
+                Some(false) if self.is_exact => {
+                    return Ok(SetOutcome::Stuck(due, self.order(&by_return[..event as usize])));
+                }
                 Some(false) => return Err(Inexact),
                 Some(true) => {}
             }
@@ -214,10 +215,10 @@ impl<'a> Sweep<'a> {
             self.paths
                 .collect(configurations.map(|configuration| &mut configuration.path));
         }
-        Ok(self.order(&by_return).map_or(Swept::GaveUp, Swept::Order))
+        Ok(self.order(&by_return).map_or(SetOutcome::GaveUp, SetOutcome::Order))
     }
 
-    /// The order of a configuration that is left once these have returned.
+    /// Returns the order of a configuration that survives the returns `by_return`.
     fn order(&self, by_return: &[u32]) -> Option<Vec<u32>> {
         let best = self
             .configurations
@@ -227,11 +228,11 @@ impl<'a> Sweep<'a> {
         order(self.sets, by_return, &self.sorts, &path)
     }
 
-    fn holds(&self, configuration: &Configuration, element: u32) -> bool {
+    fn holds(&self, configuration: &SetConfig, element: u32) -> bool {
         self.base[element as usize] ^ configuration.differs.binary_search(&element).is_ok()
     }
 
-    /// `false` when too many operations are in flight.
+    /// Returns `false` if too many operations are in flight.
     fn call(&mut self, index: u32) -> bool {
         let op = self.sets.ops[index as usize];
         match op.what {
@@ -266,7 +267,7 @@ impl<'a> Sweep<'a> {
                 for configuration in &mut configurations {
                     configuration.owes |= if configuration.differs == differs { 0 } else { slot };
                 }
-                self.wholes.push(Whole { slot, differs });
+                self.wholes.push(FullRead { slot, differs });
             }
             SetOp::Find(element, to)
             | SetOp::Put(element, to)
@@ -299,7 +300,7 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// Where a read differs from the base, ascending.
+    /// Returns the elements in which `read` differs from the base, ascending.
     fn beyond_base(&self, read: u32) -> Vec<u32> {
         let Some(read) = &self.sets.reads[read as usize] else {
             return vec![NONE];
@@ -317,13 +318,13 @@ impl<'a> Sweep<'a> {
         differs
     }
 
-    /// Every configuration to one in which `due` owes nothing; as in [`settling`](super::settling).
+    /// Advances every configuration until `due` owes nothing, as in [`settling`](super::settling).
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.at.iter().position(|&at| at == due);
         let slot: Slots = 1 << place.expect("an operation that returns is in flight");
         budget.step(self.configurations.len() as u64)?;
-        let mut settled: Vec<Configuration> = Vec::with_capacity(self.configurations.len());
-        let mut open: Vec<Configuration> = Vec::new();
+        let mut settled: Vec<SetConfig> = Vec::with_capacity(self.configurations.len());
+        let mut open: Vec<SetConfig> = Vec::new();
         let turns = match self.sets.ops[due as usize].what {
             SetOp::Put(element, to) | SetOp::Offer(element, to) => Some((element, to)),
             _ => None,
@@ -335,12 +336,12 @@ impl<'a> Sweep<'a> {
                 if let Some((element, to)) = turns
                     && is_usable
                 {
-                    // It is its last chance to take effect.
+                    // This is the operation's last chance to take effect.
                     let mut used = configuration.clone();
                     used.owes |= slot;
                     used.usable |= slot;
                     if self.holds(&configuration, element) == to {
-                        // It can make good what another does just before.
+                        // The operation can undo a change that another makes just before it.
                         if self.can_turn(&configuration, element) && self.waits_for(&configuration, element, !to) {
                             open.push(used);
                         }
@@ -377,7 +378,7 @@ impl<'a> Sweep<'a> {
             }
         }
         if settled.is_empty() {
-            // Their orders say what could be explained.
+            // Keep the configurations, since their orders give the explainable prefix.
             open.truncate(before);
             self.configurations = open;
             return Some(false);
@@ -398,8 +399,8 @@ impl<'a> Sweep<'a> {
         Some(true)
     }
 
-    /// What `from` can become on the way to the return of `due`, which owes something.
-    fn expand(&mut self, from: &Configuration, due: u32, slot: Slots, event: u32) -> Vec<Configuration> {
+    /// Returns the successors of `from` on the way to the return of `due`, which is still owed.
+    fn expand(&mut self, from: &SetConfig, due: u32, slot: Slots, event: u32) -> Vec<SetConfig> {
         let mut found = Vec::new();
         match self.sets.ops[due as usize].what {
             SetOp::FindAll(_) => {}
@@ -418,7 +419,7 @@ impl<'a> Sweep<'a> {
             SetOp::Find(element, _) | SetOp::Put(element, _) | SetOp::Offer(element, _) => {
                 found = self.turned(from, element, event);
                 if let SetOp::Offer(..) = self.sets.ops[due as usize].what {
-                    // Nobody else can do it for one that need not happen: it is used, or it is not.
+                    // No other operation can stand in for an optional one: it is either used or not.
                     found.retain(|one| one.usable & slot == 0);
                     found.iter_mut().for_each(|one| one.owes &= !slot);
                 }
@@ -432,8 +433,8 @@ impl<'a> Sweep<'a> {
         found
     }
 
-    /// All ways from `from` to what a read of the whole has shown.
-    fn lead_to(&mut self, from: &Configuration, whole: usize, event: u32) -> Vec<Configuration> {
+    /// Returns every way to get from `from` to the result of a full read.
+    fn lead_to(&mut self, from: &SetConfig, whole: usize, event: u32) -> Vec<SetConfig> {
         let mut elements = self.wholes[whole].differs.clone();
         for &element in &from.differs {
             turn(&mut elements, element);
@@ -452,16 +453,17 @@ impl<'a> Sweep<'a> {
         ways
     }
 
-    /// Whether something in flight has yet to find or to make `element` so, or to show the whole.
-    fn waits_for(&self, configuration: &Configuration, element: u32, to: bool) -> bool {
+    /// Returns whether an in-flight operation still has to observe or set membership `to` of `element`, or read the
+    /// whole set.
+    fn waits_for(&self, configuration: &SetConfig, element: u32, to: bool) -> bool {
         let of = self.elements.get(&element).copied().unwrap_or_default();
         let wholes = self.wholes.iter().fold(0, |slots, whole| slots | whole.slot);
         configuration.owes & (of.content[usize::from(to)] | of.turns[usize::from(to)] | wholes) != 0
     }
 
-    /// Whether anybody can still tell whether `element` is in, besides the operation in `slot`.
-    fn matters(&self, configuration: &Configuration, element: u32, slot: Slots) -> bool {
-        let owes_whole = |whole: &Whole| configuration.owes & whole.slot != 0;
+    /// Returns whether any operation other than the one in `slot` can still observe `element`.
+    fn matters(&self, configuration: &SetConfig, element: u32, slot: Slots) -> bool {
+        let owes_whole = |whole: &FullRead| configuration.owes & whole.slot != 0;
         let of = self.elements.get(&element).copied().unwrap_or_default();
         let asks = (of.content[0] | of.content[1] | of.turns[0] | of.turns[1]) & !slot;
         !self.wholes_coming.is_empty()
@@ -470,8 +472,9 @@ impl<'a> Sweep<'a> {
             || self.wholes.iter().any(owes_whole)
     }
 
-    /// Whether `element`, if it is so from now on, is not as a later read shows it, and nothing can turn it again.
-    fn is_wrong(&self, configuration: &Configuration, element: u32, is_in: bool) -> bool {
+    /// Returns whether membership `is_in` of `element` contradicts the next full read, with nothing left to toggle it
+    /// back.
+    fn is_wrong(&self, configuration: &SetConfig, element: u32, is_in: bool) -> bool {
         let Some(&read) = self.wholes_coming.last() else {
             return false;
         };
@@ -484,16 +487,16 @@ impl<'a> Sweep<'a> {
         !can_turn && !self.sets.reads[read as usize].as_ref().is_some_and(shows)
     }
 
-    fn can_turn(&self, from: &Configuration, element: u32) -> bool {
+    fn can_turn(&self, from: &SetConfig, element: u32) -> bool {
         let to = !self.holds(from, element);
         let of = self.elements.get(&element);
         let usable = of.is_some_and(|of| from.usable & (of.puts[usize::from(to)] | of.turns[usize::from(to)]) != 0);
         usable || self.sorts.contains_key(&(element, to))
     }
 
-    /// `from` with `element` turned: by what must turn it, or by what makes it so, if that returns before; by one of
-    /// unknown outcome only where there is neither.
-    fn turned(&mut self, from: &Configuration, element: u32, event: u32) -> Vec<Configuration> {
+    /// Toggles `element` in `from`, using an operation that must toggle it, or an unconditional one if that returns
+    /// earlier. Uses an operation of unknown outcome only if neither exists.
+    fn turned(&mut self, from: &SetConfig, element: u32, event: u32) -> Vec<SetConfig> {
         let to = !self.holds(from, element);
         let of = self.elements.get(&element).copied().unwrap_or_default();
         let put = self.first_to_return(from.usable & of.puts[usize::from(to)]);
@@ -534,8 +537,8 @@ impl<'a> Sweep<'a> {
         first
     }
 
-    /// `from` with `element` turned by `by`, an operation in flight or one of a supply.
-    fn turn_by(&mut self, from: &Configuration, element: u32, by: u32, event: u32) -> Configuration {
+    /// Returns `from` with `element` toggled by `by`, an in-flight operation or a supply.
+    fn turn_by(&mut self, from: &SetConfig, element: u32, by: u32, event: u32) -> SetConfig {
         let to = !self.holds(from, element);
         let mut turned = from.clone();
         turned.turn(element);
@@ -594,15 +597,15 @@ impl<'a> Sweep<'a> {
 }
 
 /// Adds `configuration` unless one in `kept` is better, and drops those that are worse.
-fn insert(kept: &mut Vec<Configuration>, configuration: Configuration, level: u8) {
+fn insert(kept: &mut Vec<SetConfig>, configuration: SetConfig, level: u8) {
     if !kept.iter().any(|other| other.is_better(&configuration, level)) {
         kept.retain(|other| !configuration.is_better(other, level));
         kept.push(configuration);
     }
 }
 
-/// The order in which the elements are turned as `placements` say until those of `by_return` have returned; what
-/// changes nothing gets its place as soon as it fits. `None` when more of a sort were used than had been called.
+/// Builds an order from `placements`, up to the last return in `by_return`, placing each operation that changes nothing
+/// as soon as it fits. Returns `None` if more operations of a sort were used than had been called.
 fn order(
     sets: &Sets,
     by_return: &[u32],
@@ -616,7 +619,7 @@ fn order(
             *placed = true;
         }
     }
-    let mut state = State {
+    let mut state = SetReplay {
         sets,
         is_in: vec![false; sets.elements as usize],
         inside: 0,
@@ -651,18 +654,18 @@ fn order(
     (!state.waiting.iter().any(is_late)).then_some(state.order)
 }
 
-/// The set along an order.
-struct State<'a> {
+/// The state of the set while an order is being built.
+struct SetReplay<'a> {
     sets: &'a Sets,
     is_in: Vec<bool>,
     inside: usize,
-    /// Operations that change nothing where they get their place, and of a read of the whole in how many elements it
-    /// differs.
+    /// Unplaced operations that will change nothing, each with the number of elements in which it differs from the
+    /// current set.
     waiting: Vec<(u32, usize)>,
     order: Vec<u32>,
 }
 
-impl State<'_> {
+impl SetReplay<'_> {
     fn wait(&mut self, index: u32) {
         let far = match self.sets.ops[index as usize].what {
             SetOp::FindAll(read) => match &self.sets.reads[read as usize] {

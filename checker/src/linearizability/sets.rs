@@ -1,48 +1,48 @@
-//! Sets: each element is a register of its own, which holds whether the element is in; a read of the whole asks all of
-//! them at one moment.
+//! Sets: each element is a separate register that holds its membership, and a full read observes all of them
+//! atomically.
 //!
-//! Adding an element that is said to be new is a compare-and-set from out to in, one that is said not to be is a read
-//! of in, and one that says nothing is a write of in. Without reads of the whole the methods for registers decide each
-//! element, and their orders merge by the latest call so far in each: no operation that had returned is after one that
-//! was called later (Herlihy and Wing 1990, theorem 1: linearizability is local). With them,
-//! [`set_sweep`](super::set_sweep) decides all elements together.
+//! An add that reports a new element is a compare-and-set from absent to present; one that reports an existing element
+//! is a read of present; and one that reports nothing is a write of present. Without full reads, the register methods
+//! decide each element. Their orders are merged by the latest call so far in each, which preserves real-time order
+//! (Herlihy and Wing 1990, theorem 1: linearizability is local). With full reads, [`set_sweep`](super::set_sweep)
+//! decides all elements together.
 //!
-//! Owns the operations in that form, and the choice.
+//! This module lowers the operations and chooses between the two approaches.
 
 use super::budget::Budget;
-use super::lower::{Cells, Lowered, Moment, NEVER, Names, Timed, What, by_call, known_at};
+use super::lower::{Cells, Lowered, Moment, NEVER, RegisterOp, Timed, ValueIds, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
-use super::set_sweep::{Swept, sweep};
+use super::set_sweep::{SetOutcome, sweep};
 use super::{settling, zones};
 use crate::history::{History, Operation, OperationId};
 use crate::models::{Action, DataType};
 
-/// What an operation did to a set. Elements are small numbers; `true` is in, `false` is out.
+/// The effect of an operation on a set. Elements are small integers; `true` means present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SetOp {
-    /// It found the element so.
+    /// Observed this membership.
     Find(u32, bool),
-    /// It made the element so, whatever it was.
+    /// Set the membership unconditionally.
     Put(u32, bool),
-    /// It made the element so, and it was not.
+    /// Changed the membership from the opposite value.
     Turn(u32, bool),
-    /// As `Put`, and it need not have happened.
+    /// Like `Put`, but need not have happened.
     Offer(u32, bool),
-    /// It found exactly these, by their place in [`Sets::reads`].
+    /// Observed exactly the elements at this index of [`Sets::reads`].
     FindAll(u32),
 }
 
-/// The operations of one set by call.
+/// The operations of one set, sorted by call.
 pub(super) struct Sets {
     pub(super) ops: Vec<Timed<SetOp>>,
-    /// What was read, ascending; `None` for what no set can show: an element twice.
+    /// The sorted result of each full read, or `None` if it is impossible because it contains a duplicate.
     pub(super) reads: Vec<Option<Vec<u32>>>,
-    /// How many elements there are.
+    /// The number of distinct elements.
     pub(super) elements: u32,
 }
 
 impl Lowered for Sets {
-    type What = SetOp;
+    type Effect = SetOp;
 
     fn ops(&self) -> &[Timed<SetOp>] {
         &self.ops
@@ -50,7 +50,7 @@ impl Lowered for Sets {
 }
 
 impl Sets {
-    /// The operations `ids` as they were known at `until`; `None` when one of them is not of a set.
+    /// Lowers the operations `ids` as known at `until`. Returns `None` if one of them is not a set operation.
     pub(super) fn new(
         history: &History,
         model: &dyn DataType,
@@ -62,14 +62,15 @@ impl Sets {
         Self::of(history, model, ids.len(), known)
     }
 
-    /// Each operation as `known` tells it, if it had been called, and whether it must have happened if it returned.
+    /// Lowers `count` operations. `known` yields each one that had been called, and whether it must have taken effect
+    /// if it returned.
     pub(super) fn of(
         history: &History,
         model: &dyn DataType,
         count: usize,
         known: impl Fn(usize) -> Option<(Operation, bool)>,
     ) -> Option<Self> {
-        let mut names = Names::new(history, count, None);
+        let mut names = ValueIds::new(history, count, None);
         let mut sets = Sets {
             ops: Vec::with_capacity(count),
             reads: Vec::new(),
@@ -116,9 +117,9 @@ impl Sets {
         }
         let in_partition = |order: Vec<u32>| order.into_iter().map(|op| self.ops[op as usize].at).collect();
         match sweep(self, budget) {
-            Swept::Order(order) => Decision::Order(in_partition(order)),
-            Swept::GaveUp => Decision::Undecided,
-            Swept::Stuck(due, before) => {
+            SetOutcome::Order(order) => Decision::Order(in_partition(order)),
+            SetOutcome::GaveUp => Decision::Undecided,
+            SetOutcome::Stuck(due, before) => {
                 let due = &self.ops[due as usize];
                 let mut contradiction = Contradiction::everything();
                 contradiction.add(due.at, due.returned);
@@ -128,14 +129,14 @@ impl Sets {
         }
     }
 
-    /// Each element alone; `None`: the methods for registers do not tell.
+    /// Decides each element separately. Returns `None` if the register methods cannot decide.
     fn decide_each(&self, budget: &mut Budget<'_>) -> Option<Decision> {
-        let mut ops: Vec<(u32, Timed<What>)> = Vec::with_capacity(self.ops.len());
+        let mut ops: Vec<(u32, Timed<RegisterOp>)> = Vec::with_capacity(self.ops.len());
         for (index, op) in (0..).zip(&self.ops) {
             let (element, what) = match op.what {
-                SetOp::Find(element, is_in) => (element, What::Read(is_in.into())),
-                SetOp::Put(element, to) => (element, What::Write(to.into())),
-                SetOp::Turn(element, to) => (element, What::Cas((!to).into(), to.into())),
+                SetOp::Find(element, is_in) => (element, RegisterOp::Read(is_in.into())),
+                SetOp::Put(element, to) => (element, RegisterOp::Write(to.into())),
+                SetOp::Turn(element, to) => (element, RegisterOp::Cas((!to).into(), to.into())),
                 SetOp::Offer(..) | SetOp::FindAll(_) => return None,
             };
             ops.push((
@@ -187,8 +188,8 @@ impl Sets {
     }
 }
 
-/// Sorts numbers below `bound`; `None` if one is there twice. A read often shows most elements, and then a bitmap is
-/// fastest.
+/// Sorts numbers below `bound`, or returns `None` if there is a duplicate. A read often returns most elements, in which
+/// case a bitmap is fastest.
 fn ascending(mut numbers: Vec<u32>, bound: u32) -> Option<Vec<u32>> {
     let (length, words) = (numbers.len(), bound.div_ceil(u64::BITS) as usize);
     if length < words {

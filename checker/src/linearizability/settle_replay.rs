@@ -1,15 +1,21 @@
-//! From the placements of a sweep to an order of all operations: what the sweep took silently gets its place.
+//! Expands the placements of a sweep into an order of all operations, including those that the sweep satisfied
+//! implicitly.
 
 use std::collections::VecDeque;
 
-use super::lower::{CellOp, Cells, NEVER, What};
+use super::lower::{CellOp, Cells, NEVER, RegisterOp};
 use super::paths::{Placement, SUPPLY};
 
-/// The order of `cells`, up to the last of the returns `by_return`, in which the changes of value are `placements`;
-/// `supplies` are the sorts of operations of unknown outcome as the sweep named them. `None` when more of a sort were
-/// used than had been called, and no other will do.
-pub(super) fn order(cells: &Cells, by_return: &[u32], supplies: &[What], placements: &[Placement]) -> Option<Vec<u32>> {
-    let mut replay = Replay {
+/// Returns an order of `cells`, up to the last return in `by_return`, whose value changes are `placements`. `supplies`
+/// lists the sorts of operations of unknown outcome as the sweep numbered them. Returns `None` if more of a sort were
+/// used than had been called and there is no substitute.
+pub(super) fn order(
+    cells: &Cells,
+    by_return: &[u32],
+    supplies: &[RegisterOp],
+    placements: &[Placement],
+) -> Option<Vec<u32>> {
+    let mut replay = RegisterReplay {
         cells,
         value: cells.initial,
         waiting: Vec::new(),
@@ -51,21 +57,21 @@ pub(super) fn order(cells: &Cells, by_return: &[u32], supplies: &[What], placeme
     (!replay.waiting.iter().any(is_due)).then_some(replay.order)
 }
 
-struct Replay<'a> {
+struct RegisterReplay<'a> {
     cells: &'a Cells,
     value: u32,
-    /// Operations in flight that change nothing where they get their place.
+    /// In-flight operations that will change nothing when they are placed.
     waiting: Vec<u32>,
     order: Vec<u32>,
     /// Operations of unknown outcome not used yet, by sort.
-    supplies: Vec<(What, VecDeque<u32>)>,
+    supplies: Vec<(RegisterOp, VecDeque<u32>)>,
     /// Whether an operation is one of the placements.
     is_placed: Vec<bool>,
-    /// For each value: operations without a place that can tell it from others.
+    /// For each value, the number of unplaced operations that can distinguish it from others.
     asked: Vec<u32>,
 }
 
-impl Replay<'_> {
+impl RegisterReplay<'_> {
     fn call(&mut self, index: u32) {
         let op = self.cells.ops[index as usize];
         if op.returned == NEVER {
@@ -88,8 +94,8 @@ impl Replay<'_> {
             Some(sort) => self.take(sort as usize)?,
         };
         let what = self.cells.ops[index as usize].what;
-        if matches!(what, What::Write(_)) {
-            self.let_go(|_, what| matches!(what, What::Write(_)));
+        if matches!(what, RegisterOp::Write(_)) {
+            self.let_go(|_, what| matches!(what, RegisterOp::Write(_)));
         }
         self.push(index);
         self.value = what.writes().expect("what is placed writes");
@@ -97,17 +103,17 @@ impl Replay<'_> {
         Some(())
     }
 
-    /// An unused operation of the `sort`. Of the writes that nobody asks for one is as good as another, and the sweep
-    /// names only one of them.
+    /// Takes an unused operation of `sort`. Unobserved writes are interchangeable, and the sweep names only one of
+    /// them.
     fn take(&mut self, sort: usize) -> Option<u32> {
         if let Some(index) = self.supplies[sort].1.pop_front() {
             return Some(index);
         }
-        let is_nobodys = |what: What| matches!(what, What::Write(value) if self.asked[value as usize] == 0);
+        let is_nobodys = |what: RegisterOp| matches!(what, RegisterOp::Write(value) if self.asked[value as usize] == 0);
         if !is_nobodys(self.supplies[sort].0) {
             return None;
         }
-        let other = |(what, unused): &&mut (What, VecDeque<u32>)| is_nobodys(*what) && !unused.is_empty();
+        let other = |(what, unused): &&mut (RegisterOp, VecDeque<u32>)| is_nobodys(*what) && !unused.is_empty();
         self.supplies.iter_mut().find(other)?.1.pop_front()
     }
 
@@ -118,8 +124,8 @@ impl Replay<'_> {
         self.order.push(index);
     }
 
-    fn let_go(&mut self, which: impl Fn(u32, What) -> bool) {
-        let Replay {
+    fn let_go(&mut self, which: impl Fn(u32, RegisterOp) -> bool) {
+        let RegisterReplay {
             cells,
             value,
             waiting,
@@ -141,19 +147,20 @@ impl Replay<'_> {
     }
 }
 
-/// The value that `op` can tell from others: by what it finds, or since it may take its place while that value is held.
+/// Returns the value that `op` can distinguish from others, either by observing it or by being placeable while it is
+/// held.
 fn tells(op: &CellOp) -> Option<u32> {
     match op.what {
-        What::Read(value) | What::Cas(value, _) | What::Miss(value) => Some(value),
-        What::Write(value) => (op.returned != NEVER).then_some(value),
+        RegisterOp::Read(value) | RegisterOp::Cas(value, _) | RegisterOp::Miss(value) => Some(value),
+        RegisterOp::Write(value) => (op.returned != NEVER).then_some(value),
     }
 }
 
-/// Whether `what`, in flight, changes nothing while `value` is held, and may be so.
-fn is_satisfied(value: u32, what: What) -> bool {
+/// Returns whether the in-flight `what` is valid and changes nothing while the register holds `value`.
+fn is_satisfied(value: u32, what: RegisterOp) -> bool {
     match what {
-        What::Read(read) | What::Write(read) => value == read,
-        What::Miss(missed) => value != missed,
-        What::Cas(..) => false,
+        RegisterOp::Read(read) | RegisterOp::Write(read) => value == read,
+        RegisterOp::Miss(missed) => value != missed,
+        RegisterOp::Cas(..) => false,
     }
 }

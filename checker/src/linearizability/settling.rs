@@ -1,125 +1,130 @@
-//! Registers with any values: a sweep over the calls and returns that keeps every configuration worth keeping.
+//! The just-in-time sweep for registers with arbitrary values. It passes over calls and returns and keeps every
+//! non-dominated configuration.
 //!
-//! A configuration is the value held, what each operation in flight still *owes* (it must take effect by its return),
-//! and which of them are still *usable*. As in the search of Lowe (2017), nothing is placed before a return demands it.
-//! What keeps the configurations few, each exact:
+//! A configuration consists of the register's value, the in-flight operations that still *owe* their effect (which is
+//! due by their return), and those that are still *usable*. As in the search of Lowe (2017), nothing is placed until a
+//! return requires it. These exact reductions keep the configurations few:
 //!
 //! 1. A read or a miss in flight that the value satisfies is taken at once: it changes nothing.
-//! 2. A plain write in flight can have taken effect unseen just before another plain write, or while its value is held.
-//!    It then owes nothing, and is still usable until it returns, in place of that: it is *free*.
+//! 2. An in-flight plain write can take effect unobserved, either just before another plain write or while its value is
+//!    already held. It then owes nothing, but can still be used later instead, until it returns: it is *free*.
 //! 3. One configuration dominates another with the same value when it owes no more and can use no less.
-//! 4. Of equal operations the one that returns first is used.
-//! 5. A value that a later operation asks for is not left when nothing can bring it back.
-//! 6. Operations of unknown outcome are a supply: of equal ones any number may be used. "Impossible" is then final.
-//!    Where the order uses more than there were, a second sweep *counts* what each configuration has left ([`Spare`]),
-//!    and one dominates another only if it has as much. Where that leaves too many configurations, counts are compared
-//!    less closely: an order is still one, and "impossible" is not said any more.
+//! 4. Among equal operations, the first to return is used.
+//! 5. A value that a later operation needs is not overwritten if nothing can restore it.
+//! 6. Operations of unknown outcome form a *supply*, from which any number of equal operations (one *sort*) may be
+//!    used. An "impossible" result is then final. If the order uses more than exist, a second sweep *counts* what each
+//!    configuration has left ([`Spare`]), and one dominates another only if it has at least as much. If that leaves too
+//!    many configurations, counts are compared less precisely; an order is then still valid, but failure is no longer a
+//!    proof.
 //!
-//! Before all that comes a *thrifty* sweep, which uses an operation of unknown outcome only at a return that nothing
-//! else explains. It may overlook an order, so it never refuses. But a correct system loses more operations than its
-//! history needs, so the stock grows, and after the first returns a poor choice no longer matters.
+//! A *thrifty* sweep runs first. It uses an operation of unknown outcome only at a return that nothing else explains.
+//! It may miss an order, so it never refuses. However, a correct system loses more operations than its history needs,
+//! so the supply grows, and after the first few returns a poor choice no longer matters.
 //!
-//! Memory grows with the operations in flight; besides them only the placements of the surviving orders are kept, for
-//! the witness.
+//! Memory grows with the number of in-flight operations. Beyond that, only the placements of surviving orders are kept,
+//! for the witness.
 //!
-//! Source: "settling" is this project's; its skeleton is the just-in-time linearization of Lowe (2017, section 5) and
-//! of Knossos' `linear`.
+//! The method, called "settling" in reports, is this project's own. It is built on the just-in-time linearization of
+//! Lowe (2017, section 5) and of Knossos' `linear`.
 
 use super::budget::Budget;
-use super::flight::{Candidate, Flight, Slots};
-use super::lower::{Cells, NEVER, NONE, What};
+use super::flight::{InFlightSet, Slots, WriteCandidate};
+use super::lower::{Cells, NEVER, NONE, RegisterOp};
 use super::paths::{Paths, SUPPLY};
 use super::portfolio::{Contradiction, Decision};
 use super::spare::{CLOSELY, Spare};
 
-/// Most configurations at one moment.
+/// The maximum number of configurations at one time.
 const CONFIGURATIONS_MAX: usize = 1024;
 
-/// Above so many configurations counts are compared less closely, also on the way to a return, and below so few more
-/// closely again.
+/// Counts are compared less precisely above `CLOSELY_MAX` configurations (`CLOSELY_OPEN_MAX` while processing a
+/// return), and more precisely again below `CLOSELY_AGAIN`.
 const CLOSELY_MAX: usize = 24;
 const CLOSELY_OPEN_MAX: usize = 128;
 const CLOSELY_AGAIN: usize = 12;
 
-/// Most operations of unknown outcome that a thrifty sweep uses for one return.
+/// The maximum number of operations of unknown outcome that a thrifty sweep uses for one return.
 const THRIFTY_USES_MAX: u32 = 4;
-/// Most returns at the start for which it considers every use, while the stock is small.
+/// The maximum number of initial returns for which a thrifty sweep considers every use, while the supply is still
+/// small.
 const THOROUGH_MAX: usize = 1 << 13;
-/// Most steps that it may take for each operation.
+/// The step limit of a thrifty sweep, per operation.
 const THRIFTY_STEPS: u64 = 128;
 
-/// What may be the case at a moment.
+/// One possible state of the register and its in-flight operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Configuration {
+pub(super) struct RegisterConfig {
     pub(super) owes: Slots,
     pub(super) usable: Slots,
     pub(super) value: u32,
     /// The last placement that led here, in [`Paths`].
     path: u32,
-    /// How many operations of unknown outcome it used.
+    /// The number of operations of unknown outcome used.
     cost: u32,
-    /// How many it has left, where they are counted.
+    /// The number remaining, if supplies are counted.
     spare: Spare,
 }
 
-/// What matters when configurations are held against each other.
+/// The parameters for comparing configurations.
 #[derive(Clone, Copy, Debug)]
-struct Scale {
+struct Dominance {
     /// The slots whose use matters.
     slots: Slots,
-    /// How closely counts are compared; `None`: nothing is counted.
+    /// The precision with which counts are compared, or `None` if nothing is counted.
     level: Option<u8>,
 }
 
-impl Configuration {
+impl RegisterConfig {
     /// Whether `self` can do all that `other` can.
-    fn dominates(&self, other: &Configuration, scale: Scale) -> bool {
+    fn dominates(&self, other: &RegisterConfig, scale: Dominance) -> bool {
         self.value == other.value
             && self.owes & !other.owes == 0
             && other.usable & scale.slots & !self.usable == 0
             && scale.level.is_none_or(|level| self.spare.covers(other.spare, level))
     }
 
-    /// As [`dominates`](Self::dominates), and cheaper where neither can do more.
-    fn is_better(&self, other: &Configuration, scale: Scale) -> bool {
+    /// Like [`dominates`](Self::dominates), with ties broken by cost.
+    fn is_better(&self, other: &RegisterConfig, scale: Dominance) -> bool {
         self.dominates(other, scale) && (self.cost <= other.cost || !other.dominates(self, scale))
     }
 }
 
-/// What a sweep found.
-enum Swept {
+/// The result of a sweep.
+enum RegisterOutcome {
     Order(Vec<u32>),
-    /// This operation cannot return. An order of what had returned before; none where it was not asked for, or takes
-    /// more of a supply than there is.
+    /// The operation that cannot return, and an order of the earlier returns. The order is `None` if it was not
+    /// requested or overdraws a supply.
     Stuck(u32, Option<Vec<u32>>),
-    /// The order takes more of a supply than there is.
+    /// The order overdraws a supply.
     Short,
     GaveUp,
 }
 
-/// Decides `cells`, within `budget`; when a contradiction shows may cost as much again. A contradiction is the
-/// operation that cannot return, and all that had been called.
+/// Decides `cells` within `budget`; locating a contradiction may cost as much again. A contradiction consists of the
+/// operation that cannot return and all operations called by then.
 pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     let steps = budget.steps;
     let in_partition = |order: Vec<u32>| order.into_iter().map(|op| cells.ops[op as usize].at).collect();
     if let Some(order) = budget.part(THRIFTY_STEPS * cells.ops.len() as u64, |budget| thrifty(cells, budget)) {
         return Decision::Order(in_partition(order));
     }
-    // That took linear time, and must not cost the exact sweeps their verdict.
+    // The thrifty sweep takes linear time. Refund its steps so that it cannot starve the exact sweeps.
     budget.steps = steps;
-    let (mut swept, mut counts) = (Sweep::new(cells, true, false).run(budget), false);
-    if matches!(swept, Swept::Short) {
-        (swept, counts) = (Sweep::new(cells, true, true).run(budget), true);
+    let (mut swept, mut counts) = (RegisterSweep::new(cells, true, false).run(budget), false);
+    if matches!(swept, RegisterOutcome::Short) {
+        (swept, counts) = (RegisterSweep::new(cells, true, true).run(budget), true);
     }
     match swept {
-        Swept::Order(order) => Decision::Order(in_partition(order)),
-        Swept::GaveUp | Swept::Short => Decision::Undecided,
-        Swept::Stuck(..) => {
-            // What is still to come may have told early. When did it show?
+        RegisterOutcome::Order(order) => Decision::Order(in_partition(order)),
+        RegisterOutcome::GaveUp | RegisterOutcome::Short => Decision::Undecided,
+        RegisterOutcome::Stuck(..) => {
+            // Lookahead may have detected the contradiction early. Rerun without it to find when it became visible.
             budget.steps = steps;
-            let (shown, before) = match Sweep::new(cells, false, counts).run(budget) {
-                Swept::Stuck(due, before) => (Some(due), before),
-                Swept::Order(_) | Swept::Short | Swept::GaveUp => (cells.by_return().last().copied(), None),
+            let (shown, before) = match RegisterSweep::new(cells, false, counts).run(budget) {
+                RegisterOutcome::Stuck(due, before) => (Some(due), before),
+                RegisterOutcome::Order(_) | RegisterOutcome::Short | RegisterOutcome::GaveUp => {
+                    (cells.by_return().last().copied(), None)
+                }
             };
             let due = cells.ops[shown.expect("what is stuck returns") as usize];
             let mut contradiction = Contradiction::everything();
@@ -130,17 +135,17 @@ pub(super) fn decide(cells: &Cells, budget: &mut Budget<'_>) -> Decision {
     }
 }
 
-/// Looks for an order that uses few operations of unknown outcome. Where it gets stuck early, it begins again and is
-/// thorough until well past that return.
+/// Looks for an order that uses few operations of unknown outcome. If it gets stuck early, it restarts and searches
+/// thoroughly until well past that return.
 fn thrifty(cells: &Cells, budget: &mut Budget<'_>) -> Option<Vec<u32>> {
     cells.ops.iter().find(|op| op.returned == NEVER)?;
     let mut thorough = 0;
     loop {
-        let mut sweep = Sweep::new(cells, true, true);
+        let mut sweep = RegisterSweep::new(cells, true, true);
         (sweep.thrifty_from, sweep.is_exact) = (Some(thorough), false);
         match sweep.run(budget) {
-            Swept::Order(order) => return Some(order),
-            Swept::GaveUp if budget.spent.is_none() && (thorough..THOROUGH_MAX).contains(&sweep.returns) => {
+            RegisterOutcome::Order(order) => return Some(order),
+            RegisterOutcome::GaveUp if budget.spent.is_none() && (thorough..THOROUGH_MAX).contains(&sweep.returns) => {
                 thorough = sweep.returns + sweep.returns / 2 + 64;
             }
             _ => return None,
@@ -148,36 +153,36 @@ fn thrifty(cells: &Cells, budget: &mut Budget<'_>) -> Option<Vec<u32>> {
     }
 }
 
-struct Sweep<'a> {
-    flight: Flight<'a>,
+struct RegisterSweep<'a> {
+    flight: InFlightSet<'a>,
     foresight: bool,
-    configurations: Vec<Configuration>,
+    configurations: Vec<RegisterConfig>,
     paths: Paths,
     /// Buffers of [`settle`](Self::settle).
-    open: Vec<Configuration>,
-    settled: Vec<Configuration>,
-    candidates: Vec<Candidate>,
+    open: Vec<RegisterConfig>,
+    settled: Vec<RegisterConfig>,
+    candidates: Vec<WriteCandidate>,
     /// Whether a configuration had more alternatives than are tried.
     is_overfull: bool,
-    /// How closely the supplies of configurations are compared; `None`: they have no end.
+    /// The precision with which supplies are compared, or `None` if they are unlimited.
     level: Option<u8>,
-    /// Whether every count was kept and compared to the last one.
+    /// Whether all counts were tracked and compared exactly.
     is_exact: bool,
     /// How many returns have been explained.
     returns: usize,
-    /// The return from which on it is thrifty, if it ever is.
+    /// The return at which the sweep becomes thrifty, if any.
     thrifty_from: Option<usize>,
-    /// Most operations of unknown outcome that a configuration may have used.
+    /// The maximum number of operations of unknown outcome that a configuration may use.
     cost_max: u32,
-    /// Of each sort, what a thrifty sweep has beyond the little that a [`Spare`] can count.
+    /// For each sort, a thrifty sweep's surplus beyond what a [`Spare`] can count.
     reserve: Vec<u32>,
 }
 
-impl<'a> Sweep<'a> {
-    /// `foresight`: whether what is still to come may be used; `counts`: whether supplies have an end.
+impl<'a> RegisterSweep<'a> {
+    /// `foresight` enables lookahead at future calls; `counts` makes supplies finite.
     fn new(cells: &'a Cells, foresight: bool, counts: bool) -> Self {
-        Sweep {
-            flight: Flight::new(cells, foresight, counts),
+        RegisterSweep {
+            flight: InFlightSet::new(cells, foresight, counts),
             foresight,
             level: counts.then_some(CLOSELY),
             is_exact: true,
@@ -185,7 +190,7 @@ impl<'a> Sweep<'a> {
             thrifty_from: None,
             cost_max: u32::MAX,
             reserve: Vec::new(),
-            configurations: vec![Configuration {
+            configurations: vec![RegisterConfig {
                 owes: 0,
                 usable: 0,
                 value: cells.initial,
@@ -201,7 +206,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    fn run(&mut self, budget: &mut Budget<'_>) -> Swept {
+    fn run(&mut self, budget: &mut Budget<'_>) -> RegisterOutcome {
         let cells = self.flight.cells;
         let by_return = cells.by_return();
         let mut called = 0;
@@ -209,27 +214,27 @@ impl<'a> Sweep<'a> {
             let end = cells.ops[due as usize].returned;
             while cells.ops.get(called).is_some_and(|op| op.call <= end) {
                 if !self.call(called as u32) {
-                    return Swept::GaveUp;
+                    return RegisterOutcome::GaveUp;
                 }
                 called += 1;
             }
             if budget.step(self.configurations.len() as u64).is_none() {
-                return Swept::GaveUp;
+                return RegisterOutcome::GaveUp;
             }
             self.returns = event;
             let mut settled = match self.thrifty_from {
                 Some(from) if from <= event => self.settle_thriftily(due, event as u32, budget),
                 _ => self.settle(due, event as u32, budget),
             };
-            while settled.is_none() && budget.spent.is_none() && self.is_less_close() {
+            while settled.is_none() && budget.spent.is_none() && self.reduce_precision() {
                 settled = self.settle(due, event as u32, budget);
             }
             match settled {
-                None => return Swept::GaveUp,
-                Some(false) if !self.is_exact => return Swept::GaveUp,
+                None => return RegisterOutcome::GaveUp,
+                Some(false) if !self.is_exact => return RegisterOutcome::GaveUp,
                 Some(false) => {
                     let before = || self.order(&by_return[..event]);
-                    return Swept::Stuck(due, if self.foresight { None } else { before() });
+                    return RegisterOutcome::Stuck(due, if self.foresight { None } else { before() });
                 }
                 Some(true) => {}
             }
@@ -239,10 +244,11 @@ impl<'a> Sweep<'a> {
                     .map(|configuration| &mut configuration.path),
             );
         }
-        self.order(&by_return).map_or(Swept::Short, Swept::Order)
+        self.order(&by_return)
+            .map_or(RegisterOutcome::Short, RegisterOutcome::Order)
     }
 
-    /// As [`settle`](Self::settle), with as few operations of unknown outcome as will do.
+    /// Like [`settle`](Self::settle), using as few operations of unknown outcome as possible.
     fn settle_thriftily(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let least = self
             .configurations
@@ -260,7 +266,7 @@ impl<'a> Sweep<'a> {
         Some(false)
     }
 
-    /// Hands out the reserve, as far as some configuration can count it.
+    /// Distributes the reserve while some configuration has room to count it.
     fn restock(&mut self) {
         for (sort, left) in self.reserve.iter_mut().enumerate() {
             while *left > 0
@@ -274,8 +280,9 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Compares supplies less closely from now on, if there are any and it can.
-    fn is_less_close(&mut self) -> bool {
+    /// Lowers the precision with which supplies are compared. Returns `false` if they are not counted or it is already
+    /// lowest.
+    fn reduce_precision(&mut self) -> bool {
         let Some(level) = self.level.filter(|&level| level > 0) else {
             return false;
         };
@@ -286,14 +293,14 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    fn scale(&self) -> Scale {
-        Scale {
+    fn scale(&self) -> Dominance {
+        Dominance {
             slots: self.flight.scarce,
             level: self.level,
         }
     }
 
-    /// The order of a configuration that is left once these have returned.
+    /// Returns the order of a configuration that survives the returns `by_return`.
     fn order(&self, by_return: &[u32]) -> Option<Vec<u32>> {
         let best = self
             .configurations
@@ -304,11 +311,11 @@ impl<'a> Sweep<'a> {
         super::settle_replay::order(self.flight.cells, by_return, &self.flight.sorts, &path)
     }
 
-    /// `false` when too many operations are in flight.
+    /// Returns `false` if too many operations are in flight.
     fn call(&mut self, index: u32) -> bool {
         let flight = &mut self.flight;
         let op = flight.cells.ops[index as usize];
-        flight.leaves_the_future(op.what);
+        flight.record_call(op.what);
         if op.returned == NEVER {
             let sort = flight.supply_more(op.what);
             if let Some(sort) = sort.filter(|_| self.level.is_some()) {
@@ -329,10 +336,10 @@ impl<'a> Sweep<'a> {
         for configuration in &mut self.configurations {
             let holds = |value: u32| configuration.value == value;
             let (owes, usable) = match op.what {
-                What::Read(value) => (!holds(value), false),
-                What::Miss(value) => (holds(value), false),
-                What::Write(value) => (!holds(value), true),
-                What::Cas(..) => (true, true),
+                RegisterOp::Read(value) => (!holds(value), false),
+                RegisterOp::Miss(value) => (holds(value), false),
+                RegisterOp::Write(value) => (!holds(value), true),
+                RegisterOp::Cas(..) => (true, true),
             };
             configuration.owes |= if owes { slot } else { 0 };
             configuration.usable |= if usable { slot } else { 0 };
@@ -340,8 +347,8 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// Every configuration to one in which `due` owes nothing. `Some(false)`: there is none, and all are as they were;
-    /// `None`: the budget is spent.
+    /// Advances every configuration until `due` owes nothing. Returns `Some(false)`, leaving them unchanged, if none
+    /// gets there, and `None` if the budget runs out.
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let slot = self.flight.slot_of(due);
         let scale = self.scale();
@@ -365,7 +372,7 @@ impl<'a> Sweep<'a> {
         let mut next = 0;
         while let Some(&configuration) = self.open.get(next) {
             next += 1;
-            // To hold one configuration against the others is work, too.
+            // Also charge for comparing the configuration with the others.
             budget.step(1 + self.open.len() as u64 / 32)?;
             self.expand(&configuration, slot, event);
             if self.open.len().max(self.settled.len()) > most || self.is_overfull {
@@ -380,24 +387,24 @@ impl<'a> Sweep<'a> {
             configuration.usable &= !slot;
         }
         self.keep_settled(scale);
-        while self.configurations.len() > CLOSELY_MAX && self.is_less_close() {}
+        while self.configurations.len() > CLOSELY_MAX && self.reduce_precision() {}
         if self.configurations.len() < CLOSELY_AGAIN {
             self.level = self.level.map(|level| CLOSELY.min(level + 1));
         }
         Some(true)
     }
 
-    /// Goes on from the settled configurations.
-    fn keep_settled(&mut self, scale: Scale) {
+    /// Makes the settled configurations the current ones.
+    fn keep_settled(&mut self, scale: Dominance) {
         self.configurations.clear();
         for &configuration in &self.settled {
             insert(&mut self.configurations, configuration, scale);
         }
     }
 
-    /// Places one more operation in `from`, each that can be: settled where `due` owes nothing any more, else still
-    /// open.
-    fn expand(&mut self, from: &Configuration, due: Slots, event: u32) {
+    /// Places each possible next operation in `from`. A result is settled if `due` owes nothing in it, and open
+    /// otherwise.
+    fn expand(&mut self, from: &RegisterConfig, due: Slots, event: u32) {
         let flight = &self.flight;
         let asked = flight.asked_for(from);
         if asked == Slots::MAX {
@@ -405,7 +412,7 @@ impl<'a> Sweep<'a> {
         }
         let mut candidates = std::mem::take(&mut self.candidates);
         candidates.clear();
-        let mut add = |candidate: Candidate| {
+        let mut add = |candidate: WriteCandidate| {
             if candidate.slot != 0 || from.cost < self.cost_max {
                 candidates.push(candidate);
             }
@@ -421,8 +428,8 @@ impl<'a> Sweep<'a> {
         self.candidates = candidates;
     }
 
-    fn place(&mut self, from: &Configuration, candidate: &Candidate, due: Slots, event: u32) {
-        let &Candidate {
+    fn place(&mut self, from: &RegisterConfig, candidate: &WriteCandidate, due: Slots, event: u32) {
+        let &WriteCandidate {
             value,
             slot,
             by,
@@ -435,7 +442,7 @@ impl<'a> Sweep<'a> {
         }
         let scale = self.scale();
         let owes = from.owes & !slot & if is_plain { !self.flight.plain } else { Slots::MAX };
-        let to = Configuration {
+        let to = RegisterConfig {
             owes: owes & !self.flight.satisfied_by(value),
             usable: from.usable & !slot,
             value,
@@ -447,8 +454,8 @@ impl<'a> Sweep<'a> {
         let is_settled = if was_owed { to.owes & due == 0 } else { slot == due };
         let mut path = NONE;
         if is_settled {
-            // What the due operation can still do does not matter once it has returned.
-            let settled = Configuration {
+            // Once the due operation has returned, it no longer matters whether it is usable.
+            let settled = RegisterConfig {
                 usable: to.usable & !due,
                 ..to
             };
@@ -460,16 +467,17 @@ impl<'a> Sweep<'a> {
     }
 }
 
-/// Most alternatives in one configuration.
+/// The maximum number of alternatives in one configuration.
 const CANDIDATES_MAX: usize = 96;
 
 impl Paths {
-    /// Adds `to`, which `by` led to, unless one in `kept` is better. `path` is its placement once there is one.
+    /// Adds `to`, reached by placing `by`, unless one in `kept` is better. `path` caches the placement once it has been
+    /// created.
     fn add(
         &mut self,
-        kept: &mut Vec<Configuration>,
-        mut to: Configuration,
-        scale: Scale,
+        kept: &mut Vec<RegisterConfig>,
+        mut to: RegisterConfig,
+        scale: Dominance,
         by: u32,
         event: u32,
         path: &mut u32,
@@ -486,7 +494,7 @@ impl Paths {
 }
 
 /// Adds `configuration` unless one in `kept` dominates it, and drops those that it dominates.
-fn insert(kept: &mut Vec<Configuration>, configuration: Configuration, scale: Scale) {
+fn insert(kept: &mut Vec<RegisterConfig>, configuration: RegisterConfig, scale: Dominance) {
     if !kept.iter().any(|other| other.is_better(&configuration, scale)) {
         kept.retain(|other| !configuration.is_better(other, scale));
         kept.push(configuration);

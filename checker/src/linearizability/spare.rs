@@ -1,8 +1,7 @@
-//! How many operations of unknown outcome a configuration has left of each sort, in one word.
+//! Counts a configuration's remaining operations of unknown outcome per sort, packed into one word.
 //!
-//! Of thirty-two sorts up to seven are counted; more of one count as seven, and of further sorts there is no end. So
-//! what is taken may be more than there was, or less than there could have been; whoever sweeps with it is told when a
-//! count was lost.
+//! The first 32 sorts have counters that saturate at seven; further sorts are unlimited. A sweep may therefore take
+//! more operations than exist, or fewer than it could. The caller is notified when a counter saturates.
 
 /// One unit of every sort.
 const ONES: u128 = 0x1111_1111_1111_1111_1111_1111_1111_1111;
@@ -13,10 +12,10 @@ const GUARDS: u128 = ONES << 3;
 const SORTS_MAX: usize = 32;
 const MOST: u128 = 7;
 
-/// How closely counts are compared: to the last one.
+/// The precision level at which counts are compared exactly.
 pub(super) const CLOSELY: u8 = 3;
 
-/// What is left of each sort.
+/// The remaining count of each sort.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Spare(u128);
 
@@ -25,7 +24,7 @@ impl Spare {
         self.0 >> (4 * sort) & MOST
     }
 
-    /// Adds one of `sort`. `false`: it was not counted.
+    /// Adds one of `sort`. Returns `false` if the counter is saturated.
     pub(super) fn add(&mut self, sort: usize) -> bool {
         if sort >= SORTS_MAX {
             return true;
@@ -49,8 +48,8 @@ impl Spare {
         is_there
     }
 
-    /// Whether there is as much of every sort as in `other`, compared as closely as `level` says: all counts, up to
-    /// three, up to one, or not at all.
+    /// Returns whether every count is at least as high as in `other`. From highest to lowest, `level` compares counts
+    /// exactly, capped at three, capped at one, or not at all.
     pub(super) fn covers(self, other: Spare, level: u8) -> bool {
         let (one, other) = (clamp(self.0, level), clamp(other.0, level));
         ((one | GUARDS) - other) & GUARDS == GUARDS

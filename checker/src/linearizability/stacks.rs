@@ -1,15 +1,17 @@
 //! Stacks with distinct elements, by divide and conquer.
 //!
-//! An element that is pushed and popped at overlapping times can be both at one moment, and is then in nobody's way.
-//! Any other is inside *for sure* from the return of its push to the call of its pop. At a moment that no such stretch
-//! covers the stack may be empty, and the history falls apart into what is before and what is after. Between two such
-//! moments something is always inside, and so the same element is at the bottom all the time: one that can be pushed
-//! before anybody else's push must have happened, and popped after anybody else's pop can. Any such element will do (to
-//! move its push to the front and its pop to the end breaks nothing), and without it the rest may fall apart further.
-//! If there is none, that is a proof, and a few elements whose stretches cover the time suffice for it. (Lee and Mathur
-//! 2025 take stacks apart in this way; Abdulla et al. 2025 prove it for complete histories.)
+//! If an element's push and pop overlap, both can happen at the same instant, and it blocks nothing. Any other element
+//! is *certainly* on the stack from the return of its push to the call of its pop. At a moment that no such interval
+//! covers, the stack may be empty, and the history splits in two.
 //!
-//! Pushes of unknown outcome happened exactly when their element was popped. O(c n log n) for c operations in flight.
+//! Between two such moments the stack is never empty, so one element stays at the bottom throughout: one that can be
+//! pushed before any other push must have happened, and popped after every other pop can have. Any such element will do
+//! (moving its push to the front and its pop to the end breaks nothing), and without it the rest may split further. If
+//! there is none, the history is impossible, and a few elements whose intervals cover the period prove it. (Lee and
+//! Mathur 2025 decompose stacks in this way; Abdulla et al. 2025 prove it for complete histories.)
+//!
+//! A push of unknown outcome is taken to have happened if and only if its element was popped. Runs in O(c n log n) for
+//! c operations in flight.
 
 use super::elements::{Covered, Element, Elements};
 use super::lower::{NEVER, NONE};
@@ -17,11 +19,11 @@ use super::portfolio::Contradiction;
 
 /// Last in, first out.
 impl Elements {
-    /// The operations in an order that a stack allows; `None`: not decided.
+    /// Returns an order that is valid for a stack, or `None` if undecided.
     pub(super) fn as_stack(&self) -> Result<Option<Vec<u32>>, Contradiction> {
         self.settle(
             |elements, empties| self.stacked(elements, empties),
-            // What is above an element must be gone when it is popped.
+            // Everything above an element must be gone before it is popped.
             |element| {
                 let (called, returned) = (self.call(element.insert), self.returned(element.insert));
                 (self.call(element.remove), -i128::from(returned), -i128::from(called))
@@ -56,7 +58,7 @@ impl Elements {
         Ok(self.with_short(&sequence, short))
     }
 
-    /// `sequence`, and between its operations those of elements that come and go at one moment.
+    /// Merges into `sequence` the elements that are pushed and popped at the same instant.
     fn with_short(&self, sequence: &[u32], mut short: Vec<(u64, Element)>) -> Option<Vec<u32>> {
         short.sort_unstable_by_key(|&(moment, element)| (moment, element.insert));
         let mut short = short.into_iter().peekable();
@@ -76,7 +78,8 @@ impl Elements {
         Some(order)
     }
 
-    /// As few of `long` as cover every moment after `from` and before `to` for sure, as all of them do.
+    /// Returns a smallest subset of `long` whose intervals cover every moment strictly between `from` and `to`. All of
+    /// `long` together must do so.
     pub(super) fn chain(&self, long: &[Element], from: u64, to: u64) -> Vec<Element> {
         let mut chain = Vec::new();
         let mut moment = from;
@@ -99,32 +102,32 @@ impl Elements {
     }
 }
 
-/// Elements that are inside for sure, of which one after another is put at the bottom.
+/// Nests the elements that are certainly on the stack by repeatedly choosing a bottom element.
 struct Nest<'a> {
     elements: &'a Elements,
-    /// By the return of the push.
+    /// Sorted by the return time of the push.
     long: &'a [Element],
-    /// The moments at which a stretch begins or ends.
+    /// The times at which an interval begins or ends.
     moments: Vec<u64>,
-    /// How many stretches cover each moment.
+    /// The number of intervals that cover each of `moments`.
     cover: Cover,
-    /// The calls of the pushes of what is not yet at its place.
-    calls: Least,
+    /// The push call times of the elements not yet placed.
+    calls: MinTree,
 }
 
-/// The element at the bottom of a stretch of time.
+/// The element that is at the bottom of the stack throughout a period.
 struct Bottom {
     place: usize,
-    /// The first element behind the stretch.
+    /// The first element after the period.
     after: usize,
-    /// Whether it is popped: not below what stays for ever.
+    /// Whether the element is popped. It is not if an element above it stays forever.
     leaves: bool,
 }
 
-/// What is left to do.
+/// An entry of the work stack.
 enum Todo {
     Emit(u32),
-    /// The elements from one place to another.
+    /// Arrange the elements in this index range.
     Arrange(usize, usize),
 }
 
@@ -141,7 +144,7 @@ impl<'a> Nest<'a> {
             elements,
             long,
             cover: Cover::new(moments.len()),
-            calls: Least::new(long.iter().map(|element| elements.call(element.insert))),
+            calls: MinTree::new(long.iter().map(|element| elements.call(element.insert))),
             moments,
         };
         for &element in long {
@@ -160,7 +163,7 @@ impl<'a> Nest<'a> {
         self.cover.add(from + 1, to, by);
     }
 
-    /// Pushes and pops, with the removals `empties` that found nothing at their moments, which nothing covers.
+    /// Orders the pushes and pops, placing each of the empty pops `empties` at its uncovered moment.
     fn sequence(mut self, empties: &[(u64, u32)]) -> Result<Vec<u32>, Contradiction> {
         let mut todo = Vec::new();
         let mut end = self.long.len();
@@ -199,7 +202,7 @@ impl<'a> Nest<'a> {
         Ok(sequence)
     }
 
-    /// What is at the bottom from the push of `first` until nothing need be inside.
+    /// Finds the element that is at the bottom from the push of `first` until the stack can be empty.
     fn bottom(&self, first: usize, end: usize) -> Result<Bottom, Contradiction> {
         let elements = self.elements;
         let from = elements.returned(self.long[first].insert);
@@ -225,8 +228,8 @@ impl<'a> Nest<'a> {
     }
 }
 
-/// Counters over places: add to a range, find the first zero. A tree in an array; the counters of a node's children are
-/// relative to it.
+/// A segment tree of counters that supports adding to a range and finding the first zero. A child's counters are
+/// relative to its parent.
 struct Cover {
     leaves: usize,
     least: Vec<i32>,
@@ -265,7 +268,7 @@ impl Cover {
         self.least[node] = self.added[node] + self.least[2 * node].min(self.least[2 * node + 1]);
     }
 
-    /// The first place from `from` on that nothing covers. Nothing covers the last one.
+    /// Returns the first uncovered index at or after `from`. The last index is never covered.
     fn first_zero(&self, from: usize) -> usize {
         self.zero_below(1, 0, self.leaves, from, 0)
             .expect("nothing covers the last moment")
@@ -284,13 +287,13 @@ impl Cover {
     }
 }
 
-/// Numbers over places: remove one, find the next that is small enough.
-struct Least {
+/// A minimum segment tree that supports removing a number and finding the next one within a bound.
+struct MinTree {
     leaves: usize,
     least: Vec<u64>,
 }
 
-impl Least {
+impl MinTree {
     fn new(numbers: impl ExactSizeIterator<Item = u64>) -> Self {
         let leaves = numbers.len().next_power_of_two();
         let mut least = vec![NEVER; 2 * leaves];
@@ -300,7 +303,7 @@ impl Least {
         for node in (1..leaves).rev() {
             least[node] = least[2 * node].min(least[2 * node + 1]);
         }
-        Least { leaves, least }
+        MinTree { leaves, least }
     }
 
     fn is_there(&self, place: usize) -> bool {
@@ -316,7 +319,7 @@ impl Least {
         }
     }
 
-    /// The first place from `from` on and before `to` whose number is at most `most`.
+    /// Returns the first index in `from..to` whose number is at most `most`.
     fn next(&self, from: usize, to: usize, most: u64) -> Option<usize> {
         self.next_below(1, 0, self.leaves, (from, to), most)
     }

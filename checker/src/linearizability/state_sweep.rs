@@ -1,56 +1,55 @@
-//! Any model of few states: a sweep over the calls and returns that keeps every configuration worth keeping.
+//! Decides any model with few states, using a sweep over calls and returns that keeps every non-dominated
+//! configuration.
 //!
-//! As [`settling`](super::settling) for registers: a configuration is the state, what each operation in flight still
-//! *owes*, and which are still *usable*. An operation owes nothing any more once it can have taken effect unseen: where
-//! it leaves the state as it is, or just before another that leads to the same state with it as without it. It is still
-//! usable until it returns, in place of that. Several that took effect unseen may have been in each other's way, which
-//! is not looked at: so "impossible" is final, and an order is one only if it can be written down.
+//! As in [`settling`](super::settling), a configuration consists of the state, the effects that in-flight operations
+//! still *owe*, and the operations that are still *usable*. An operation owes nothing once it could have taken effect
+//! unobserved: either because it leaves the state unchanged, or just before another operation that reaches the same
+//! state with or without it. It can still be used later instead, until it returns. Conflicts between several unobserved
+//! operations are ignored, so "impossible" is final, but success counts only if an explicit order can be reconstructed.
 //!
-//! Operations of unknown outcome are a supply without an end, and where the order takes more than there were, one that
-//! is counted ([`Spare`]).
+//! Operations of unknown outcome form an unlimited supply. If the order uses more than exist, the supply is counted
+//! ([`Spare`]).
 //!
-//! Owns the sweep and the way back from its placements to an order of all operations.
+//! This module also reconstructs an order of all operations from the sweep's placements.
 
 use std::collections::VecDeque;
 
 use super::automaton::{AnyAutomaton, DEAD};
 use super::budget::Budget;
+use super::flight::Slots;
 use super::lower::NONE;
 use super::paths::{Paths, Placement, SUPPLY};
 use super::search::Outcome;
 use super::spare::{CLOSELY, Spare};
 use super::timeline::{Item, Timeline};
 
-/// How many configurations of each state are kept in the first sweeps, the best, and how many are looked at for each on
-/// the way to a return. What those do not explain is swept once more, and nothing is overlooked.
+/// The beam widths (best configurations kept per state) of the first sweeps, and the number of configurations examined
+/// per unit of width at a return. If these sweeps fail, an exhaustive one follows.
 const WIDTHS: [usize; 3] = [4, 16, 64];
 const QUEUED_PER_WIDTH: usize = 64;
 
-/// Most configurations on the way to a return.
+/// The maximum number of configurations while processing a return.
 const CONFIGURATIONS_MAX: usize = 1 << 14;
 
-/// Steps that it costs to place an operation, with all that takes effect unseen.
+/// The cost, in steps, of placing an operation, including those that take effect unobserved.
 const PLACING_STEPS: u64 = 4;
 
-/// Most configurations at the end whose order is written down, the cheapest first, until one can be.
+/// The maximum number of final configurations, cheapest first, for which reconstructing an order is attempted.
 const ORDERS_TRIED_MAX: usize = 16;
 
-/// A set of operations in flight, by slot.
-type Slots = u128;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Configuration {
+struct StateConfig {
     state: u32,
     owes: Slots,
     usable: Slots,
     /// The last placement that led here, in [`Paths`].
     path: u32,
-    /// How many operations of unknown outcome it used, and how many it has left.
+    /// The number of operations of unknown outcome used; `spare` counts the remaining ones.
     cost: u32,
     spare: Spare,
 }
 
-impl Configuration {
+impl StateConfig {
     /// Whether `self` can do all that `other` can.
     fn dominates(&self, other: &Self) -> bool {
         self.state == other.state
@@ -66,15 +65,15 @@ impl Configuration {
 
 /// An operation that can be placed.
 #[derive(Clone, Copy)]
-struct Candidate {
+struct StepCandidate {
     step: u32,
-    /// Empty for one of a supply.
+    /// Empty if the operation comes from a supply.
     slot: Slots,
     by: u32,
 }
 
-/// Sweeps over `items`, which take the steps `steps` of `automaton`. At most `tails_max` orders are kept of those that
-/// lead up to the return that cannot be explained. `None`: it does not tell.
+/// Sweeps over `items`, which take the `steps` of `automaton`. Keeps at most `tails_max` orders that lead up to the
+/// unexplainable return. Returns `None` if inconclusive.
 pub(super) fn sweep(
     automaton: &mut dyn AnyAutomaton,
     steps: &[u32],
@@ -83,7 +82,7 @@ pub(super) fn sweep(
     tails_max: usize,
 ) -> Option<Outcome> {
     for width in WIDTHS {
-        let mut narrow = Sweep::new(automaton, steps, items, true)?;
+        let mut narrow = StateSweep::new(automaton, steps, items, true)?;
         narrow.width = width;
         if narrow.run(budget)? {
             continue;
@@ -92,43 +91,43 @@ pub(super) fn sweep(
             return Some(order);
         }
     }
-    let mut uncounted = Sweep::new(automaton, steps, items, false)?;
+    let mut uncounted = StateSweep::new(automaton, steps, items, false)?;
     let stuck = uncounted.run(budget)?;
     if let Some(outcome) = uncounted.outcome(stuck, tails_max) {
         return Some(outcome);
     }
-    let mut counted = Sweep::new(automaton, steps, items, true)?;
+    let mut counted = StateSweep::new(automaton, steps, items, true)?;
     let stuck = counted.run(budget)?;
     counted
         .outcome(stuck, tails_max)
         .filter(|outcome| counted.is_exact || matches!(outcome, Outcome::Order(_)))
 }
 
-struct Sweep<'a> {
+struct StateSweep<'a> {
     automaton: &'a mut dyn AnyAutomaton,
     steps: &'a [u32],
     items: &'a [Item],
     timeline: Timeline,
-    /// Whether supplies have an end.
+    /// Whether supplies are finite.
     counts: bool,
     /// The slots that are taken.
     flight: Slots,
-    /// The steps that operations of unknown outcome take, and how many of those had been called.
+    /// The distinct steps of the operations of unknown outcome; `lost` counts those called so far.
     sorts: Vec<u32>,
     lost: usize,
-    configurations: Vec<Configuration>,
+    configurations: Vec<StateConfig>,
     paths: Paths,
     is_exact: bool,
-    /// How many configurations of each state are kept, the best.
+    /// The beam width: the number of best configurations kept per state.
     width: usize,
 }
 
-impl<'a> Sweep<'a> {
-    /// `None`: too many operations are in flight at once.
+impl<'a> StateSweep<'a> {
+    /// Returns `None` if there are no returns, or too many operations are in flight at once.
     fn new(automaton: &'a mut dyn AnyAutomaton, steps: &'a [u32], items: &'a [Item], counts: bool) -> Option<Self> {
         let timeline = Timeline::new(items);
         let (width, _) = timeline.widths();
-        (timeline.len() > 0 && width <= Slots::BITS as usize).then(|| Sweep {
+        (timeline.len() > 0 && width <= Slots::BITS as usize).then(|| StateSweep {
             automaton,
             steps,
             items,
@@ -137,7 +136,7 @@ impl<'a> Sweep<'a> {
             flight: 0,
             sorts: Vec::new(),
             lost: 0,
-            configurations: vec![Configuration {
+            configurations: vec![StateConfig {
                 state: 0,
                 owes: 0,
                 usable: 0,
@@ -155,7 +154,7 @@ impl<'a> Sweep<'a> {
         1 << self.timeline.slot(item)
     }
 
-    /// `Some(true)`: it got stuck at the return at which the timeline stands. `None`: it gave up.
+    /// Returns `Some(true)` if the sweep got stuck at the timeline's current return, and `None` if it gave up.
     fn run(&mut self, budget: &mut Budget<'_>) -> Option<bool> {
         loop {
             self.call()?;
@@ -172,7 +171,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Takes in what was called by the next return.
+    /// Adds the operations that were called by the time of the next return.
     fn call(&mut self) -> Option<()> {
         for place in 0..self.timeline.pending().len() {
             let item = self.timeline.pending()[place];
@@ -209,16 +208,16 @@ impl<'a> Sweep<'a> {
         Some(())
     }
 
-    /// Every configuration to one in which the due operation owes nothing. `Some(false)`: there is none, and all are as
-    /// they were.
+    /// Advances every configuration until the due operation owes nothing. Returns `Some(false)`, leaving them
+    /// unchanged, if none gets there.
     fn settle(&mut self, budget: &mut Budget<'_>) -> Option<bool> {
         let (due, event) = (self.slot(self.timeline.due()), self.timeline.position());
-        let (mut settled, mut open, mut queue) = (Kept::default(), Kept::default(), Vec::new());
+        let (mut settled, mut open, mut queue) = (Antichain::default(), Antichain::default(), Vec::new());
         for &configuration in &self.configurations {
             if configuration.owes & due == 0 {
                 settled.insert(without(configuration, due));
             }
-            // It is its last chance to take effect.
+            // This is the operation's last chance to take effect.
             if (configuration.owes | configuration.usable) & due != 0 {
                 open.insert(configuration);
                 queue.push(configuration);
@@ -242,7 +241,7 @@ impl<'a> Sweep<'a> {
                 if !settles && !goes_on {
                     continue;
                 }
-                let to = Configuration {
+                let to = StateConfig {
                     path: self.paths.push(from.path, candidate.by, event),
                     ..to
                 };
@@ -279,9 +278,10 @@ impl<'a> Sweep<'a> {
         Some(true)
     }
 
-    /// What can be placed: of equal operations the first to return, and the first that has to take effect.
-    fn candidates(&self, from: &Configuration) -> Vec<Candidate> {
-        let mut found: Vec<Candidate> = Vec::new();
+    /// Returns the placeable operations. Among equal ones, it picks the first to return and the first that must take
+    /// effect.
+    fn candidates(&self, from: &StateConfig) -> Vec<StepCandidate> {
+        let mut found: Vec<StepCandidate> = Vec::new();
         for &item in self.timeline.pending() {
             let (slot, step) = (self.slot(item), self.steps[item as usize]);
             let equal = found.iter().filter(|other| other.step == step);
@@ -289,11 +289,11 @@ impl<'a> Sweep<'a> {
                 is_done || from.owes & slot == 0 || from.owes & other.slot != 0
             });
             if from.usable & slot != 0 && !is_done {
-                found.push(Candidate { step, slot, by: item });
+                found.push(StepCandidate { step, slot, by: item });
             }
         }
         for (sort, &step) in self.sorts.iter().enumerate() {
-            found.push(Candidate {
+            found.push(StepCandidate {
                 step,
                 slot: 0,
                 by: SUPPLY + sort as u32,
@@ -302,17 +302,17 @@ impl<'a> Sweep<'a> {
         found
     }
 
-    /// `from` once `candidate` has taken effect; `Some(None)`: it cannot, or nothing changes.
+    /// Returns `from` after `candidate` takes effect, or `Some(None)` if it cannot or changes nothing.
     #[expect(clippy::option_option, reason = "`None` gives up, as elsewhere")]
-    fn place(&mut self, from: &Configuration, candidate: Candidate) -> Option<Option<Configuration>> {
-        let Candidate { step, slot, by } = candidate;
+    fn place(&mut self, from: &StateConfig, candidate: StepCandidate) -> Option<Option<StateConfig>> {
+        let StepCandidate { step, slot, by } = candidate;
         let state = self.automaton.next(from.state, step)?;
         let mut spare = from.spare;
         if state == DEAD || state == from.state || slot == 0 && self.counts && !spare.take((by - SUPPLY) as usize) {
             return Some(None);
         }
         let owes = self.left_after(from.state, (step, state), from.owes & !slot)?;
-        Some(Some(Configuration {
+        Some(Some(StateConfig {
             state,
             owes,
             usable: from.usable & !slot,
@@ -322,8 +322,8 @@ impl<'a> Sweep<'a> {
         }))
     }
 
-    /// What of `owes` still owes something once `step` leads from `state` to the state beside it: not what can take
-    /// effect unseen just before, one after another, nor what changes nothing from then on.
+    /// Returns the subset of `owes` that is still owed after `step` leads from `from` to `to`. Drops the operations
+    /// that can take effect unobserved, in sequence, just before the step, and those that change nothing after it.
     fn left_after(&mut self, from: u32, (step, to): (u32, u32), mut owes: Slots) -> Option<Slots> {
         let (mut state, mut place) = (from, 0);
         while let Some(&item) = self.timeline.pending().get(place) {
@@ -332,7 +332,7 @@ impl<'a> Sweep<'a> {
             if owes & other == 0 {
                 continue;
             }
-            // Without the others, too: they may take effect elsewhere in the end.
+            // Also check without the other unobserved operations, which may end up taking effect elsewhere.
             if self.is_unseen(from, item, (step, to))? && self.is_unseen(state, item, (step, to))? {
                 let after = self.automaton.next(state, self.steps[item as usize])?;
                 owes &= !other;
@@ -351,13 +351,13 @@ impl<'a> Sweep<'a> {
         Some(owes)
     }
 
-    /// Whether `item` can take effect in `state` just before `step`, which leads to the state beside it all the same.
+    /// Returns whether `item` can take effect in `state` such that `step` then still leads to `to`.
     fn is_unseen(&mut self, state: u32, item: u32, (step, to): (u32, u32)) -> Option<bool> {
         let after = self.automaton.next(state, self.steps[item as usize])?;
         Some(after != DEAD && self.automaton.next(after, step)? == to)
     }
 
-    /// What came of the run; `None`: the orders that it found cannot be written down.
+    /// Returns the result of the run, or `None` if no order can be reconstructed.
     fn outcome(&mut self, is_stuck: bool, tails_max: usize) -> Option<Outcome> {
         let mut configurations = std::mem::take(&mut self.configurations);
         configurations.sort_by_key(|configuration| configuration.cost);
@@ -394,9 +394,9 @@ impl<'a> Sweep<'a> {
         })
     }
 
-    /// The order in which `placements` change the state until so many have returned; what took effect unseen gets its
-    /// place as soon as it fits. `None` where something never does, or more of a supply was taken than had been called;
-    /// the timeline then stands at the first return that the order does not explain.
+    /// Builds an order from `placements` for the first `returns` returns, placing each unobserved operation as soon as
+    /// it fits. Returns `None` if one never fits or a supply is overdrawn; the timeline is then left at the first
+    /// unexplained return.
     fn order(&mut self, placements: &[Placement], returns: u32) -> Option<Vec<u32>> {
         let mut is_placed = vec![false; self.items.len()];
         for placement in placements {
@@ -441,8 +441,8 @@ impl<'a> Sweep<'a> {
         Some(order)
     }
 
-    /// Places what is in flight and changes nothing in `state`; or nothing if the step `before`, which leads to the
-    /// state beside it, follows.
+    /// Places the in-flight operations that leave `from` unchanged or, given the next step and its target in `before`,
+    /// whose effect that step hides.
     fn take_unseen(
         &mut self,
         from: u32,
@@ -465,7 +465,7 @@ impl<'a> Sweep<'a> {
                 is_placed[item as usize] = true;
                 order.push(item);
                 if after != state {
-                    // What did not fit before may fit now.
+                    // An operation that did not fit before may fit now.
                     (state, place) = (after, 0);
                 }
             }
@@ -475,36 +475,36 @@ impl<'a> Sweep<'a> {
 }
 
 /// `configuration` once the operation in `slot` has returned.
-fn without(configuration: Configuration, slot: Slots) -> Configuration {
-    Configuration {
+fn without(configuration: StateConfig, slot: Slots) -> StateConfig {
+    StateConfig {
         usable: configuration.usable & !slot,
         ..configuration
     }
 }
 
-/// Configurations of which none is better than another, by their states.
+/// Mutually non-dominated configurations, grouped by state.
 #[derive(Default)]
-struct Kept {
-    of: Vec<Vec<Configuration>>,
+struct Antichain {
+    of: Vec<Vec<StateConfig>>,
     len: usize,
 }
 
-impl Kept {
-    fn of(&self, state: u32) -> &[Configuration] {
+impl Antichain {
+    fn of(&self, state: u32) -> &[StateConfig] {
         self.of.get(state as usize).map_or(&[], Vec::as_slice)
     }
 
-    fn has(&self, one: &Configuration) -> bool {
+    fn has(&self, one: &StateConfig) -> bool {
         self.of(one.state).contains(one)
     }
 
-    /// Whether none is better than `one`.
-    fn lacks(&self, one: &Configuration) -> bool {
+    /// Returns whether no stored configuration is better than `one`.
+    fn lacks(&self, one: &StateConfig) -> bool {
         !self.of(one.state).iter().any(|other| other.is_better(one))
     }
 
     /// Adds `one` unless another is better, and drops those that are worse.
-    fn insert(&mut self, one: Configuration) {
+    fn insert(&mut self, one: StateConfig) {
         if !self.lacks(&one) {
             return;
         }

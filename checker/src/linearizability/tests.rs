@@ -1,4 +1,4 @@
-//! The search against brute force: every order of a few operations, carried out on the plain specification.
+//! Tests the search against brute force, which runs every order of a few operations on the plain specification.
 
 mod methods;
 mod states;
@@ -14,7 +14,7 @@ use super::{Options, Verdict, check, check_history, items};
 use crate::history::{History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use crate::models::{CasRegister, KeyValue, Model, Register};
 
-/// One random operation: what it is, when, and how its answer comes about.
+/// A random operation: its kind, its timing, and how its response is chosen.
 #[derive(Clone, Debug)]
 struct Draw {
     call: u64,
@@ -24,7 +24,7 @@ struct Draw {
     kind: u8,
     first: i64,
     second: i64,
-    /// 0: outcome unknown, no effect; 1: outcome unknown, takes effect; 2: answered wrongly; above: answered rightly.
+    /// 0: unknown outcome, no effect; 1: unknown outcome, takes effect; 2: wrong response; higher: correct response.
     fate: u8,
 }
 
@@ -48,7 +48,7 @@ fn draws(kinds: u8) -> impl Strategy<Value = Vec<Draw>> {
 
 const TEXTS: [&str; 3] = ["", "a", "ab"];
 
-/// A history of the draws over one key; texts or integers, as the model wants.
+/// Builds a single-key history from `draws`, with string or integer values as the model requires.
 fn history_of(draws: &[Draw], texts: bool) -> History {
     let mut order: Vec<usize> = (0..draws.len()).collect();
     order.sort_by_key(|&index| draws[index].call * 3 + draws[index].lasts * draws[index].point);
@@ -178,7 +178,7 @@ fn set_free(history: &History, present: &[OperationId], kept: &[OperationId], st
     called.map(free).collect()
 }
 
-/// An operation without the outcome that came after `last`.
+/// Returns the operation, without its outcome if that arrived after `last`.
 fn known_by(history: &History, id: OperationId, last: (Option<u64>, OperationId)) -> Operation {
     let mut operation = history.operation(id);
     if operation.returned.is_none() || (operation.returned, id) > last {
@@ -188,7 +188,7 @@ fn known_by(history: &History, id: OperationId, last: (Option<u64>, OperationId)
 }
 
 /// Checks verdict, core, context and legal prefix of one history.
-fn hold_against_brute_force<M: Model>(model: &M, history: &History) -> Result<(), TestCaseError> {
+fn check_against_brute_force<M: Model>(model: &M, history: &History) -> Result<(), TestCaseError> {
     let report = check(history, model, &Options::default()).expect("the draws fit the model");
     let expected = brute(model, history, &as_recorded(history));
     let refusal = match &report.verdict {
@@ -243,7 +243,7 @@ fn hold_against_brute_force<M: Model>(model: &M, history: &History) -> Result<()
         let operation = known_by(history, id, last.unwrap_or((Some(0), id)));
         prop_assert!(model.apply(&mut state, history, &operation));
     }
-    // Cut at the return, it is refused.
+    // The history cut at that return is impossible.
     prop_assert!(
         !brute(
             model,
@@ -264,7 +264,7 @@ fn hold_against_brute_force<M: Model>(model: &M, history: &History) -> Result<()
         refusal,
         history
     );
-    // While it was in flight it may have taken effect otherwise than its answer tells.
+    // While in flight, the stuck operation may have taken effect in a way that contradicts its response.
     prop_assert!(
         refusal.legal_prefix.contains(&refusal.stuck.id)
             || !model.apply(&mut state, history, &history.operation(refusal.stuck.id)),
@@ -274,7 +274,7 @@ fn hold_against_brute_force<M: Model>(model: &M, history: &History) -> Result<()
     Ok(())
 }
 
-/// The search with sets of any size finds what the one with 64 bits does.
+/// Runs the search with both 64-bit and arbitrary-width sets, which must agree.
 fn search_wide<M: Model>(model: &M, history: &History) -> (Outcome, Outcome) {
     fn search<M: Model, B: Bits>(model: &M, history: &History) -> Outcome {
         let partitions = Partitions::new(history);
@@ -302,24 +302,24 @@ proptest! {
 
     #[test]
     fn register_verdicts_are_those_of_brute_force(draws in draws(2)) {
-        hold_against_brute_force(&Register::default(), &history_of(&draws, false))?;
+        check_against_brute_force(&Register::default(), &history_of(&draws, false))?;
     }
 
     #[test]
     fn cas_register_verdicts_are_those_of_brute_force(draws in draws(3)) {
         let history = history_of(&draws, false);
-        hold_against_brute_force(&CasRegister::default(), &history)?;
+        check_against_brute_force(&CasRegister::default(), &history)?;
         let (narrow, wide) = search_wide(&CasRegister::default(), &history);
         prop_assert_eq!(narrow, wide);
     }
 
     #[test]
     fn kv_verdicts_are_those_of_brute_force(draws in draws(4)) {
-        hold_against_brute_force(&KeyValue, &history_of(&draws, true))?;
+        check_against_brute_force(&KeyValue, &history_of(&draws, true))?;
     }
 }
 
-/// `(client, call, return, op, output)`; a return of zero is none.
+/// `(client, call, return, op, output)`. A return time of zero means that the operation never returned.
 type Row<'a> = (u32, u64, u64, Op<Value<'a>>, Output<Value<'a>>);
 
 fn history(rows: &[Row<'_>]) -> History {
@@ -520,8 +520,8 @@ fn what_does_not_fit_is_an_error_that_names_it() {
     let cas = (7, 3, 4, Op::cas("x", "a", "b"), Output::Done(true));
     assert!(said("register", cas).contains("operation 0 (`cas \"x\" \"a\" -> \"b\": ok` by client 7, called at 3)"));
     assert!(said("cas-register", (1, 1, 2, Op::append("x", "a"), Output::Ok)).contains("only read, write and cas"));
-    assert!(said("kv", (1, 1, 2, Op::write("x", 3), Output::Ok)).contains("neither integers nor lists"));
-    assert!(said("kv", (1, 1, 2, Op::write("x", "a"), Output::Done(true))).contains("another operation"));
+    assert!(said("kv", (1, 1, 2, Op::write("x", 3), Output::Ok)).contains("not integers or lists"));
+    assert!(said("kv", (1, 1, 2, Op::write("x", "a"), Output::Done(true))).contains("a different operation"));
 }
 
 #[test]
@@ -545,7 +545,7 @@ fn the_initial_value_is_what_an_untouched_register_reads() {
 
 #[test]
 fn a_caller_without_patience_is_asked_now_and_then_and_gets_an_unknown() {
-    // All at once, each value twice: nothing but a long search can tell.
+    // All writes are concurrent and each value is written twice, so only a long search can decide.
     let mut history = History::new();
     for client in 0..24u32 {
         let write = history.invoke(client, 0, Op::write("k", i64::from(client % 12)));
@@ -578,7 +578,7 @@ fn a_caller_without_patience_is_asked_now_and_then_and_gets_an_unknown() {
     assert_eq!(asked.get(), 3, "and is not asked again");
 }
 
-/// A core that a small budget does not let shrink is one all the same, and is not said to be minimal.
+/// A core that a small budget cannot shrink is still valid, but is not reported as minimal.
 #[test]
 fn a_core_that_is_not_shrunk_to_the_end_says_so() {
     let mut rows: Vec<Row<'_>> = (0..12)

@@ -1,7 +1,7 @@
-//! The operations of one partition along the clock: which are in flight when an operation must have taken effect.
+//! The timeline of one partition: which operations are in flight at each return.
 //!
-//! Owns the order of calls and returns, the slots (bits) of the operations in flight, and moving along the returns in
-//! both directions. Knows no states.
+//! This module orders calls and returns, assigns slots (bits) to in-flight operations, and steps through the returns in
+//! both directions. It knows nothing of states.
 
 /// Rank of an operation that never has to take effect.
 const NEVER: u32 = u32::MAX;
@@ -12,13 +12,14 @@ pub(super) struct Item {
     /// Index into the steps of the partition.
     pub(super) step: u32,
     pub(super) call: u64,
-    /// Latest moment to take effect; `None`: any moment after the call will do.
+    /// The deadline for taking effect, or `None` if any time after the call will do.
     pub(super) returned: Option<u64>,
-    /// Whether it must take effect. Never without a return; with one, only the search for a core says no.
+    /// Whether the operation must take effect. Always false without a return; with one, false only in the search for a
+    /// core.
     pub(super) required: bool,
 }
 
-/// A position among the returns, and what is in flight there.
+/// A cursor over the returns, with the operations in flight at its position.
 #[derive(Debug)]
 pub(super) struct Timeline {
     /// Items with a return, by return.
@@ -32,10 +33,9 @@ pub(super) struct Timeline {
     optional_called: Vec<u32>,
     /// Index into `returns`.
     position: u32,
-    /// Items with a return called by now that have not returned before `position`, by return: the first one returns
-    /// next.
+    /// The in-flight items that eventually return, sorted by return, so that the first is due next.
     pending: Vec<u32>,
-    /// For each item: its place in `returns`, or [`NEVER`].
+    /// Each item's index in `returns`, or [`NEVER`].
     rank: Vec<u32>,
     /// For each item: its bit among those in flight that have a return, or among the optional ones.
     slot: Vec<u32>,
@@ -97,7 +97,7 @@ impl Timeline {
         timeline
     }
 
-    /// Gives every item with a return a bit that no other item in flight at the same time has.
+    /// Assigns each returning item a bit that no concurrent item has.
     fn assign_slots(&mut self) {
         let mut vacant: Vec<u32> = Vec::new();
         let mut calls = 0;
@@ -116,12 +116,12 @@ impl Timeline {
         }
     }
 
-    /// Bits needed for the items with a return in flight, and for the optional ones.
+    /// Returns the numbers of bits needed for in-flight returning items and for optional items.
     pub(super) fn widths(&self) -> (usize, usize) {
         (self.slots, self.optional.len())
     }
 
-    /// How many returns there are.
+    /// The number of returns.
     pub(super) fn len(&self) -> u32 {
         self.returns.len() as u32
     }
@@ -135,7 +135,7 @@ impl Timeline {
         self.pending[0]
     }
 
-    /// The items with a return in flight, by return; the first is [`due`](Self::due).
+    /// The in-flight items that eventually return, sorted by return. The first is [`due`](Self::due).
     pub(super) fn pending(&self) -> &[u32] {
         &self.pending
     }
@@ -154,7 +154,7 @@ impl Timeline {
         self.slot[item as usize]
     }
 
-    /// Lets the due item return; `false` when it was the last.
+    /// Moves past the due item's return. Returns `false` if it was the last.
     pub(super) fn advance(&mut self) -> bool {
         self.pending.remove(0);
         let calls = self.called[self.position as usize];
@@ -166,7 +166,7 @@ impl Timeline {
         true
     }
 
-    /// Takes back every return from `position` on.
+    /// Undoes every return from `position` on.
     pub(super) fn rewind(&mut self, position: u32) {
         while self.position > position {
             if self.position < self.len() {
@@ -183,7 +183,7 @@ impl Timeline {
         }
     }
 
-    /// Puts the items in flight that were called since the first `calls` calls.
+    /// Marks as in flight the items called since the first `calls` calls.
     fn enter(&mut self, calls: u32) {
         let Some(&called) = self.called.get(self.position as usize) else {
             return;

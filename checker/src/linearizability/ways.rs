@@ -1,13 +1,14 @@
-//! Which postings lead from some balances to others.
+//! Finds the combinations of postings that lead from one set of balances to another.
 //!
-//! Of each way no part adds up to nothing: some account is wrong, so one of the postings that bring it nearer is on
-//! every way; and what was tried once is left out of the ways that come after it, so that each is found once.
+//! No subset of a combination sums to zero. While some account is off target, every combination must contain a posting
+//! that moves it closer, so the search branches on those. A posting that has been tried is excluded from later
+//! branches, so each combination is found once.
 
 use super::budget::Budget;
 use super::ledgers::{Posting, Saga};
 use super::paths::SUPPLY;
 
-/// Most ways, and most postings on one.
+/// The maximum numbers of combinations and of postings in each.
 const WAYS_MAX: usize = 64;
 const POSTINGS_MAX: usize = 24;
 
@@ -16,7 +17,7 @@ pub(super) struct Group {
     pub(super) posting: Posting,
     /// Operations in flight, by return.
     pub(super) ops: Vec<u32>,
-    /// How many there are of unknown outcome, and the name of their sort.
+    /// The number of these postings that have an unknown outcome, and the ID of their sort.
     pub(super) lost: u32,
     pub(super) sort: u32,
 }
@@ -27,26 +28,26 @@ impl Group {
     }
 }
 
-/// A search for ways.
-pub(super) struct Ways<'g> {
+/// The state of a search for combinations.
+pub(super) struct Combinations<'g> {
     groups: &'g [Group],
-    /// For each group that ends a saga whether that has begun; `true` for all others.
+    /// For each group that ends a saga, whether the saga has begun; `true` for all other groups.
     has_begun: Vec<bool>,
-    /// What each account lacks.
+    /// Each account's remaining difference from the target.
     far: Vec<i64>,
-    /// How many of each group are on the way, and whether no more may be.
+    /// The number of postings taken from each group, and whether further ones are excluded.
     taken: Vec<u32>,
     is_left_out: Vec<bool>,
     way: Vec<(u32, Posting)>,
-    /// Each way: operations, or names of supplies, with what they post.
+    /// The combinations found, as operation or supply IDs with their postings.
     pub(super) found: Vec<Vec<(u32, Posting)>>,
-    /// Whether there may be more ways than were found.
+    /// Whether a limit was hit, so that `found` may be incomplete.
     pub(super) is_cut: bool,
 }
 
-impl<'g> Ways<'g> {
+impl<'g> Combinations<'g> {
     pub(super) fn new(groups: &'g [Group], has_begun: Vec<bool>, far: Vec<i64>) -> Self {
-        Ways {
+        Combinations {
             taken: vec![0; groups.len()],
             is_left_out: vec![false; groups.len()],
             groups,
@@ -58,7 +59,7 @@ impl<'g> Ways<'g> {
         }
     }
 
-    /// Finds all ways with at most `lost` postings of unknown outcome. `None`: the budget is spent.
+    /// Finds all combinations with at most `lost` postings of unknown outcome. Returns `None` if the budget runs out.
     pub(super) fn find(&mut self, lost: u32, budget: &mut Budget<'_>) -> Option<()> {
         self.found.clear();
         self.search(lost, budget)
@@ -92,8 +93,8 @@ impl<'g> Ways<'g> {
         Some(())
     }
 
-    /// The groups that bring an account nearer which is wrong: that for which there are fewest. None where too little
-    /// is left. `None`: no account is wrong.
+    /// Returns the groups that move an off-target account closer, for the account with the fewest such groups. The list
+    /// is empty if a target is out of reach. Returns `None` if all accounts are on target.
     fn nearing(&self, lost: u32) -> Option<Vec<usize>> {
         let mut fewest: Option<Vec<usize>> = None;
         for (account, &far) in self.far.iter().enumerate() {
@@ -120,8 +121,8 @@ impl<'g> Ways<'g> {
         fewest
     }
 
-    /// Puts one of `group` on the way, with what it needs; how many of unknown outcome may follow. `None`: it cannot
-    /// be.
+    /// Adds a posting from `group`, with its prerequisite. Returns how many postings of unknown outcome may still
+    /// follow, or `None` if it cannot be added.
     fn take(&mut self, group: usize, lost: u32) -> Option<u32> {
         let of = &self.groups[group];
         let mut left = lost;
@@ -151,7 +152,7 @@ impl<'g> Ways<'g> {
         Some(left)
     }
 
-    /// Takes everything off the way from `before` on.
+    /// Removes the postings from index `before` on.
     fn give_back(&mut self, before: usize) {
         while self.way.len() > before {
             let (_, posting) = self.way.pop().expect("the way is longer");

@@ -1,14 +1,14 @@
-//! The proof of a *linearizable*: an order of the operations, and the few lines that verify it without the search.
+//! The proof of linearizability: an order of the operations, and a small verifier that is independent of the search.
 
 use super::bits::Bits;
 use super::object::AnyModel;
 use crate::history::{Atom, History, OperationId};
 use crate::models::Model;
 
-/// For each key an order of its operations that the model can carry out and that respects real time. Operations of
-/// unknown outcome that need not have happened are left out.
+/// For each key, an order of its operations that the model accepts and that respects real time. Operations of unknown
+/// outcome that need not have happened are omitted.
 ///
-/// One order for all keys follows (Herlihy and Wing 1990, theorem 1: linearizability is local).
+/// This implies a single order across all keys (Herlihy and Wing 1990, theorem 1: linearizability is local).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Witness {
     operations: Vec<OperationId>,
@@ -16,31 +16,31 @@ pub struct Witness {
     ends: Vec<usize>,
 }
 
-/// What is wrong with a witness.
+/// The reason that a witness is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WitnessError {
     /// The model cannot give the recorded answer.
-    #[error("{id} cannot have been answered so at its place in the order")]
+    #[error("{id} cannot have returned this response at its position in the order")]
     Refused {
-        /// The operation.
+        /// The operation whose response the model rejects.
         id: OperationId,
     },
-    /// An operation is placed after one that was called when it had returned.
+    /// An operation is placed after one that was called only after it had returned.
     #[error("{id} had returned before an operation ahead of it in the order was called")]
     Late {
-        /// The operation.
+        /// The operation that is placed too late.
         id: OperationId,
     },
-    /// An operation of two keys in one order, or one placed twice.
+    /// An order mixes two keys, or an operation is placed twice.
     #[error("{id} is placed twice, or among operations of another key")]
     Misplaced {
-        /// The operation.
+        /// The duplicate or foreign operation.
         id: OperationId,
     },
     /// A completed operation is not placed.
-    #[error("{id} completed and is not in the order")]
+    #[error("{id} completed but is not in the order")]
     Missing {
-        /// The operation.
+        /// The operation that appears in no order.
         id: OperationId,
     },
 }
@@ -56,7 +56,7 @@ impl Witness {
         self.ends.push(self.operations.len());
     }
 
-    /// `order`, which may mix keys, as orders of `keys` keys; `key` tells which one an operation is of.
+    /// Splits `order`, which may mix keys, into `keys` per-key orders. `key` maps an operation to its key's index.
     pub(super) fn split(order: &[OperationId], keys: usize, key: impl Fn(OperationId) -> usize) -> Self {
         let mut ends = vec![0; keys];
         order.iter().for_each(|&id| ends[key(id)] += 1);
@@ -73,7 +73,8 @@ impl Witness {
         Witness { operations, ends }
     }
 
-    /// A witness of these orders, one for each key: of a file, say. [`verify`](Self::verify) tells what it is worth.
+    /// Creates an unverified witness from one order per key, for example from a file. Check it with
+    /// [`verify`](Self::verify).
     pub fn from_orders(orders: impl IntoIterator<Item = Vec<OperationId>>) -> Self {
         let mut witness = Witness::default();
         for order in orders {
@@ -88,11 +89,11 @@ impl Witness {
         starts.zip(&self.ends).map(|(start, &end)| &self.operations[start..end])
     }
 
-    /// Replays every order against the model, and holds it against real time: linear in the number of operations.
+    /// Replays every order against the model and checks it against real time, in linear time.
     ///
     /// # Errors
     ///
-    /// At the first operation that is out of place.
+    /// Fails at the first operation that is out of place.
     pub fn verify<M: Model>(&self, history: &History, model: &M) -> Result<(), WitnessError> {
         self.verify_any(history, model)
     }
@@ -104,14 +105,14 @@ impl Witness {
     }
 }
 
-/// Operations that are brought together to be replayed.
+/// The number of operations fetched per batch during a replay.
 const STRETCH: usize = 1 << 10;
 
-/// A witness on its way through the verifier, key by key.
+/// Verifies a witness incrementally, key by key.
 pub(super) struct Replay<'a> {
     history: &'a History,
     model: &'a dyn AnyModel,
-    /// Which operations had their place.
+    /// The operations placed so far.
     placed: Box<[u64]>,
     /// Each key, with its first operation.
     keys: Vec<(Atom, OperationId)>,
@@ -127,7 +128,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Replays `order`, that of one key.
+    /// Replays the `order` of one key.
     pub(super) fn order(&mut self, order: &[OperationId]) -> Result<(), WitnessError> {
         let Some(&first) = order.first() else { return Ok(()) };
         let key = self.history.operation(first).op.key();
@@ -135,7 +136,7 @@ impl<'a> Replay<'a> {
         self.model.replay(self.history, order, &mut self.placed)
     }
 
-    /// What only all orders together can tell: that each key has one, and that nothing is missing.
+    /// Checks the global conditions: no key has two orders, and no completed operation is missing.
     pub(super) fn finish(mut self) -> Result<(), WitnessError> {
         self.keys.sort_unstable();
         if let Some(pair) = self.keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {
@@ -150,7 +151,7 @@ impl<'a> Replay<'a> {
     }
 }
 
-/// Replays `order`, that of one key, and notes in `placed` what is in it.
+/// Replays the `order` of one key and marks its operations in `placed`.
 pub(super) fn replay<M: Model>(
     history: &History,
     model: &M,

@@ -1,50 +1,51 @@
 //! Registers whose observed values are each written once: zones with chains of compare-and-sets.
 //!
-//! The *cluster* of a value is its writer and its reads; nothing else can come between them. A compare-and-set that was
-//! done glues the cluster that it found directly before the one that it begins, so a plain write begins a *block* of
-//! clusters with a forced inner order. Block A must precede block B exactly when the earliest return in A, `f(A)`, is
-//! before the latest call in B, `s(B)`.
+//! The *cluster* of a value is its writer and its reads; nothing else can come between them. A successful
+//! compare-and-set links the cluster of its old value directly before that of its new value, so each plain write begins
+//! a *block* of clusters with a forced internal order. Block A must precede block B if and only if the earliest return
+//! in A, `f(A)`, is before the latest call in B, `s(B)`.
 //!
-//! **Theorem.** The blocks can be put in order exactly when no two must precede each other. (Gibbons and Korach 1997,
-//! section 4, for plain writes: zones. With blocks: take a cycle of "must precede", in it the block A of least f, and P
-//! that must precede A. Then f(A) ≤ f(the one before P) < s(P), so A must precede P as well.)
+//! **Theorem.** The blocks can be ordered if and only if no two must precede each other. (For plain writes, these are
+//! the zones of Gibbons and Korach 1997, section 4. For blocks, take a cycle of "must precede", let A be its block with
+//! the least f, and let P be the predecessor of A. Then f(A) ≤ f(the predecessor of P) < s(P), so A must also precede
+//! P.)
 //!
-//! A compare-and-set of unknown outcome, or such a write, happened exactly when somebody saw its value; unseen it is
-//! left out. Refused compare-and-sets change nothing: each gets the earliest gap in the order that holds another value.
-//! Where one finds none although no three operations contradict each other, the method does not decide (`windows` tries
-//! again nearby).
+//! A write or compare-and-set of unknown outcome is included if and only if its value was observed. Failed
+//! compare-and-sets change nothing, so each takes the earliest gap in the order that holds a different value. If one
+//! finds no gap although no three operations contradict each other, `local_repair` reorders its neighbourhood; failing
+//! that, the method does not decide.
 //!
-//! O(n log n) for the sorting of the blocks, linear for the rest.
+//! Sorting the blocks takes O(n log n); the rest is linear.
 
 mod contradictions;
 
-use super::lower::{CellOp, Cells, NEVER, NONE, What, by_time};
+use super::lower::{CellOp, Cells, NEVER, NONE, RegisterOp, by_time};
 use super::portfolio::{Contradiction, Decision};
 
-/// A plain write with all that is glued to it, or the initial value with that.
+/// A plain write, or the initial value, with all operations chained to it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Block {
     /// The first of its operations in [`Zones::sequence`].
     start: u32,
     end: u32,
-    /// Earliest return, and whose.
+    /// The earliest return time, and its operation.
     returned: u64,
     returned_by: u32,
-    /// Latest call, and whose.
+    /// The latest call time, and its operation.
     called: u64,
     called_by: u32,
 }
 
-/// The operations of one value. Where nothing asks for it, its writers do not matter and are not kept.
+/// The operations on one value. If no operation asks for the value, its writers are irrelevant and are not recorded.
 #[derive(Clone, Copy, Debug)]
 struct Cluster {
     writer: u32,
-    /// The compare-and-set that took it.
+    /// The compare-and-set that replaced the value.
     taker: u32,
-    /// Its first read.
+    /// The head of the value's list of reads.
     reads: u32,
     is_observed: bool,
-    /// Whether it must have been there.
+    /// Whether the register must have held the value.
     is_seen: bool,
 }
 
@@ -52,16 +53,16 @@ struct Cluster {
 pub(super) struct Zones<'a> {
     cells: &'a Cells,
     clusters: Vec<Cluster>,
-    /// For each read: the next one of its value.
+    /// For each read, the next read of the same value.
     next_read: Vec<u32>,
-    /// How many completed reads and compare-and-sets there are.
+    /// The number of completed reads and compare-and-sets.
     answers: usize,
     /// Operations of the blocks, block by block, in their forced order.
     sequence: Vec<u32>,
     blocks: Vec<Block>,
 }
 
-/// Decides `cells`, or does not.
+/// Decides `cells` if the method applies.
 pub(super) fn decide(cells: &Cells) -> Decision {
     match order(cells) {
         Ok(Some(order)) => Decision::Order(order.into_iter().map(|op| cells.ops[op as usize].at).collect()),
@@ -70,7 +71,7 @@ pub(super) fn decide(cells: &Cells) -> Decision {
     }
 }
 
-/// `None`: the method does not decide. `Err`: operations of `cells` that contradict each other.
+/// Returns an order, `None` if undecided, or `Err` with operations of `cells` that contradict each other.
 fn order(cells: &Cells) -> Result<Option<Vec<u32>>, Contradiction> {
     let Some(mut zones) = Zones::new(cells)? else {
         return Ok(None);
@@ -81,7 +82,7 @@ fn order(cells: &Cells) -> Result<Option<Vec<u32>>, Contradiction> {
 }
 
 impl<'a> Zones<'a> {
-    /// The clusters. `None`: two operations write one observed value.
+    /// Builds the clusters. Returns `None` if an observed value is written twice.
     fn new(cells: &'a Cells) -> Result<Option<Self>, Contradiction> {
         let nothing = Cluster {
             writer: NONE,
@@ -99,20 +100,20 @@ impl<'a> Zones<'a> {
             blocks: Vec::new(),
         };
         let mut open = Vec::new();
-        // Two compare-and-sets that were done and found the same value.
+        // Two successful compare-and-sets that found the same value.
         let mut taken_twice = None;
         for (index, op) in (0..).zip(&cells.ops) {
             let (value, is_answered) = match op.what {
-                What::Read(value) => (value, true),
-                What::Cas(value, _) => (value, op.returned != NEVER),
-                What::Miss(value) => (value, false),
-                What::Write(_) => continue,
+                RegisterOp::Read(value) => (value, true),
+                RegisterOp::Cas(value, _) => (value, op.returned != NEVER),
+                RegisterOp::Miss(value) => (value, false),
+                RegisterOp::Write(_) => continue,
             };
             let cluster = &mut zones.clusters[value as usize];
             cluster.is_observed = true;
             cluster.is_seen |= is_answered;
             zones.answers += usize::from(is_answered);
-            if let What::Cas(..) = op.what {
+            if let RegisterOp::Cas(..) = op.what {
                 if !is_answered {
                     open.push(index);
                 } else {
@@ -132,7 +133,7 @@ impl<'a> Zones<'a> {
                     cluster.writer = index;
                 }
             }
-            if let What::Read(value) = op.what {
+            if let RegisterOp::Read(value) = op.what {
                 let first = &mut zones.clusters[value as usize].reads;
                 zones.next_read[index as usize] = std::mem::replace(first, index);
             }
@@ -151,12 +152,12 @@ impl<'a> Zones<'a> {
         &self.cells.ops[index as usize]
     }
 
-    /// Of the compare-and-sets of unknown outcome, which happened: those whose value was there, and so what they found
-    /// was.
+    /// Determines which compare-and-sets of unknown outcome happened: those whose new value was seen, which implies
+    /// that their old value was too.
     fn see(&mut self, open: &[u32]) -> Result<(), Contradiction> {
         for &open in open {
             let mut by = open;
-            while let What::Cas(from, to) = self.op(by).what
+            while let RegisterOp::Cas(from, to) = self.op(by).what
                 && self.op(by).returned == NEVER
                 && self.clusters[to as usize].is_seen
                 && self.clusters[from as usize].taker != by
@@ -175,7 +176,8 @@ impl<'a> Zones<'a> {
         Ok(())
     }
 
-    /// Two compare-and-sets found one value. Only one can: the value does not come back.
+    /// Returns the contradiction of two compare-and-sets that replaced the same value. Only one can, since a value
+    /// never recurs.
     fn taken_twice(&self, one: u32, other: u32) -> Contradiction {
         let mut contradiction = Contradiction::default();
         for op in [one, other] {
@@ -184,13 +186,13 @@ impl<'a> Zones<'a> {
         contradiction
     }
 
-    /// Puts every operation that happened and is no miss into its block.
+    /// Assigns every operation that happened, except misses, to its block.
     fn build(&mut self) -> Result<(), Contradiction> {
         self.sequence.reserve(self.cells.ops.len());
         let mut placed = self.build_block(NONE)?;
         for index in 0..self.cells.ops.len() as u32 {
             let op = self.op(index);
-            if let What::Write(value) = op.what
+            if let RegisterOp::Write(value) = op.what
                 && (op.returned != NEVER || self.clusters[value as usize].is_seen)
             {
                 placed += self.build_block(index)?;
@@ -203,8 +205,8 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// The block that the plain write `first` begins, or the initial value. How many completed reads and
-    /// compare-and-sets it has.
+    /// Builds the block that begins with the plain write `first`, or with the initial value. Returns its number of
+    /// completed reads and compare-and-sets.
     fn build_block(&mut self, first: u32) -> Result<usize, Contradiction> {
         let start = self.sequence.len() as u32;
         let mut block = Block {
@@ -215,7 +217,8 @@ impl<'a> Zones<'a> {
             called: 0,
             called_by: NONE,
         };
-        // Latest call of the segments before this one, and whose; a segment is a writer, or the reads of a value.
+        // The latest call in the preceding segments, and its operation. A segment is a writer or the reads of one
+        // value.
         let mut earlier = (0, NONE);
         let mut count = 0;
         let mut writer = first;
@@ -223,7 +226,7 @@ impl<'a> Zones<'a> {
             let mut value = self.cells.initial;
             if writer != NONE {
                 let op = self.op(writer);
-                count += usize::from(matches!(op.what, What::Cas(..)) && op.returned != NEVER);
+                count += usize::from(matches!(op.what, RegisterOp::Cas(..)) && op.returned != NEVER);
                 value = op.what.writes().expect("a writer writes");
                 self.append(&mut block, writer, earlier)?;
                 earlier = earlier.max((op.call, writer));
@@ -268,11 +271,11 @@ impl<'a> Zones<'a> {
         Ok(())
     }
 
-    /// The operations of the blocks in an order of the blocks: again and again one that nothing left over must precede.
+    /// Orders the blocks by repeatedly picking one that no remaining block must precede, and returns their operations.
     fn arrange(&self) -> Result<Vec<u32>, Contradiction> {
         let count = self.blocks.len();
         let block = |index: u32| &self.blocks[index as usize];
-        // The blocks by return as a list, from which they are taken.
+        // A linked list of the remaining blocks, sorted by return.
         let by_return = by_time(count as u32, |index| block(index).returned);
         let (mut next, mut back) = (vec![NONE; count], vec![NONE; count]);
         for pair in by_return.windows(2) {
@@ -281,7 +284,7 @@ impl<'a> Zones<'a> {
         }
         let mut least = by_return.first().copied().unwrap_or(NONE);
         drop(by_return);
-        // The operations are by call, so these are the blocks by their latest call.
+        // Operations are sorted by call, so this sorts the blocks by their latest call.
         let mut last_called = vec![NONE; self.cells.ops.len()];
         for (index, block) in (0..).zip(&self.blocks) {
             last_called[block.called_by as usize] = index;

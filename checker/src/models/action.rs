@@ -1,9 +1,9 @@
-//! What an operation does, in the few words that the fast methods of [`linearizability`](crate::linearizability) know.
+//! Abstract operations, as the specialized algorithms in [`linearizability`](crate::linearizability) understand them.
 //!
-//! A model that is one of these data types says so with [`Model::kind`](super::Model::kind) and translates its
-//! operations with [`Model::action`](super::Model::action); it is then checked by a method for that type where the
-//! values allow it. All other models, and all other operations, go to the general search. Nothing here is trusted: an
-//! order that a fast method found is replayed against the model.
+//! A model declares that it is one of these data types with [`Model::kind`](super::Model::kind), and translates its
+//! operations with [`Model::action`](super::Model::action). It is then checked by that type's algorithm whenever the
+//! values allow. All other models and operations use the general search. The translation is not trusted: any order that
+//! a specialized algorithm finds is replayed against the model.
 
 use super::{Accounts, Entry, Model};
 use crate::history::{Atom, History, Operation, OwnedValue};
@@ -13,36 +13,36 @@ use crate::history::{Atom, History, Operation, OwnedValue};
 pub enum Kind {
     /// One value that is read, written, compared and set: [`Action::Read`], [`Action::Write`], [`Action::Cas`].
     Register {
-        /// The value before the first operation; `None` when it is one that the history never mentions.
+        /// The initial value, or `None` if the history never mentions it.
         initial: Option<Atom>,
     },
-    /// A list that grows at its end, empty at first: [`Action::Insert`], [`Action::ReadAll`].
+    /// An append-only list, initially empty: [`Action::Insert`], [`Action::ReadAll`].
     List,
-    /// First in, first out, empty at first: [`Action::Insert`], [`Action::Remove`], [`Action::RemoveNothing`].
+    /// A FIFO queue, initially empty: [`Action::Insert`], [`Action::Remove`], [`Action::RemoveNothing`].
     Queue,
-    /// Last in, first out, empty at first; as [`Kind::Queue`].
+    /// A LIFO stack, initially empty, with the actions of [`Kind::Queue`].
     Stack,
-    /// The greatest value leaves first, empty at first; as [`Kind::Queue`]. Values are integers.
+    /// A max-priority queue of integers, initially empty, with the actions of [`Kind::Queue`].
     PriorityQueue,
-    /// The least value leaves first, empty at first; as [`Kind::Queue`]. Values are integers.
+    /// A min-priority queue of integers, initially empty, with the actions of [`Kind::Queue`].
     LeastPriorityQueue,
-    /// A set, empty at first: [`Action::Add`], [`Action::Delete`], [`Action::Contains`], [`Action::ReadAll`].
+    /// A set, initially empty: [`Action::Add`], [`Action::Delete`], [`Action::Contains`], [`Action::ReadAll`].
     Set,
-    /// Registers and lists under transactions, which begin as [`Model::registers`](super::Model::registers) says; their
+    /// Transactional registers and lists, initialized from [`Model::registers`](super::Model::registers). Their
     /// operations have no action.
     Transactions,
-    /// Accounts to which operations post, and whose balances are read together:
-    /// [`Model::accounts`](super::Model::accounts). Their operations are told by [`Model::entry`](super::Model::entry),
-    /// and have no action.
+    /// Accounts that operations post to and whose balances are read together:
+    /// [`Model::accounts`](super::Model::accounts). Their operations are translated by
+    /// [`Model::entry`](super::Model::entry) and have no action.
     Ledger,
-    /// Anything else.
+    /// A type with no specialized algorithm.
     Other,
 }
 
-/// One operation with its answer, values in canonical form: equal values are equal atoms.
+/// An operation with its response. Values are canonical: equal values are equal atoms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action<'h> {
-    /// It changed nothing, and nobody knows what it saw: a read of unknown outcome.
+    /// An operation with no effect and no known result, such as a read of unknown outcome.
     Nothing,
     /// A register was read, and held this value.
     Read(Atom),
@@ -50,45 +50,45 @@ pub enum Action<'h> {
     Write(Atom),
     /// A register was set to `to` if it held `from`.
     Cas {
-        /// The value to hold.
+        /// The expected value.
         from: Atom,
         /// The new value.
         to: Atom,
-        /// Whether it did; `None`: nobody knows.
+        /// Whether the swap succeeded, or `None` if unknown.
         done: Option<bool>,
     },
-    /// A value was put in: appended, enqueued or pushed.
+    /// A value was appended, enqueued or pushed.
     Insert(Atom),
-    /// A value was taken out, this one; `None`: nobody knows which, or whether there was one.
+    /// This value was removed. With `None`, it is unknown which value was removed, if any.
     Remove(Option<Atom>),
-    /// A value was to be taken out, and there was none.
+    /// A removal found the collection empty.
     RemoveNothing,
-    /// A list was read, and held these values in this order; or a set, in any order.
+    /// A read returned these values: in order for a list, in any order for a set.
     ReadAll(&'h [Atom]),
-    /// A value was to be in a set from now on; whether it is new there (`None`: nobody knows).
+    /// A value was added to a set. The flag, if known, says whether it was new.
     Add(Atom, Option<bool>),
-    /// A value was to leave a set; whether it was there (`None`: nobody knows).
+    /// A value was removed from a set. The flag, if known, says whether it was present.
     Delete(Atom, Option<bool>),
-    /// Whether a value is in a set.
+    /// A set membership test and its result.
     Contains(Atom, bool),
 }
 
-/// A model as the fast methods see it: its data type and its operations, and no states. An object, so that each method
-/// is compiled once and not for every model.
+/// The part of a model that the specialized algorithms need: its data type and operations, but no states. Used as a
+/// trait object, so that each algorithm is compiled once rather than per model.
 pub(crate) trait DataType {
-    /// As [`Model::kind`].
+    /// See [`Model::kind`].
     fn kind(&self, history: &History) -> Kind;
 
-    /// As [`Model::action`].
+    /// See [`Model::action`].
     fn action<'h>(&self, history: &'h History, operation: &Operation) -> Option<Action<'h>>;
 
-    /// As [`Model::registers`].
+    /// See [`Model::registers`].
     fn registers(&self) -> Vec<(OwnedValue, OwnedValue)>;
 
-    /// As [`Model::accounts`].
+    /// See [`Model::accounts`].
     fn accounts(&self) -> Accounts;
 
-    /// As [`Model::entry`].
+    /// See [`Model::entry`].
     fn entry(&self, history: &History, operation: &Operation) -> Option<Entry>;
 }
 

@@ -1,13 +1,13 @@
-//! A list that grows at its end and is read as a whole.
+//! An append-only list that is read as a whole.
 
 use super::{Action, Kind, Sequential};
 use crate::history::{Atom, History, Op, Output};
 
-/// A list, empty at first. Null and the empty list are the same answer.
+/// A list, initially empty. A read of null is equivalent to a read of the empty list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AppendList;
 
-/// The items of what a read returned; `None` for what is no list.
+/// Returns the items of a read's result, or `None` if it is not a list.
 fn items(history: &History, answer: Atom) -> Option<&[Atom]> {
     match answer {
         Atom::Null => Some(&[]),
@@ -27,7 +27,7 @@ impl Sequential for AppendList {
         Vec::new()
     }
 
-    fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Append { .. }, None | Some(Output::Ok)) | (Op::Read { .. }, None) => None,
             (Op::Read { .. }, Some(Output::Value(answer))) if items(history, answer).is_some() => None,

@@ -1,46 +1,45 @@
-//! A bank: money moves between accounts, and none is made or lost.
+//! A bank: money moves between accounts, and is never created or lost.
 //!
-//! A transfer is one step. A saga (Garcia-Molina and Salem 1987) is two: `reserve` takes the money from the one account
-//! and holds it, then `confirm` gives it to the other, or `cancel` compensates and gives it back. In between it is in
-//! *no* account, and a read must show it so: that is the only half-done state which the specification knows.
+//! A transfer is atomic. A saga (Garcia-Molina and Salem 1987) takes two steps: `reserve` debits the source and holds
+//! the money, then `confirm` credits the destination or `cancel` refunds the source. In between, the money is in *no*
+//! account, and reads must reflect that. The specification allows no other intermediate state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accounts, Entry, Kind, Sequential};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 
-/// Accounts with their balances at the start. Balances never fall below zero, unless [that is
+/// A set of accounts with initial balances. Balances never fall below zero unless [overdrafts are
 /// allowed](Bank::with_overdraft).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bank {
-    /// By account; there are no others.
+    /// Every account and its initial balance, sorted by account.
     accounts: Vec<(OwnedValue, i64)>,
-    /// Sagas that can be begun once only: when they are over, nothing can tell that they ever were.
+    /// Sagas that are reserved only once. The state can forget them once they settle, since no operation could tell.
     begun_once: BTreeSet<OwnedValue>,
     may_overdraw: bool,
 }
 
-/// Money under way.
+/// A movement of money between two accounts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Transfer {
-    /// Places in [`BankState::balances`].
+    /// Indices into [`BankState::balances`].
     from: usize,
     to: usize,
     amount: i64,
 }
 
-/// What a [`Bank`] knows.
+/// The state of a [`Bank`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BankState {
-    /// The balance of each account, in the order of the accounts; with what is held their sum never changes. Debts can
-    /// add up to more than 64 bits hold.
+    /// The balances, in account order. Their sum plus the money held by sagas is constant. Debts can exceed 64 bits.
     pub balances: Vec<i128>,
-    /// Each saga that was begun, and the money that it holds; `None` once it is confirmed or cancelled.
+    /// The money held by each saga that has begun, or `None` once it is confirmed or cancelled.
     pub sagas: BTreeMap<OwnedValue, Option<Transfer>>,
 }
 
-/// What an operation asks of a bank. A transfer from or to an account that there is not is `None`.
-enum Request {
+/// A parsed bank operation. A transfer is `None` if either account does not exist.
+enum BankRequest {
     Read,
     Transfer(Option<Transfer>),
     Reserve(OwnedValue, Option<Transfer>),
@@ -49,11 +48,11 @@ enum Request {
 }
 
 impl Bank {
-    /// The bank whose accounts `initial` lists as `[[account, balance], …]`.
+    /// Creates a bank from a list `[[account, balance], …]`.
     ///
     /// # Errors
     ///
-    /// When it is no such list, or names an account twice.
+    /// When `initial` is malformed or names an account twice.
     pub fn new(initial: &OwnedValue) -> Result<Bank, &'static str> {
         let what = "the accounts of a bank are a list [[account, balance], …], each account once, balances from 0 and below 2^63 in all";
         let bank = Bank::with_overdraft(initial).map_err(|_| what)?;
@@ -66,11 +65,11 @@ impl Bank {
         })
     }
 
-    /// The same, where an account may be below zero, at the start and later.
+    /// Like [`Bank::new`], but allows negative balances, both initially and later.
     ///
     /// # Errors
     ///
-    /// When it is no such list, or names an account twice.
+    /// When `initial` is malformed or names an account twice.
     pub fn with_overdraft(initial: &OwnedValue) -> Result<Bank, &'static str> {
         let what = "the accounts of a bank are a list [[account, balance], …], each account once, balances and debts below 2^63 in all";
         let mut accounts: Vec<(OwnedValue, i64)> = listed(initial.as_value())
@@ -91,8 +90,8 @@ impl Bank {
         })
     }
 
-    /// The place of `account`. In JSON the names in a map are texts, so the account "3" is the account 3 where there is
-    /// no other.
+    /// Returns the index of `account`. JSON object keys are strings, so "3" and 3 are interchangeable unless both
+    /// exist.
     fn place(&self, account: Value<'_>) -> Option<usize> {
         let find = |account: Value<'_>| {
             let by_account = |(known, _): &(OwnedValue, i64)| known.as_value().cmp(&account);
@@ -101,7 +100,7 @@ impl Bank {
         find(account).or_else(|| find(other_name(account)?.as_value()))
     }
 
-    /// What `[from, to, amount]` asks for; none when it is no such list.
+    /// Parses `[from, to, amount]`. The outer `None` means that the list is malformed.
     fn transfer<'v>(&self, mut items: impl Iterator<Item = Value<'v>>) -> Option<Option<Transfer>> {
         let (from, to, amount) = (items.next()?, items.next()?, items.next()?);
         let (Value::Integer(amount @ 0..), None) = (amount, items.next()) else {
@@ -111,43 +110,43 @@ impl Bank {
         Some(places.map(|(from, to)| Transfer { from, to, amount }))
     }
 
-    fn request(&self, history: &History, op: Op<Atom>) -> Option<Request> {
+    fn request(&self, history: &History, op: Op<Atom>) -> Option<BankRequest> {
         let items = |atom| match history.value(atom) {
             Value::List(list) => Some(list.iter()),
             Value::Null | Value::Integer(_) | Value::Text(_) | Value::Other(_) => None,
         };
         Some(match op {
-            Op::Read { .. } => Request::Read,
-            Op::Transfer { value, .. } => Request::Transfer(self.transfer(items(value)?)?),
+            Op::Read { .. } => BankRequest::Read,
+            Op::Transfer { value, .. } => BankRequest::Transfer(self.transfer(items(value)?)?),
             Op::Reserve { value, .. } => {
                 let mut items = items(value)?;
-                Request::Reserve(items.next()?.into(), self.transfer(items)?)
+                BankRequest::Reserve(items.next()?.into(), self.transfer(items)?)
             }
-            Op::Confirm { value, .. } => Request::Settle(history.value(value).into(), true),
-            Op::Cancel { value, .. } => Request::Settle(history.value(value).into(), false),
+            Op::Confirm { value, .. } => BankRequest::Settle(history.value(value).into(), true),
+            Op::Cancel { value, .. } => BankRequest::Settle(history.value(value).into(), false),
             _ => return None,
         })
     }
 
-    /// Carries a request out; whether it was done.
-    fn carry_out(&self, state: &mut BankState, request: Request) -> bool {
+    /// Executes a request and returns whether it succeeded.
+    fn execute(&self, state: &mut BankState, request: BankRequest) -> bool {
         match request {
-            Request::Read => true,
-            Request::Transfer(transfer) => transfer.is_some_and(|transfer| {
+            BankRequest::Read => true,
+            BankRequest::Transfer(transfer) => transfer.is_some_and(|transfer| {
                 let done = state.debit(transfer, self.may_overdraw);
                 if done {
                     state.balances[transfer.to] += i128::from(transfer.amount);
                 }
                 done
             }),
-            Request::Reserve(saga, transfer) => transfer.is_some_and(|transfer| {
+            BankRequest::Reserve(saga, transfer) => transfer.is_some_and(|transfer| {
                 let done = !state.sagas.contains_key(&saga) && state.debit(transfer, self.may_overdraw);
                 if done {
                     state.sagas.insert(saga, Some(transfer));
                 }
                 done
             }),
-            Request::Settle(saga, confirmed) => match state.sagas.get_mut(&saga).and_then(Option::take) {
+            BankRequest::Settle(saga, confirmed) => match state.sagas.get_mut(&saga).and_then(Option::take) {
                 Some(Transfer { from, to, amount }) => {
                     state.balances[if confirmed { to } else { from }] += i128::from(amount);
                     if self.begun_once.contains(&saga) {
@@ -160,7 +159,7 @@ impl Bank {
         }
     }
 
-    /// The balances that `read` lists, in the order of the accounts; `None` where it is not each account once.
+    /// Returns the balances in `read` in account order, or `None` unless it lists each account exactly once.
     fn balances(&self, read: Value<'_>) -> Option<Vec<i64>> {
         let listed = listed(read).filter(|listed| listed.len() == self.accounts.len())?;
         let mut balances = vec![None; listed.len()];
@@ -172,20 +171,22 @@ impl Bank {
         balances.into_iter().collect()
     }
 
-    /// Why `read` does not show each account once with a balance, if it does not.
+    /// Explains why `read` does not list each account exactly once with a balance, or returns `None` if it does.
     fn misread(&self, read: Value<'_>) -> Option<String> {
         let Value::List(read) = read else { return None };
         let mut is_shown = vec![false; self.accounts.len()];
         for item in read.iter() {
             let (account, balance) = match item {
                 Value::List(pair) if pair.len() == 2 => (pair.get(0)?, pair.get(1)?),
-                other => return Some(format!("{other} is no account with its balance")),
+                other => return Some(format!("{other} is not an account with a balance")),
             };
             let Some(place) = self.place(account) else {
                 return Some(format!("it shows account {account}, and there is none"));
             };
             if !matches!(balance, Value::Integer(_)) {
-                return Some(format!("it shows {balance} for account {account}, which is no balance"));
+                return Some(format!(
+                    "it shows {balance} for account {account}, which is not a balance"
+                ));
             }
             if std::mem::replace(&mut is_shown[place], true) {
                 return Some(format!("it shows account {account} more than once"));
@@ -202,7 +203,7 @@ impl Bank {
     }
 }
 
-/// An integer as a text, and the other way round.
+/// Returns the alternative spelling of an account name: an integer as a string, or vice versa.
 pub fn other_name(account: Value<'_>) -> Option<OwnedValue> {
     match account {
         Value::Integer(number) => Some(OwnedValue::Text(number.to_string())),
@@ -214,7 +215,7 @@ pub fn other_name(account: Value<'_>) -> Option<OwnedValue> {
     }
 }
 
-/// What `value` lists as `[[account, balance], …]`; `None` when it is no such list.
+/// Parses `[[account, balance], …]`.
 fn listed(value: Value<'_>) -> Option<Vec<(Value<'_>, i64)>> {
     let Value::List(list) = value else { return None };
     list.iter().map(account_and_balance).collect()
@@ -229,7 +230,7 @@ fn account_and_balance(item: Value<'_>) -> Option<(Value<'_>, i64)> {
 }
 
 impl BankState {
-    /// Takes the money of a transfer out of its account, if there is as much.
+    /// Debits the source account of `transfer`. Returns `false` if funds are insufficient.
     fn debit(&mut self, transfer: Transfer, may_overdraw: bool) -> bool {
         let balance = &mut self.balances[transfer.from];
         let amount = i128::from(transfer.amount);
@@ -259,13 +260,16 @@ impl Sequential for Bank {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (self.request(history, op), output) {
             (Some(_), None)
-            | (Some(Request::Transfer(_) | Request::Reserve(..) | Request::Settle(..)), Some(Output::Done(_))) => None,
-            (Some(Request::Read), Some(Output::Value(Atom::List(_)))) => None,
-            (Some(Request::Read), _) => Some("a bank is read as a list [[account, balance], …]"),
-            (Some(_), _) => Some("its output is of another operation"),
+            | (
+                Some(BankRequest::Transfer(_) | BankRequest::Reserve(..) | BankRequest::Settle(..)),
+                Some(Output::Done(_)),
+            ) => None,
+            (Some(BankRequest::Read), Some(Output::Value(Atom::List(_)))) => None,
+            (Some(BankRequest::Read), _) => Some("a bank is read as a list [[account, balance], …]"),
+            (Some(_), _) => Some("its output belongs to a different operation"),
             (None, _) => Some(
                 "a bank has read, transfer [from, to, amount], reserve [saga, from, to, amount], confirm and cancel; amounts are integers from 0",
             ),
@@ -276,7 +280,7 @@ impl Sequential for Bank {
         let Some(request) = self.request(history, op) else {
             return false;
         };
-        let done = self.carry_out(state, request);
+        let done = self.execute(state, request);
         match output {
             Some(Output::Value(read)) => self.shows(state, history.value(read)),
             Some(output) => output == Output::Done(done),
@@ -284,7 +288,7 @@ impl Sequential for Bank {
         }
     }
 
-    /// Money that is in the wrong place.
+    /// Measures how much money is in the wrong account.
     fn distance(
         &self,
         state: &BankState,
@@ -305,7 +309,7 @@ impl Sequential for Bank {
                 u64::try_from(far).ok()
             }
             (_, Output::Done(done)) => match self.request(history, op)? {
-                Request::Transfer(Some(transfer)) => {
+                BankRequest::Transfer(Some(transfer)) => {
                     let (balance, amount) = (state.balances[transfer.from], transfer.amount.into());
                     let is_enough = self.may_overdraw || balance >= amount;
                     let far = match (done, is_enough) {
@@ -333,7 +337,7 @@ impl Sequential for Bank {
     }
 
     fn entry(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<Entry> {
-        if self.misfit(history, op, output).is_some() {
+        if self.mismatch(history, op, output).is_some() {
             return None;
         }
         let done = match output {
@@ -345,7 +349,7 @@ impl Sequential for Bank {
             name => Some(name),
         };
         let (transfer, saga) = match (self.request(history, op)?, op) {
-            (Request::Read, _) => {
+            (BankRequest::Read, _) => {
                 return Some(match output {
                     Some(Output::Value(read)) => {
                         self.balances(history.value(read)).map_or(Entry::Never, Entry::Balances)
@@ -353,17 +357,17 @@ impl Sequential for Bank {
                     _ => Entry::Nothing,
                 });
             }
-            (Request::Settle(_, is_confirmed), Op::Confirm { value, .. } | Op::Cancel { value, .. }) => {
+            (BankRequest::Settle(_, is_confirmed), Op::Confirm { value, .. } | Op::Cancel { value, .. }) => {
                 return Some(Entry::Settle(name(value)?, is_confirmed, done));
             }
             (
-                Request::Reserve(_, transfer),
+                BankRequest::Reserve(_, transfer),
                 Op::Reserve {
                     value: Atom::List(list),
                     ..
                 },
             ) => (transfer, Some(name(*history.list(list).first()?)?)),
-            (Request::Transfer(transfer), _) => (transfer, None),
+            (BankRequest::Transfer(transfer), _) => (transfer, None),
             _ => return None,
         };
         Some(match (transfer, saga, done) {
@@ -378,7 +382,7 @@ impl Sequential for Bank {
     fn among(&self, history: &History, ids: &[OperationId]) -> Self {
         let mut begun: BTreeMap<OwnedValue, bool> = BTreeMap::new();
         for &id in ids {
-            if let Some(Request::Reserve(saga, _)) = self.request(history, history.operation(id).op) {
+            if let Some(BankRequest::Reserve(saga, _)) = self.request(history, history.operation(id).op) {
                 begun.entry(saga).and_modify(|once| *once = false).or_insert(true);
             }
         }
@@ -407,7 +411,7 @@ impl Sequential for Bank {
         let shown = listed(history.value(read))?;
         let shown = shown.into_iter().map(|(_, balance)| balance).fold(0, total);
         let was = self.accounts.iter().map(|&(_, balance)| balance).fold(0, total);
-        // A saga may hold what is missing.
+        // A saga may be holding the missing money.
         let mut may_be_held = || {
             called
                 .map(|operation| operation.op)

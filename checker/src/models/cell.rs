@@ -1,24 +1,24 @@
 //! The compact form of registers and key-value maps: one cell that is read, written, compared and appended to.
 //!
-//! Owns the merging of states. What later operations can tell about the cell's value is only whether it equals one of
-//! the *observed* values: the outputs of reads and the `from` of compare-and-sets. All other values are one state,
-//! [`CellState::UNOBSERVED`]. With appends a value also matters as a *prefix* of an observed one; anything else can
-//! never again become observed except through a write. So a state is a prefix of an observed text, named by the range
-//! of sorted observed texts that begin with it, and appending is a binary search: no text is ever built, however long
-//! it grows.
+//! This module merges equivalent states. Later operations can only detect whether the cell equals one of the *observed*
+//! values: the outputs of reads and the `from` of compare-and-sets. All other values collapse into one state,
+//! [`CellState::UNOBSERVED`]. With appends, a value also matters if it is a *prefix* of an observed one; from any other
+//! value, only a write can lead back to an observed one. A state is therefore a prefix of an observed string,
+//! represented by the range of sorted observed strings that begin with it. Appending is a binary search, and no string
+//! is ever built, however long it grows.
 //!
-//! Which operations and values are legal is decided by the models before they come here.
+//! The models decide beforehand which operations and values are legal.
 
-use super::{Action, Compiled, Misfit, Specification};
+use super::{Action, Compiled, ModelMismatch, Specification};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, TextId};
 
-/// What a deleted key holds, in the one model that deletes.
+/// The value of a deleted key in `kv`, the only model with deletes.
 const ABSENT: Atom = Atom::Text(TextId::EMPTY);
 
-/// The value of a cell, as far as anyone can tell.
+/// The value of a cell, up to what the partition's operations can distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CellState {
-    /// The observed values `first..end`, in sorted order, begin with this value; equal to it when there are no appends.
+    /// `first..end` is the range of sorted observed values that begin with this value or, without appends, equal it.
     first: u32,
     end: u32,
     /// Length in bytes; zero when there are no appends.
@@ -26,7 +26,7 @@ pub struct CellState {
 }
 
 impl CellState {
-    /// Any value that no operation of the partition asks for.
+    /// Any value that no operation of the partition observes.
     pub const UNOBSERVED: CellState = CellState {
         first: 0,
         end: 0,
@@ -47,15 +47,15 @@ pub enum CellStep {
     ReadUnknown,
     /// A write of this value.
     Write(CellState),
-    /// A compare-and-set that was done.
+    /// A compare-and-set that succeeded.
     CasDone(CellState, CellState),
-    /// A compare-and-set that found another value.
+    /// A compare-and-set that found a value other than this one.
     CasRefused(CellState),
     /// A compare-and-set without an output.
     CasUnknown(CellState, CellState),
-    /// A delete that found a value, which is not this one, the absent one.
+    /// A delete that found a value. The payload is the state of an absent key.
     Deleted(CellState),
-    /// An append of a text.
+    /// An append of this string.
     Append(TextId),
 }
 
@@ -69,26 +69,26 @@ pub struct Cell<'h> {
 /// The observed values of a partition, sorted and without duplicates.
 #[derive(Clone, Debug)]
 enum Observed<'h> {
-    /// No operation appends: a value is known by its name.
+    /// Without appends, values are compared as atoms.
     Names(Vec<Atom>),
-    /// Texts by their bytes, and the history for the texts that are appended.
+    /// With appends, strings are compared as bytes. The history resolves the appended strings.
     Bytes(Vec<&'h [u8]>, &'h History),
 }
 
-/// Maps a value of the history to the one by which the model knows it, or says why it does not fit.
+/// Maps a value to the model's canonical form, or explains why the model rejects it.
 pub(super) type Canonical = fn(Atom) -> Result<Atom, &'static str>;
 
-/// The values of a model.
+/// The set of values that a model accepts.
 pub(super) struct Domain {
     /// The model's name.
     pub(super) name: &'static str,
-    /// Maps the values that the model takes for equal to one of them; fails on values that do not fit.
+    /// Maps equivalent values to one representative, and rejects values that do not fit the model.
     pub(super) canonical: Canonical,
 }
 
 impl Domain {
-    /// An operation that reads, writes or compares one value, as [`Model::action`](super::Model::action); `None` for an
-    /// append.
+    /// Implements [`Model::action`](super::Model::action) for operations that read, write or compare a value. Returns
+    /// `None` for appends.
     #[inline]
     pub(super) fn action(&self, operation: &Operation) -> Option<Action<'static>> {
         let canonical = |atom| (self.canonical)(atom).ok();
@@ -111,20 +111,19 @@ impl Domain {
         })
     }
 
-    /// Compiles a partition, as [`Model::compile`](super::Model::compile). Without an initial value the cell begins
-    /// with one that nobody can ask for.
+    /// Implements [`Model::compile`](super::Model::compile). Without an initial value, the cell starts out unobserved.
     pub(super) fn compile<'h>(
         &self,
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
         initial: Option<Atom>,
-    ) -> Result<Compiled<Cell<'h>>, Misfit> {
+    ) -> Result<Compiled<Cell<'h>>, ModelMismatch> {
         let observed = self.observed(history, partition, counts);
         let mut steps = Vec::with_capacity(partition.len());
         for &id in partition {
             let step = self.step(history, id, counts(id), &observed);
-            steps.push(step.map_err(|what| Misfit::new(history, id, self.name, what))?);
+            steps.push(step.map_err(|what| ModelMismatch::new(history, id, self.name, what))?);
         }
         let initial = initial.map_or(CellState::UNOBSERVED, |atom| observed.locate(history, atom));
         Ok(Compiled {
@@ -158,17 +157,17 @@ impl Domain {
             (Op::Append { value, .. }, None | Some(Output::Ok)) => match (self.canonical)(value)? {
                 Atom::Text(text) => CellStep::Append(text),
                 Atom::Null | Atom::Integer(_) | Atom::Other(_) | Atom::List(_) => {
-                    return Err("only a text can be appended");
+                    return Err("only a string can be appended");
                 }
             },
             (Op::Read { .. } | Op::Write { .. } | Op::Cas { .. } | Op::Append { .. } | Op::Delete { .. }, Some(_)) => {
-                return Err("its output is of another operation");
+                return Err("its output belongs to a different operation");
             }
-            _ => return Err("a map of texts has read, write, cas, append and delete"),
+            _ => return Err("a map of strings has read, write, cas, append and delete"),
         })
     }
 
-    /// The values that answers which count ask for. Values that do not fit are left to [`step`](Self::step).
+    /// Collects the values observed by the responses that count. [`step`](Self::step) reports values that do not fit.
     fn observed<'h>(
         &self,
         history: &'h History,
@@ -238,7 +237,7 @@ impl Specification for Cell<'_> {
 }
 
 impl Observed<'_> {
-    /// The state of a cell that holds `value`, a canonical one.
+    /// Returns the state of a cell that holds the canonical `value`.
     fn locate(&self, history: &History, value: Atom) -> CellState {
         match self {
             Observed::Names(names) => match names.binary_search(&value) {
@@ -256,7 +255,7 @@ impl Observed<'_> {
         }
     }
 
-    /// The empty text, of which every text is an extension.
+    /// Returns the state of the empty string, which is a prefix of every string.
     fn everything(&self) -> CellState {
         match self {
             Observed::Names(_) => unreachable!("only a partition with appends compares prefixes"),
@@ -276,7 +275,7 @@ impl Observed<'_> {
     }
 }
 
-/// The state of a cell that held `state` when `suffix` is appended.
+/// Returns the state that results from appending `suffix` to `state`.
 fn extend(texts: &[&[u8]], state: CellState, suffix: &[u8]) -> CellState {
     if !state.is_observed() || suffix.is_empty() {
         return state;

@@ -1,9 +1,9 @@
-//! A counter: additions commute, and a read tells their sum.
+//! A counter: additions commute, and a read returns their sum.
 
 use super::{Accounts, Entry, Kind, Sequential};
 use crate::history::{Atom, History, Op, Output};
 
-/// A counter that starts at zero. An addition may be negative, and may answer with the new total.
+/// A counter that starts at zero. An addition may be negative, and may return the new total.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counter;
 
@@ -23,7 +23,7 @@ impl Sequential for Counter {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (
                 Op::Add {

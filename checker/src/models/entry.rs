@@ -1,32 +1,33 @@
-//! What an operation does to a ledger: accounts whose balances grow and shrink by what is posted, in any order.
+//! Abstract operations on a ledger: a set of accounts whose postings commute.
 
 use crate::history::Atom;
 
-/// The accounts of a ledger at the start.
+/// The initial accounts of a ledger.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Accounts {
-    /// By number.
+    /// The initial balances, indexed by account number.
     pub balances: Vec<i64>,
-    /// Whether a balance may fall below zero by a transfer.
+    /// Whether a transfer may make a balance negative.
     pub may_overdraw: bool,
 }
 
-/// One operation on a ledger with its answer. Accounts are numbers.
+/// A ledger operation with its response. Accounts are identified by index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry {
-    /// It changed nothing, and nobody knows what it saw.
+    /// An operation with no effect and no known result.
     Nothing,
-    /// It has an answer that it cannot have, whatever the balances are.
+    /// An operation whose response is impossible in every state.
     Never,
-    /// The balances were these.
+    /// A read that returned these balances.
     Balances(Vec<i64>),
-    /// An amount was added to an account, which nothing prevents; and what it held then, where that was told.
+    /// An unconditional addition: the account, the amount, and the resulting balance if reported.
     Add(usize, i64, Option<i64>),
-    /// An amount was to go from one account to another, if there is as much; whether it did (`None`: nobody knows).
+    /// A transfer, subject to funds: the source, the destination, the amount, and whether it succeeded if known.
     Transfer(usize, usize, i64, Option<bool>),
-    /// The same in two steps, of which this is the first: the saga of this name was to take the amount and hold it. It
-    /// can begin once.
+    /// The first step of a saga, which debits and holds the amount: the saga's name, then the fields of a transfer. A
+    /// saga can begin only once.
     Reserve(Atom, usize, usize, i64, Option<bool>),
-    /// The second: what the saga holds was to go to the other account (`true`), or back.
+    /// The second step of a saga: its name, whether the money goes to the destination (`true`) or is refunded, and
+    /// whether the step succeeded if known.
     Settle(Atom, bool, Option<bool>),
 }

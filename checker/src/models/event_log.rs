@@ -1,10 +1,10 @@
-//! A log of records with offsets: nothing missing, nothing twice, nothing out of order.
+//! A log of records with offsets, with no gaps, duplicates or reordering.
 
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output};
 
-/// A log, empty at first. The record appended n-th has the offset n - 1; a fetch returns every record from an offset
-/// on, a read all of them.
+/// A log, initially empty. The n-th record has offset n - 1. A fetch returns all records from an offset onward, and a
+/// read returns the whole log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventLog;
 
@@ -32,7 +32,7 @@ impl Sequential for EventLog {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Append { .. }, None | Some(Output::Ok | Output::Value(Atom::Integer(_)))) => None,
             (

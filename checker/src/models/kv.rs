@@ -1,10 +1,10 @@
-//! A map from keys to texts: read, write, append, compare-and-set, delete. Owns the specification of one key of it.
+//! The specification of one key in a string-valued map: read, write, append, compare-and-set, delete.
 
 use super::cell::Domain;
-use super::{Action, Cell, Compiled, Kind, Misfit, Model};
+use super::{Action, Cell, Compiled, Kind, Model, ModelMismatch};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, TextId, Value};
 
-/// A key-value map of texts. An absent key reads as the empty text, and null means the same.
+/// A key-value map of strings. An absent key reads as the empty string, which is equivalent to null.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeyValue;
 
@@ -16,12 +16,12 @@ impl KeyValue {
         canonical: |atom| match atom {
             Atom::Null => Ok(KeyValue::EMPTY),
             Atom::Text(_) => Ok(atom),
-            Atom::Integer(_) | Atom::Other(_) | Atom::List(_) => Err("values are texts, neither integers nor lists"),
+            Atom::Integer(_) | Atom::Other(_) | Atom::List(_) => Err("values are strings, not integers or lists"),
         },
     };
 }
 
-/// The text of a key-value `value`: null is the empty one. `None` for what is no value of a map of texts.
+/// Returns `value` as a string, treating null as empty. Returns `None` for other types.
 fn text(history: &History, value: Atom) -> Option<&str> {
     match history.value(value) {
         Value::Text(text) => Some(text),
@@ -95,7 +95,7 @@ impl Model for KeyValue {
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Compiled<Cell<'h>>, Misfit> {
+    ) -> Result<Compiled<Cell<'h>>, ModelMismatch> {
         KeyValue::DOMAIN.compile(history, partition, counts, Some(KeyValue::EMPTY))
     }
 }

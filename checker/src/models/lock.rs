@@ -1,19 +1,19 @@
-//! A lock with fencing tokens (Kleppmann 2016, "How to do distributed locking"): whoever was thought dead and comes
-//! back finds its token too old.
+//! A lock with fencing tokens (Kleppmann 2016, "How to do distributed locking"). A holder that was presumed dead finds
+//! its token stale when it returns.
 
 use super::Sequential;
 use super::mutex::held_by_another;
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A lock, free at first. The n-th grant has the token n. A release of the current token by anybody frees the lock: an
-/// expired lease is a release by the service. What the lock protects refuses a token older than one that it has seen.
+/// A lock, initially free. The n-th grant has token n. Anyone can free the lock by releasing the current token, so
+/// lease expiry is a release by the service. The protected resource refuses any token older than one it has seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lock;
 
-/// What a [`Lock`] knows.
+/// The state of a [`Lock`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LockState {
-    /// Grants so far: the latest token.
+    /// The number of grants so far, which is also the latest token.
     pub granted: i64,
     /// Whether the latest token holds the lock.
     pub is_held: bool,
@@ -36,7 +36,7 @@ impl Sequential for Lock {
         clippy::match_same_arms,
         reason = "an arm for each operation reads like the specification"
     )]
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Acquire { .. }, None | Some(Output::Value(Atom::Integer(_) | Atom::Null))) => None,
             (

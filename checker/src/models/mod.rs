@@ -1,13 +1,13 @@
-//! Sequential specifications: what one client alone would see.
+//! Sequential specifications: how an object behaves for a single client.
 //!
-//! [`MODELS`] lists them. A model describes one object; the key of an operation names the object, and each is checked
-//! alone.
+//! [`MODELS`] lists the built-in models. A model describes one object. An operation's key names its object, and each
+//! object is checked independently.
 //!
-//! A register and a map of texts say everything twice, on purpose. [`Model::apply`] is the specification: a few lines
-//! over plain values, written to be read, and what every witness is replayed against. [`Model::compile`] turns one
-//! partition of a history into a [`Specification`] over compact states, which is what the search runs on; the two share
-//! no code, and the tests hold one against the other. All other models are [`Sequential`]: the specification alone,
-//! searched on its own states.
+//! The register and key-value models are deliberately implemented twice. [`Model::apply`] is the specification: a few
+//! readable lines over plain values, against which every witness is replayed. [`Model::compile`] turns one partition of
+//! a history into a [`Specification`] over compact states, which the search runs on. The two share no code, and the
+//! tests check them against each other. All other models implement [`Sequential`], and are searched directly on the
+//! specification's states.
 
 mod action;
 mod append_list;
@@ -51,7 +51,7 @@ pub use lock::{Lock, LockState};
 pub use mutex::Mutex;
 pub use orders::Orders;
 pub use register::{CasRegister, Register};
-pub use registry::{MODELS, ModelError, ModelInfo, Visitor, find, guess, guess_beginning, nearest_misfit, visit};
+pub use registry::{MODELS, ModelError, ModelInfo, Visitor, find, guess, guess_with_initial, nearest_mismatch, visit};
 pub use semaphore::Semaphore;
 pub use sequential::{Direct, Sequential};
 pub use set::Set;
@@ -60,13 +60,13 @@ pub(crate) use transactions::{Access, Hint, access, accesses};
 pub use unique_ids::UniqueIds;
 pub use versioned_register::VersionedRegister;
 
-/// The items of a state in words.
+/// Formats the items of a state as a list.
 fn shown(history: &History, atoms: impl ExactSizeIterator<Item = Atom>) -> String {
     let items: Vec<Value<'_>> = atoms.map(|atom| history.value(atom)).collect();
     Value::from(&items[..]).to_string()
 }
 
-/// The parts of a state in words, between braces.
+/// Formats the parts of a state, comma-separated and in braces.
 fn joined(parts: impl Iterator<Item = String>) -> String {
     format!("{{{}}}", parts.collect::<Vec<String>>().join(", "))
 }
@@ -76,25 +76,25 @@ fn joined(parts: impl Iterator<Item = String>) -> String {
 /// A model describes *one partition*: operations with different keys never influence each other, so each key is checked
 /// alone (Herlihy and Wing 1990, section 3: linearizability is local).
 pub trait Model {
-    /// The name in [`MODELS`], or the implementor's own.
+    /// Returns the model's name. Built-in models use their name in [`MODELS`].
     fn name(&self) -> &'static str;
 
-    /// The state of one key as the specification sees it.
+    /// The state of one key.
     type State: Clone + Eq;
 
     /// The state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Carries `operation` out on `state`. `false` when its recorded output cannot be given in `state`; `state` is then
-    /// unspecified. An operation without output may have had any.
+    /// Applies `operation` to `state`. Returns `false`, leaving `state` unspecified, if the recorded output is
+    /// impossible in that state. An operation without a recorded output may have had any output.
     fn apply(&self, state: &mut Self::State, history: &History, operation: &Operation) -> bool;
 
-    /// The state in words, for a report.
+    /// Formats `state` for a report.
     fn show(&self, state: &Self::State, history: &History) -> String;
 
-    /// What is plainly wrong with the answer of `operation`, which no order explains, in a sentence: of a bank that its
-    /// total has changed. `called`: all operations of the key that had been called, as far as they were known. `None`
-    /// when there is nothing to add.
+    /// Describes in one sentence an obvious error in the response of `operation` that no order explains, such as a
+    /// change in a bank's total. `called` yields the operations invoked on the key so far, as they were known at that
+    /// point. Returns `None` if there is nothing to add.
     fn remark(
         &self,
         history: &History,
@@ -105,31 +105,31 @@ pub trait Model {
         None
     }
 
-    /// The data type of a partition, where one of the fast methods knows it; [`Kind::Other`] leaves it to the general
-    /// search.
+    /// Returns the data type, if it has a specialized algorithm. [`Kind::Other`] selects the general search.
     fn kind(&self, history: &History) -> Kind {
         let _ = history;
         Kind::Other
     }
 
-    /// `operation` as one of the data type that [`kind`](Self::kind) names; `None` when it is none of its operations,
-    /// or does not fit the model: the general search then takes the partition, or says what does not fit.
+    /// Translates `operation` to an action of the data type given by [`kind`](Self::kind). Returns `None` if there is
+    /// no such action or the operation does not fit the model. The general search then checks the partition or reports
+    /// the mismatch.
     fn action<'h>(&self, history: &'h History, operation: &Operation) -> Option<Action<'h>> {
         let _ = (history, operation);
         None
     }
 
-    /// What the registers of a database hold at the start, where [`kind`](Self::kind) says that it is one.
+    /// Returns the initial registers, if the [`kind`](Self::kind) is a transactional database.
     fn registers(&self) -> Vec<(OwnedValue, OwnedValue)> {
         Vec::new()
     }
 
-    /// The accounts of a ledger, where [`kind`](Self::kind) says that it is one.
+    /// Returns the initial accounts, if the [`kind`](Self::kind) is a ledger.
     fn accounts(&self) -> Accounts {
         Accounts::default()
     }
 
-    /// `operation` as one on a ledger; `None` as in [`action`](Self::action).
+    /// Translates `operation` to a ledger entry. `None` means the same as for [`action`](Self::action).
     fn entry(&self, history: &History, operation: &Operation) -> Option<Entry> {
         let _ = (history, operation);
         None
@@ -140,8 +140,9 @@ pub trait Model {
 
     /// Compiles the operations of one key.
     ///
-    /// `counts` tells whether the answer of an operation counts. One whose answer does not may compile to any step that
-    /// allows at least what the operation might have done; so a compact form can forget what nobody asks for.
+    /// `counts` says whether an operation's response must be checked. If not, the operation may compile to any step
+    /// that allows at least everything it might have done. This lets a compact form forget values that nothing
+    /// observes.
     ///
     /// # Errors
     ///
@@ -151,7 +152,7 @@ pub trait Model {
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Compiled<Self::Compact<'h>>, Misfit>;
+    ) -> Result<Compiled<Self::Compact<'h>>, ModelMismatch>;
 }
 
 /// One partition, ready to be searched.
@@ -175,53 +176,53 @@ pub trait Specification {
     /// The state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// The state after `step` in `state`, or `None` when its recorded output cannot be given there.
+    /// Returns the state after applying `step` to `state`, or `None` if the recorded output is impossible there.
     fn step(&self, state: &Self::State, step: &Self::Step) -> Option<Self::State>;
 
-    /// A state that stands for every value which no operation of the partition asks for, if there is such a state. What
-    /// was left out of a partition can then be stood for by operations that lead there.
+    /// Returns the state, if any, that represents every value the partition never observes. Operations omitted from a
+    /// partition can then be replaced by ones that lead to this state.
     fn elsewhere(&self) -> Option<Self::State> {
         None
     }
 
-    /// How far `state` is from one in which `step` can be taken, 0 if it can be; `None` where nobody can say.
+    /// Returns how far `state` is from one that allows `step`: 0 if it already does, `None` if there is no measure.
     fn distance(&self, state: &Self::State, step: &Self::Step) -> Option<u64> {
         let _ = (state, step);
         None
     }
 
-    /// Whether `step` leaves every state as it is. Without an output it then says nothing at all.
+    /// Returns whether `step` never changes the state. Without an output, such a step constrains nothing.
     fn is_read_only(&self, step: &Self::Step) -> bool;
 }
 
-/// An operation that a model cannot mean.
+/// The error returned when an operation is not valid for the chosen model.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{id} (`{described}` by client {client}, called at {at}) does not fit the model {model}: {what}; choose another model (`squall list models`) or \
      correct the history"
 )]
-pub struct Misfit {
-    /// Which operation.
+pub struct ModelMismatch {
+    /// The offending operation.
     pub id: OperationId,
-    /// The operation in words.
+    /// The operation, as formatted by [`History::describe`].
     pub described: String,
-    /// Who asked.
+    /// The client that invoked the operation.
     pub client: u32,
-    /// When.
+    /// The invocation time.
     pub call: u64,
-    /// The same in words.
+    /// The invocation time, formatted.
     at: String,
-    /// The model.
+    /// The name of the model.
     pub model: &'static str,
-    /// What does not fit.
+    /// Why the model rejects the operation.
     pub what: &'static str,
 }
 
-impl Misfit {
-    /// The misfit of operation `id` of `history`.
+impl ModelMismatch {
+    /// Creates the error for operation `id` of `history`.
     pub fn new(history: &History, id: OperationId, model: &'static str, what: &'static str) -> Self {
         let operation = history.operation(id);
-        Misfit {
+        ModelMismatch {
             id,
             described: history.describe(id),
             client: operation.client,

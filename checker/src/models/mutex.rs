@@ -1,10 +1,10 @@
-//! A mutex: a lock without tokens, which one holds at a time.
+//! A mutex: an exclusive lock without fencing tokens.
 
 use super::Sequential;
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A mutex, free at first. An acquire that is done found it free, a release that is done found it held, by whomever;
-/// one that is refused found the contrary.
+/// A mutex, initially free. An acquire succeeds exactly when it is free, and a release succeeds exactly when it is
+/// held, by any client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mutex;
 
@@ -20,7 +20,7 @@ impl Sequential for Mutex {
         false
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Acquire { .. } | Op::Release { value: Atom::Null, .. }, None | Some(Output::Done(_))) => None,
             (Op::Acquire { .. }, _) => {
@@ -54,7 +54,7 @@ impl Sequential for Mutex {
     }
 }
 
-/// Of an operation that acquired a lock: who acquired it too, though no release lies between the two.
+/// If `operation` acquired the lock, describes another client's acquisition with no release between the two.
 pub(super) fn held_by_another(
     history: &History,
     operation: &Operation,

@@ -15,13 +15,12 @@ const ORDER: &[(Option<&str>, &str)] = &[
     (Some("returned"), "refunded"),
 ];
 
-/// A legal-transition table. A transition is done when the object is in the state that it names and the table has the
-/// pair.
+/// A table of legal transitions. A transition succeeds if the object is in its `from` state and the table allows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Orders {
     /// The state before the first transition.
     pub initial: OwnedValue,
-    /// The legal pairs of states, from and to.
+    /// The legal `(from, to)` pairs.
     pub legal: Vec<(OwnedValue, OwnedValue)>,
 }
 
@@ -48,11 +47,11 @@ impl Sequential for Orders {
         self.initial.clone()
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Transition { .. }, None | Some(Output::Done(_)))
             | (Op::Read { .. }, None | Some(Output::Value(_))) => None,
-            (Op::Transition { .. } | Op::Read { .. }, _) => Some("its output is of another operation"),
+            (Op::Transition { .. } | Op::Read { .. }, _) => Some("its output belongs to a different operation"),
             _ => Some("an order has transition and read"),
         }
     }

@@ -1,7 +1,7 @@
-//! A register per key, with or without compare-and-set. Owns the specification of one such register.
+//! The specification of a register, one per key, with or without compare-and-set.
 
 use super::cell::Domain;
-use super::{Action, Cell, Compiled, Kind, Misfit, Model};
+use super::{Action, Cell, Compiled, Kind, Model, ModelMismatch};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 
 /// A register: read and write.
@@ -11,7 +11,7 @@ pub struct Register {
     pub initial: OwnedValue,
 }
 
-/// A register with compare-and-set. A refused compare-and-set asserts that the register held another value than `from`.
+/// A register with compare-and-set. A refused compare-and-set asserts that the register did not hold `from`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CasRegister {
     /// The value before the first write.
@@ -56,18 +56,18 @@ fn apply(state: &mut OwnedValue, history: &History, operation: &Operation) -> bo
     }
 }
 
-/// `refused` says why an operation is not one of the model's.
+/// Fails on the first operation for which `refused` returns a reason.
 fn refuse(
     history: &History,
     partition: &[OperationId],
     model: &'static str,
     refused: impl Fn(&Op<Atom>) -> Option<&'static str>,
-) -> Result<(), Misfit> {
-    let misfit = |&id: &OperationId| {
+) -> Result<(), ModelMismatch> {
+    let mismatch = |&id: &OperationId| {
         let what = refused(&history.operation(id).op)?;
-        Some(Misfit::new(history, id, model, what))
+        Some(ModelMismatch::new(history, id, model, what))
     };
-    partition.iter().find_map(misfit).map_or(Ok(()), Err)
+    partition.iter().find_map(mismatch).map_or(Ok(()), Err)
 }
 
 macro_rules! register_model {
@@ -113,7 +113,7 @@ macro_rules! register_model {
                 history: &'h History,
                 partition: &[OperationId],
                 counts: &dyn Fn(OperationId) -> bool,
-            ) -> Result<Compiled<Cell<'h>>, Misfit> {
+            ) -> Result<Compiled<Cell<'h>>, ModelMismatch> {
                 refuse(history, partition, <$model>::NAME, $refused)?;
                 // An initial text that the history never mentions is one that no operation can observe.
                 let initial = history.atom(self.initial.as_value());

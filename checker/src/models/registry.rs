@@ -1,18 +1,17 @@
-//! The models by their names: what there is, which of them a history fits, and how to use one that is known by name
-//! only.
+//! The registry of built-in models: lists them, guesses which one fits a history, and instantiates one by name.
 
 use super::{
-    AppendList, Bank, CasRegister, Collection, Counter, EventLog, KeyValue, Lock, Misfit, Model, Mutex, Orders,
+    AppendList, Bank, CasRegister, Collection, Counter, EventLog, KeyValue, Lock, Model, ModelMismatch, Mutex, Orders,
     Register, Semaphore, Set, Transactions, UniqueIds, VersionedRegister,
 };
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 
-/// A model as the command line names it.
+/// The command-line name and description of a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ModelInfo {
-    /// The name to pass.
+    /// The name that selects the model.
     pub name: &'static str,
-    /// What it is, in one line.
+    /// A one-line description.
     pub about: &'static str,
     /// Whether an initial value can be given.
     pub has_initial: bool,
@@ -36,14 +35,14 @@ const fn row_with_initial(name: &'static str, about: &'static str) -> ModelInfo 
 
 /// Every model, in alphabetical order.
 pub const MODELS: &[ModelInfo] = &[
-    row("append-list", "a list that grows at its end: append, read"),
+    row("append-list", "an append-only list: append, read"),
     row_with_initial(
         "bank",
         "accounts whose total never changes: read, transfer, and sagas: reserve, confirm, cancel; --initial lists the balances",
     ),
     row_with_initial(
         "bank-overdraft",
-        "as bank, and an account may fall below zero: every transfer between known accounts is done",
+        "like bank, but a balance may fall below zero: every transfer between known accounts succeeds",
     ),
     row_with_initial(
         "cas-register",
@@ -52,11 +51,11 @@ pub const MODELS: &[ModelInfo] = &[
     row("counter", "additions and their sum: add, read; starts at 0"),
     row(
         "event-log",
-        "records with offsets, none missing, twice or out of order: append, fetch, read",
+        "records with offsets, none missing, duplicated or out of order: append, fetch, read",
     ),
     row(
         "kv",
-        "a map of texts: read, write, append, compare-and-set, delete; an absent key reads \"\"",
+        "a map of strings: read, write, append, compare-and-set, delete; an absent key reads \"\"",
     ),
     row("lock", "a lock with fencing tokens 1, 2, 3, …: acquire, release, guard"),
     row("mutex", "a lock without tokens: acquire, release"),
@@ -64,7 +63,7 @@ pub const MODELS: &[ModelInfo] = &[
         "orders",
         "an order that moves along a table of legal transitions: transition, read; starts as null or --initial",
     ),
-    row("priority-queue", "the least integer leaves first: insert, pop-min"),
+    row("priority-queue", "smallest integer first: insert, pop-min"),
     row("queue", "first in, first out: enqueue, dequeue"),
     row_with_initial(
         "register",
@@ -72,23 +71,23 @@ pub const MODELS: &[ModelInfo] = &[
     ),
     row_with_initial(
         "semaphore",
-        "so many permits at once: acquire, release; --initial is their number",
+        "a fixed number of permits: acquire, release; --initial is their number",
     ),
     row("set", "a set: add, remove, contains, read"),
     row("stack", "last in, first out: push, pop"),
     row_with_initial(
         "transactions",
-        "registers and lists that transactions read, write and append to together: txn; at any level of isolation (--consistency); --initial \
+        "registers and lists that transactions read, write and append to together: txn; at any isolation level (--consistency); --initial \
          lists registers",
     ),
-    row("unique-ids", "identifiers that are given out once each: generate"),
+    row("unique-ids", "identifiers that are never issued twice: generate"),
     row(
         "versioned-register",
         "a register that counts its writes: read, which answers [version, value], write, compare-and-set; starts as [0, null]",
     ),
 ];
 
-/// The model called `name`.
+/// Looks up a model by name.
 pub fn find(name: &str) -> Option<&'static ModelInfo> {
     MODELS.iter().find(|model| model.name == name)
 }
@@ -102,33 +101,33 @@ pub enum ModelError {
         /// The name that was given.
         name: String,
     },
-    /// An initial value for a model that has none.
+    /// An initial value was given to a model that does not take one.
     #[error(
         "the model {model} takes no initial value; leave it out, or choose one of {}",
         names_with_initial()
     )]
     NoInitial {
-        /// The model.
+        /// The name of the model.
         model: &'static str,
     },
-    /// No initial value for a model that needs one.
+    /// The model requires an initial value, but none was given.
     #[error(
-        "the model {model} has to be told how it begins; write --initial '{}', say",
+        "the model {model} needs an initial value, for example --initial '{}'",
         initial_example(model)
     )]
     NeedsInitial {
-        /// The model.
+        /// The name of the model.
         model: &'static str,
     },
-    /// An initial value that the model cannot begin with.
+    /// The initial value is invalid for the model.
     #[error(
-        "the model {model} cannot begin so: {what}; write --initial '{}', say",
+        "the model {model} rejects this initial value: {what}; for example, write --initial '{}'",
         initial_example(model)
     )]
     BadInitial {
-        /// The model.
+        /// The name of the model.
         model: &'static str,
-        /// What is wrong.
+        /// The requirement that the value fails to meet.
         what: &'static str,
     },
 }
@@ -149,20 +148,20 @@ fn names_with_initial() -> String {
     with.map(|model| model.name).collect::<Vec<_>>().join(", ")
 }
 
-/// What is done with a model whose type only [`visit`] knows.
+/// A callback that is generic over the model type, for use with [`visit`].
 pub trait Visitor {
-    /// What comes of it.
+    /// The result of the callback.
     type Output;
 
-    /// Is called once, with the model.
+    /// Called once with the selected model.
     fn visit<M: Model>(self, model: &M) -> Self::Output;
 }
 
-/// Hands the model called `name`, which begins as `initial`, to `visitor`.
+/// Builds the model called `name` with the value `initial`, and passes it to `visitor`.
 ///
 /// # Errors
 ///
-/// When there is no such model, or it cannot begin so.
+/// When there is no such model, or it rejects `initial`.
 pub fn visit<V: Visitor>(name: &str, initial: Option<&OwnedValue>, visitor: V) -> Result<V::Output, ModelError> {
     let info = find(name).ok_or_else(|| ModelError::Unknown { name: name.to_owned() })?;
     if initial.is_some() && !info.has_initial {
@@ -200,7 +199,7 @@ pub fn visit<V: Visitor>(name: &str, initial: Option<&OwnedValue>, visitor: V) -
     })
 }
 
-/// The order in which [`guess`] tries the models: the narrower first.
+/// The order in which [`guess`] tries the models, narrowest first.
 const GUESSES: &[&str] = &[
     "register",
     "cas-register",
@@ -220,24 +219,22 @@ const GUESSES: &[&str] = &[
     "unique-ids",
 ];
 
-/// The first model that every operation of `history` fits, the narrower tried first. A history of reads and writes in
-/// which something reads as the empty text without its having been written is one of a map of texts; where lists are
-/// read and none is written, it is no register.
+/// Returns the narrowest model that fits every operation of `history`. Reading an empty string that was never written
+/// indicates a key-value map. Reading lists when none is written rules out registers.
 pub fn guess(history: &History) -> Option<&'static ModelInfo> {
     if shows_balances(history) && fits(history, "bank") {
         return find("bank");
     }
     let is_no_register = reads_empty_unwritten(history) || reads_lists_unwritten(history);
-    // What failed says what the object can do, too.
+    // Failed operations also reveal what the object supports.
     let failed = failed(history);
     let fits =
         |name: &&str| !(is_no_register && name.ends_with("register")) && fits(history, name) && fits(&failed, name);
     GUESSES.iter().copied().find(|name| fits(name)).and_then(find)
 }
 
-/// As [`guess`], where it is known how the object begins: the first model that can begin so, or else the first that
-/// fits.
-pub fn guess_beginning(history: &History, initial: &OwnedValue) -> Option<&'static ModelInfo> {
+/// Like [`guess`], but prefers a model that accepts the value `initial`.
+pub fn guess_with_initial(history: &History, initial: &OwnedValue) -> Option<&'static ModelInfo> {
     struct Any;
     impl Visitor for Any {
         type Output = ();
@@ -248,12 +245,12 @@ pub fn guess_beginning(history: &History, initial: &OwnedValue) -> Option<&'stat
     if guessed.is_some_and(|model| begins(model.name)) {
         return guessed;
     }
-    // A mutex has one permit, and nothing else to begin with.
+    // A mutex takes no initial value, so a permit count suggests a semaphore.
     let is_counted = fits(history, "semaphore") && fits(&failed(history), "semaphore") && begins("semaphore");
     if is_counted { find("semaphore") } else { guessed }
 }
 
-/// One failed operation of each sort, as if nobody knew what became of it.
+/// Builds a history with one failed operation of each kind, all with unknown outcomes.
 fn failed(history: &History) -> History {
     let (mut sorts, mut failed) = (Vec::new(), History::new());
     for operation in &history.import().failed {
@@ -265,26 +262,28 @@ fn failed(history: &History) -> History {
     failed
 }
 
-/// Where no model fits, the first operation that does not fit the nearest one: the model that knows the most operations
-/// before.
-pub fn nearest_misfit(history: &History) -> Option<Misfit> {
+/// For a history that fits no model, returns the first mismatch of the model that accepts the longest prefix.
+pub fn nearest_mismatch(history: &History) -> Option<ModelMismatch> {
     struct First<'h>(&'h History);
     impl Visitor for First<'_> {
-        type Output = Option<Misfit>;
+        type Output = Option<ModelMismatch>;
         fn visit<M: Model>(self, model: &M) -> Self::Output {
             let all: Vec<OperationId> = self.0.ids().collect();
             model.compile(self.0, &all, &|_| true).err()
         }
     }
     let first = |name: &&str| visit(name, None, First(history)).ok().flatten();
-    let misfits = GUESSES.iter().filter_map(first);
-    // Of equals the first, as they are guessed.
-    let knows_it =
-        |misfit: &Misfit| misfit.model == "transactions" && matches!(history.operation(misfit.id).op, Op::Txn { .. });
-    misfits.rev().max_by_key(|misfit| (misfit.id, knows_it(misfit)))
+    let mismatches = GUESSES.iter().filter_map(first);
+    // Ties go to the model that is guessed first.
+    let knows_it = |mismatch: &ModelMismatch| {
+        mismatch.model == "transactions" && matches!(history.operation(mismatch.id).op, Op::Txn { .. })
+    };
+    mismatches
+        .rev()
+        .max_by_key(|mismatch| (mismatch.id, knows_it(mismatch)))
 }
 
-/// Whether everything that was read is a list of accounts with their balances.
+/// Returns whether every read returned a list of accounts and balances.
 fn shows_balances(history: &History) -> bool {
     let is_account = |atom: &Atom| match atom {
         Atom::List(pair) => matches!(history.list(*pair), [_, Atom::Integer(_)]),
@@ -331,7 +330,7 @@ fn reads_empty_unwritten(history: &History) -> bool {
     };
     let mut operations = history.operations();
     let shows_empty = |operation: Operation| match (operation.op, operation.output) {
-        // What it replaced was the empty text.
+        // The replaced value was the empty string.
         (Op::Cas { from, .. }, Some(Output::Done(true))) => Some(from) == empty,
         (_, Some(Output::Value(value))) => Some(value) == empty,
         _ => false,
@@ -348,7 +347,7 @@ fn fits(history: &History, name: &str) -> bool {
             model.compile(self.0, &all, &|_| true).is_ok()
         }
     }
-    // Which accounts there are, and how many permits, does not matter to what fits.
+    // The accounts and the number of permits do not affect which operations fit.
     let initial = match name {
         "bank" => Some(OwnedValue::List(Vec::new())),
         "semaphore" => Some(OwnedValue::Integer(1)),

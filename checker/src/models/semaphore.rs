@@ -1,31 +1,31 @@
-//! A semaphore: so many may hold it at once.
+//! A counting semaphore.
 
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output, OwnedValue};
 
-/// A semaphore with as many permits as it begins with. Whoever acquires one when there is none is refused, and so is
-/// whoever gives one back that nobody has.
+/// A semaphore with a fixed number of permits. An acquire is refused if no permit is free, and a release is refused if
+/// none is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Semaphore {
     permits: i64,
 }
 
 impl Semaphore {
-    /// The semaphore with `initial` permits.
+    /// Creates a semaphore with `initial` permits.
     ///
     /// # Errors
     ///
-    /// When that is no integer from 1.
+    /// When `initial` is not a positive integer.
     pub fn new(initial: &OwnedValue) -> Result<Self, &'static str> {
         match *initial {
             OwnedValue::Integer(permits @ 1..) => Ok(Semaphore { permits }),
-            _ => Err("a semaphore begins with its permits, an integer from 1"),
+            _ => Err("the initial value of a semaphore is its number of permits, an integer from 1"),
         }
     }
 }
 
 impl Sequential for Semaphore {
-    /// The permits that are free.
+    /// The number of free permits.
     type State = i64;
 
     fn name(&self) -> &'static str {
@@ -36,7 +36,7 @@ impl Sequential for Semaphore {
         self.permits
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Acquire { .. } | Op::Release { value: Atom::Null, .. }, None | Some(Output::Done(_))) => None,
             (Op::Acquire { .. }, _) => Some("an acquire of a semaphore answers yes or no (`\"ok\"`)"),

@@ -1,9 +1,9 @@
-//! The short way to a model: what is accepted, what is done, how a state is shown.
+//! A simple way to define a model: validate operations, apply them, and format states.
 //!
-//! Owns [`Sequential`], which is a [`Model`] by itself, and [`Direct`], the form in which it is searched: on the states
-//! of the specification, each stored once and named by a number, each transition carried out once. The numbers make a
-//! configuration small; the price of a new state is that of cloning and hashing it, so types with large states want a
-//! fast method ([`Sequential::kind`]) or a compact form of their own.
+//! Every [`Sequential`] is automatically a [`Model`], searched through [`Direct`], which interns the specification's
+//! states and memoizes its transitions. Interning keeps configurations small, but each new state must be cloned and
+//! hashed. Types with large states therefore need a specialized algorithm ([`Sequential::kind`]) or their own compact
+//! form.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -12,10 +12,10 @@ use std::hash::{BuildHasher, Hash};
 use hashbrown::{HashMap, HashTable};
 use rustc_hash::FxBuildHasher;
 
-use super::{Accounts, Action, Compiled, Entry, Kind, Misfit, Model, Specification};
+use super::{Accounts, Action, Compiled, Entry, Kind, Model, ModelMismatch, Specification};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 
-/// A sequential specification on plain states: the short way to write a [`Model`].
+/// A sequential specification over plain states. This is the easiest way to write a [`Model`].
 ///
 /// ```
 /// use checker::history::{Atom, History, Op, Output};
@@ -37,7 +37,7 @@ use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedVal
 ///         false
 ///     }
 ///
-///     fn misfit(&self, _: &History, op: Op<Atom>, _: Option<Output<Atom>>) -> Option<&'static str> {
+///     fn mismatch(&self, _: &History, op: Op<Atom>, _: Option<Output<Atom>>) -> Option<&'static str> {
 ///         match op {
 ///             Op::Read { .. } | Op::Write { .. } => None,
 ///             _ => Some("a flag is read and raised"),
@@ -66,36 +66,36 @@ use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedVal
 /// let read = history.invoke(2, 30, Op::read("f"));
 /// history.complete(read, 40, Output::value(0));
 /// assert!(!check(&history, &Flag, &Options::default())?.is_linearizable());
-/// # Ok::<(), checker::models::Misfit>(())
+/// # Ok::<(), checker::models::ModelMismatch>(())
 /// ```
 pub trait Sequential {
     /// The state of one key.
     type State: Clone + Eq + Hash;
 
-    /// The name in [`MODELS`](super::MODELS), or the implementor's own.
+    /// Returns the model's name. Built-in models use their name in [`MODELS`](super::MODELS).
     fn name(&self) -> &'static str;
 
     /// The state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Why an operation or its answer is none of the model's; `None` when it is.
-    fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str>;
+    /// Explains why the model does not support this operation or response, or returns `None` if it does.
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str>;
 
-    /// Carries `op` out on `state`. `false` when `output` cannot be given in `state`; `state` is then unspecified.
-    /// Without an output, any answer will do.
+    /// Applies `op` to `state`. Returns `false`, leaving `state` unspecified, if `output` is impossible in that state.
+    /// An `output` of `None` matches any response.
     fn apply(&self, state: &mut Self::State, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> bool;
 
-    /// The state in words, for a report.
+    /// Formats `state` for a report.
     fn show(&self, state: &Self::State, history: &History) -> String;
 
-    /// Whether the operation leaves every state as it is in which it can be answered so. When in doubt, `false`: that
-    /// costs time and nothing else.
+    /// Returns whether the operation never changes the state when it produces `output`. If in doubt, return `false`,
+    /// which only costs time.
     fn is_read_only(&self, op: Op<Atom>, output: Option<Output<Atom>>) -> bool {
         matches!(op, Op::Read { .. } | Op::Contains { .. } | Op::Fetch { .. }) || output == Some(Output::Done(false))
     }
 
-    /// This specification where no other operations than `ids` can follow, each once at most: its states may then
-    /// forget what none of them can tell apart, and there are fewer to search. By default it is the same.
+    /// Specializes the model to the operations `ids`, each applied at most once. It may then merge states that those
+    /// operations cannot distinguish, which shrinks the search. The default returns a clone.
     #[must_use]
     fn among(&self, history: &History, ids: &[OperationId]) -> Self
     where
@@ -105,8 +105,8 @@ pub trait Sequential {
         self.clone()
     }
 
-    /// How far `state` is from one in which `op` can be answered so, 0 if it can be; `None`: nobody can say. It draws
-    /// the search to what is near, and decides nothing.
+    /// Returns how far `state` is from one in which `op` can produce `output`: 0 if it already can, `None` if there is
+    /// no measure. This only guides the search, and never decides a verdict.
     fn distance(
         &self,
         state: &Self::State,
@@ -118,7 +118,7 @@ pub trait Sequential {
         None
     }
 
-    /// As [`Model::remark`].
+    /// See [`Model::remark`].
     fn remark(
         &self,
         history: &History,
@@ -129,28 +129,28 @@ pub trait Sequential {
         None
     }
 
-    /// As [`Model::kind`].
+    /// See [`Model::kind`].
     fn kind(&self) -> Kind {
         Kind::Other
     }
 
-    /// As [`Model::action`].
+    /// See [`Model::action`].
     fn action<'h>(&self, history: &'h History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<Action<'h>> {
         let _ = (history, op, output);
         None
     }
 
-    /// As [`Model::registers`].
+    /// See [`Model::registers`].
     fn registers(&self) -> Vec<(OwnedValue, OwnedValue)> {
         Vec::new()
     }
 
-    /// As [`Model::accounts`].
+    /// See [`Model::accounts`].
     fn accounts(&self) -> Accounts {
         Accounts::default()
     }
 
-    /// As [`Model::entry`].
+    /// See [`Model::entry`].
     fn entry(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<Entry> {
         let _ = (history, op, output);
         None
@@ -212,16 +212,16 @@ impl<M: Sequential + Clone + 'static> Model for M {
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Compiled<Direct<'h>>, Misfit> {
+    ) -> Result<Compiled<Direct<'h>>, ModelMismatch> {
         let mut calls: Vec<Call> = Vec::new();
         let mut index: HashMap<Call, u32, FxBuildHasher> = HashMap::default();
         let mut steps = Vec::with_capacity(partition.len());
         for &id in partition {
             let operation = history.operation(id);
-            if let Some(what) = self.misfit(history, operation.op, operation.output) {
-                return Err(Misfit::new(history, id, Sequential::name(self), what));
+            if let Some(what) = self.mismatch(history, operation.op, operation.output) {
+                return Err(ModelMismatch::new(history, id, Sequential::name(self), what));
             }
-            // One whose answer does not count may have set what it found.
+            // A compare-and-set whose response is ignored may have replaced any value.
             let op = match operation.op {
                 Op::Cas { key, to, .. } if !counts(id) => Op::Write { key, value: to },
                 op => op,
@@ -255,13 +255,14 @@ impl<M: Sequential + Clone + 'static> Model for M {
     }
 }
 
-/// An operation with its answer.
+/// An operation with its response.
 type Call = (Op<Atom>, Option<Output<Atom>>);
 
-/// A [`Sequential`] model, searched on its own states. One type for all of them, so that the search is compiled once.
+/// A [`Sequential`] model, searched on its own states. The model's type is erased so that the search is compiled only
+/// once.
 pub struct Direct<'h> {
     machine: RefCell<Box<dyn Transitions + 'h>>,
-    /// For each distinct operation.
+    /// Indexed by distinct operation.
     is_read_only: Vec<bool>,
 }
 
@@ -277,13 +278,13 @@ trait Transitions {
     fn distance(&self, state: u32, step: u32) -> Option<u64>;
 }
 
-/// The states of a model that were reached, and how they follow each other.
+/// The states of a model reached so far, and the memoized transitions between them.
 struct Machine<'h, M: Sequential> {
     model: M,
     history: &'h History,
     /// The distinct operations of the partition; a step is an index.
     calls: Vec<Call>,
-    /// Each state once; the first is the initial one.
+    /// The interned states, starting with the initial one.
     states: Vec<M::State>,
     index: HashTable<u32>,
     next: HashMap<(u32, u32), Option<u32>, FxBuildHasher>,

@@ -1,4 +1,4 @@
-//! A set: what was added is in it until it is removed.
+//! A set: an element is present from when it is added until it is removed.
 
 mod remark;
 
@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{Action, Kind, Sequential};
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A set of values, empty at first. A read lists every element once, in any order.
+/// A set of values, initially empty. A read lists every element once, in any order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Set;
 
@@ -22,13 +22,15 @@ impl Sequential for Set {
         BTreeSet::new()
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Add { .. } | Op::Remove { .. }, None | Some(Output::Ok | Output::Done(_)))
             | (Op::Contains { .. }, None | Some(Output::Done(_)))
             | (Op::Read { .. }, None | Some(Output::Value(Atom::Null | Atom::List(_)))) => None,
             (Op::Read { .. }, _) => Some("a set is read as a list of its elements"),
-            (Op::Add { .. } | Op::Remove { .. } | Op::Contains { .. }, _) => Some("its output is of another operation"),
+            (Op::Add { .. } | Op::Remove { .. } | Op::Contains { .. }, _) => {
+                Some("its output belongs to a different operation")
+            }
             _ => Some("a set has add, remove, contains and read"),
         }
     }
@@ -75,7 +77,7 @@ impl Sequential for Set {
     }
 
     fn action<'h>(&self, history: &'h History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<Action<'h>> {
-        if self.misfit(history, op, output).is_some() {
+        if self.mismatch(history, op, output).is_some() {
             return None;
         }
         let done = match output {

@@ -1,10 +1,10 @@
-//! What one client alone sees of each model: answers that are right after a few operations, and answers that are not.
+//! Single-client tests of each model: which responses are valid after a few operations, and which are not.
 
-use super::{guess, guess_beginning, registry};
+use super::{guess, guess_with_initial, registry};
 use crate::history::{History, OwnedValue};
 use crate::linearizability::{CheckError, Options, check_history};
 
-/// A history of one client; each of `lines` is what stands between key and call.
+/// Builds a single-client history. Each of `lines` holds the JSON fields between `key` and `call`.
 fn history(lines: &[&str]) -> History {
     let line = |(index, line): (usize, &&str)| {
         let (call, end) = (2 * index, 2 * index + 1);
@@ -14,7 +14,7 @@ fn history(lines: &[&str]) -> History {
     History::read(text.join("\n").as_bytes()).unwrap_or_else(|error| panic!("{error}\n{text:?}"))
 }
 
-/// Holds that after `before` each of `right` can be answered so and none of `wrong`.
+/// Asserts that, after `before`, each operation in `right` is accepted and each in `wrong` is refused.
 fn hold(model: &str, initial: Option<&str>, before: &[&str], right: &[&str], wrong: &[&str]) {
     let options = Options {
         initial: initial.map(|text| text.parse().expect("any text is a value")),
@@ -202,7 +202,7 @@ fn a_bank_makes_no_money_and_loses_none() {
         ],
         &[
             r#""op":"read","output":[["a",2],["b",3]]"#,
-            // A saga is begun once, also when it is over.
+            // A saga cannot begin again, even after it has settled.
             r#""op":"reserve","value":["s","a","b",1],"ok":true"#,
         ],
     );
@@ -291,7 +291,7 @@ fn what_does_not_fit_a_model_is_said() {
             ..Options::default()
         };
         match check_history(&history(&[line]), model, &options) {
-            Err(CheckError::Misfit(misfit)) => misfit.what,
+            Err(CheckError::Mismatch(mismatch)) => mismatch.what,
             other => panic!("{model} takes {line}: {other:?}"),
         }
     };
@@ -301,7 +301,7 @@ fn what_does_not_fit_a_model_is_said() {
     );
     assert_eq!(
         say("queue", r#""op":"enqueue","value":null"#),
-        "null says that it is empty; give every element a value"
+        "null means that the collection is empty; give every element a value"
     );
     assert_eq!(
         say("priority-queue", r#""op":"pop-min","output":"a""#),
@@ -337,9 +337,7 @@ fn a_bank_needs_its_balances() {
     let history = history(&[r#""op":"read","output":[]"#]);
     let error = check_history(&history, "bank", &Options::default()).expect_err("no accounts");
     assert!(
-        error
-            .to_string()
-            .starts_with("the model bank has to be told how it begins"),
+        error.to_string().starts_with("the model bank needs an initial value"),
         "{error}"
     );
     for initial in [
@@ -354,7 +352,9 @@ fn a_bank_needs_its_balances() {
         };
         let error = check_history(&history, "bank", &options).expect_err("no accounts");
         assert!(
-            error.to_string().starts_with("the model bank cannot begin so"),
+            error
+                .to_string()
+                .starts_with("the model bank rejects this initial value"),
             "{error}"
         );
     }
@@ -372,18 +372,18 @@ fn an_account_may_begin_below_zero_where_it_may_fall_there() {
     hold("bank-overdraft", initial, &before, &right, &wrong);
 }
 
-/// That it was refused tells that the value was another.
+/// A refused compare-and-set shows that the register held a different value.
 #[test]
 fn a_compare_and_set_that_was_refused_is_an_answer() {
     let report = |line: &str| check_history(&history(&[line]), "cas-register", &Options::default()).expect("it fits");
     let refused = report(r#""op":"cas","from":5,"to":6,"ok":false"#);
     assert!(
-        refused.is_linearizable() && refused.is_about_nothing().is_none(),
+        refused.is_linearizable() && refused.vacuous_reason().is_none(),
         "{refused}"
     );
     let aborted = r#""op":"txn","value":[["w","a",5]],"ok":false"#;
     let aborted = check_history(&history(&[aborted]), "transactions", &Options::default()).expect("it fits");
-    assert!(aborted.is_about_nothing().is_some(), "{aborted}");
+    assert!(aborted.vacuous_reason().is_some(), "{aborted}");
 }
 
 #[test]
@@ -421,7 +421,7 @@ fn the_model_is_guessed_from_the_operations() {
 fn how_an_object_begins_says_which_one_it_is() {
     let guessed = |lines: &[&str], initial: &str| {
         let initial = initial.parse().expect("a value");
-        guess_beginning(&history(lines), &initial).map(|model| model.name)
+        guess_with_initial(&history(lines), &initial).map(|model| model.name)
     };
     let permits = [r#""op":"acquire","ok":true"#, r#""op":"acquire","ok":true"#];
     assert_eq!(guess(&history(&permits)).map(|model| model.name), Some("mutex"));

@@ -1,7 +1,8 @@
-//! Transactions over several registers and lists, each at one moment: strict serialisability (Papadimitriou 1979; with
-//! real time, linearizability of the database as one object, Herlihy and Wing 1990, section 3.3).
+//! Atomic transactions over several registers and lists: strict serializability. This is serializability
+//! (Papadimitriou 1979) plus real-time order, or linearizability of the database as one object (Herlihy and Wing 1990,
+//! section 3.3).
 //!
-//! Weaker levels of isolation are in [`crate::transactions`].
+//! [`crate::transactions`] checks weaker isolation levels.
 
 use std::collections::BTreeMap;
 
@@ -9,24 +10,24 @@ use super::{Kind, Sequential};
 use crate::history::{Atom, History, Op, Output, OwnedValue, Value};
 
 /// A database of registers and lists. A transaction is a list of `["r", register]`, `["w", register, value]` and
-/// `["append", register, item]`; the answer lists what its reads returned, in their order. One that was aborted changed
-/// nothing. A register that was never written reads as null, and as the empty list; what is appended to something that
-/// is no list makes one of it.
+/// `["append", register, item]`, and its response lists the results of its reads in order. An aborted transaction
+/// changes nothing. An unwritten register reads as null or the empty list. Appending to a value that is not a list
+/// starts a new list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transactions {
     initial: BTreeMap<OwnedValue, OwnedValue>,
 }
 
-/// What a register holds that was changed.
+/// The contents of a modified register.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Held {
+pub enum RegisterContents {
     /// A value that was written.
     Value(Atom),
-    /// Items that were appended to what was there.
+    /// A list built by appends.
     List {
-        /// Whether the items of the register's initial value come before.
+        /// Whether the items of the register's initial value precede `items`.
         after_initial: bool,
-        /// The items.
+        /// The items, in order.
         items: Vec<Atom>,
     },
 }
@@ -39,7 +40,7 @@ pub(crate) enum Access {
     Append(Atom, Atom),
 }
 
-/// What a database has told of the order of a write. Only the levels of isolation look at it.
+/// The database's report of where a write falls in the version order. Only the isolation checker uses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hint {
     /// The value that the write replaced.
@@ -48,7 +49,7 @@ pub(crate) enum Hint {
     Revision(i64),
 }
 
-/// The steps of a transaction; `None` when `value` is no list of them.
+/// Parses the steps of a transaction. Returns `None` if `value` is malformed.
 pub(crate) fn accesses(history: &History, value: Atom) -> Option<Vec<Access>> {
     list(history, value)?
         .iter()
@@ -56,7 +57,7 @@ pub(crate) fn accesses(history: &History, value: Atom) -> Option<Vec<Access>> {
         .collect()
 }
 
-/// Reads one step of a transaction, and passes on the hints of a write; `None` when `item` is no step.
+/// Parses one step of a transaction, passing a write's hints to `hint`. Returns `None` if `item` is malformed.
 pub(crate) fn access(history: &History, item: Atom, mut hint: impl FnMut(Hint)) -> Option<Access> {
     let (&name, arguments) = list(history, item)?.split_first()?;
     match (history.value(name), arguments) {
@@ -89,11 +90,11 @@ fn list(history: &History, atom: Atom) -> Option<&[Atom]> {
 }
 
 impl Transactions {
-    /// The database whose registers `initial` lists as `[[register, value], …]`.
+    /// Creates a database from a list `[[register, value], …]`.
     ///
     /// # Errors
     ///
-    /// When it is no such list, or names a register twice.
+    /// When `initial` is malformed or names a register twice.
     pub fn new(initial: &OwnedValue) -> Result<Self, &'static str> {
         const WHAT: &str = "the registers of a database are a list [[register, value], …], each register once";
         let OwnedValue::List(pairs) = initial else {
@@ -123,7 +124,7 @@ impl Transactions {
     }
 
     /// Whether a read of `register` that finds `held` may return `read`.
-    fn may_read(&self, history: &History, register: Atom, held: Option<&Held>, read: Atom) -> bool {
+    fn may_read(&self, history: &History, register: Atom, held: Option<&RegisterContents>, read: Atom) -> bool {
         let is_empty = |value: Value<'_>| match value {
             Value::Null => true,
             Value::List(items) => items.is_empty(),
@@ -131,12 +132,14 @@ impl Transactions {
         };
         let read_value = history.value(read);
         match held {
-            Some(&Held::Value(value)) => value == read || is_empty(history.value(value)) && is_empty(read_value),
+            Some(&RegisterContents::Value(value)) => {
+                value == read || is_empty(history.value(value)) && is_empty(read_value)
+            }
             None => {
                 let initial = self.initially(history, register);
                 initial == read_value || is_empty(initial) && is_empty(read_value)
             }
-            Some(Held::List { after_initial, items }) => {
+            Some(RegisterContents::List { after_initial, items }) => {
                 let Atom::List(list) = read else { return false };
                 let list = history.list(list);
                 let before = match self.initially(history, register) {
@@ -159,7 +162,7 @@ impl Transactions {
 
 impl Sequential for Transactions {
     /// The registers that were changed.
-    type State = BTreeMap<Atom, Held>;
+    type State = BTreeMap<Atom, RegisterContents>;
 
     fn name(&self) -> &'static str {
         "transactions"
@@ -169,7 +172,7 @@ impl Sequential for Transactions {
         BTreeMap::new()
     }
 
-    fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         let Op::Txn { value, .. } = op else {
             return Some("a database of registers has txn");
         };
@@ -209,15 +212,15 @@ impl Sequential for Transactions {
                     state.remove(&register);
                 }
                 Access::Write(register, value) => {
-                    state.insert(register, Held::Value(value));
+                    state.insert(register, RegisterContents::Value(value));
                 }
                 Access::Append(register, item) => {
-                    let held = state.entry(register).or_insert(Held::List {
+                    let held = state.entry(register).or_insert(RegisterContents::List {
                         after_initial: true,
                         items: Vec::new(),
                     });
-                    if let Held::Value(value) = *held {
-                        *held = Held::List {
+                    if let RegisterContents::Value(value) = *held {
+                        *held = RegisterContents::List {
                             after_initial: false,
                             items: match value {
                                 Atom::List(list) => history.list(list).to_vec(),
@@ -225,7 +228,7 @@ impl Sequential for Transactions {
                             },
                         };
                     }
-                    if let Held::List { items, .. } = held {
+                    if let RegisterContents::List { items, .. } = held {
                         items.push(item);
                     }
                 }
@@ -246,9 +249,9 @@ impl Sequential for Transactions {
     }
 
     fn show(&self, state: &Self::State, history: &History) -> String {
-        let shown = |held: &Held| match held {
-            Held::Value(value) => history.value(*value).to_string(),
-            Held::List { items, .. } => {
+        let shown = |held: &RegisterContents| match held {
+            RegisterContents::Value(value) => history.value(*value).to_string(),
+            RegisterContents::List { items, .. } => {
                 let items: Vec<Value<'_>> = items.iter().map(|&item| history.value(item)).collect();
                 Value::from(&items[..]).to_string()
             }

@@ -1,16 +1,16 @@
-//! Identifiers that are given out once each.
+//! A generator of unique identifiers.
 
 use std::collections::BTreeSet;
 
 use super::{Action, Kind, Sequential};
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// A source of identifiers, of which no two are the same.
+/// A generator that never returns the same identifier twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UniqueIds;
 
 impl Sequential for UniqueIds {
-    /// What was given out.
+    /// The identifiers issued so far.
     type State = BTreeSet<Atom>;
 
     fn name(&self) -> &'static str {
@@ -21,7 +21,7 @@ impl Sequential for UniqueIds {
         BTreeSet::new()
     }
 
-    fn misfit(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, _: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Generate { .. }, None | Some(Output::Value(_))) => None,
             (Op::Generate { .. }, _) => Some("the answer of generate is the identifier"),
@@ -60,7 +60,7 @@ impl Sequential for UniqueIds {
         Some(format!("client {client} got the same identifier {interval}"))
     }
 
-    /// Of a set to which everybody adds what is not there yet.
+    /// Modeled as a set in which every addition must be new.
     fn kind(&self) -> Kind {
         Kind::Set
     }

@@ -1,10 +1,10 @@
-//! A register that counts its writes, and shows the count with the value.
+//! A register that counts its writes, and returns the count with the value.
 
 use super::Sequential;
 use crate::history::{Atom, History, Op, Output};
 
-/// A register with a version: 0 and null at first, one more with each write and each compare-and-set that is done. A
-/// read answers with `[version, value]`.
+/// A versioned register, initially null at version 0. Each write and successful compare-and-set increments the version.
+/// A read returns `[version, value]`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VersionedRegister;
 
@@ -20,7 +20,7 @@ impl Sequential for VersionedRegister {
         (0, Atom::Null)
     }
 
-    fn misfit(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
+    fn mismatch(&self, history: &History, op: Op<Atom>, output: Option<Output<Atom>>) -> Option<&'static str> {
         match (op, output) {
             (Op::Read { .. }, None) | (Op::Write { .. } | Op::Cas { .. }, _) => None,
             (Op::Read { .. }, Some(Output::Value(read))) if shown(history, read).is_some() => None,
@@ -55,7 +55,7 @@ impl Sequential for VersionedRegister {
     }
 }
 
-/// What a read has shown: `[version, value]`.
+/// Parses the result of a read, `[version, value]`.
 fn shown(history: &History, read: Atom) -> Option<(Atom, Atom)> {
     let Atom::List(list) = read else { return None };
     match *history.list(list) {

@@ -1,11 +1,11 @@
-//! Entries are applied in the order of the log, each once in the life of a process, and only when committed (Raft
-//! figure 2, §5.3).
+//! Entries are applied in log order, once per process lifetime, and only when committed (Raft figure 2, §5.3).
 //!
-//! Stateless: compares with the mirrored applied and commit index. A boot starts again behind the snapshot.
+//! The check is stateless and uses the mirrored applied and commit indices. After a boot, applying resumes after the
+//! snapshot.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "apply-order",
@@ -13,8 +13,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 2 and section 5.3; thesis section 3.8",
 };
 
-/// The node of this step applied the entry at `index`.
-pub fn applied(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the node may apply the entry at `index`.
+pub fn applied(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     let (applied, commit) = (node.applied, node.commit);
     let (rule, message) = if index <= applied {

@@ -1,26 +1,26 @@
-//! A leader finds in few messages where a member's log agrees with its own (Raft §5.3, the optimisation by terms).
+//! A leader needs few messages to find where a member's log matches its own (Raft §5.3, backtracking by term).
 //!
-//! - A member's refusal is heeded: the leader goes back behind the entry that the member has not.
-//! - It goes back a whole term at a time: between two advances of the match index, refusals move the leader to new
-//!   places at most once for each term in either log above the match index, and once more for the end of the log.
+//! - The leader acts on a rejection by backing up past the entry that the member lacks.
+//! - It backs up a whole term at a time. Between two advances of the match index, rejections move the next index to a
+//!   new low at most once per term in either log above the match index, plus once for the end of the log.
 //!
-//! A leader that does neither brings the member up to date all the same, by a timeout or one entry at a time: the log
-//! is never wrong, and the member is away for long. How soon a cluster has caught up when the faults are over is for
-//! whoever drives the run to bound. When the member restarts, counting starts again: its log may have become shorter.
+//! A leader that does neither still brings the member up to date, through timeouts or one entry at a time. The log
+//! stays correct, but the member lags for a long time. Bounding the catch-up time after the faults end is left to the
+//! driver of the run. The count resets when the member restarts, because its log may have become shorter.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "bounded-catch-up",
-    about: "a leader heeds a member's refusals, and finds where the logs agree in as many as the logs have terms",
+    about: "a leader acts on a member's refusals, and needs one per term to find where the logs agree",
     source: "Raft §5.3; openraft 50f7269d; ClickHouse NuRaft #657",
 };
 
-/// A refusal that a leader has dealt with.
+/// A rejected append that the leader has processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Refused {
+pub struct AppendRejection {
     pub member: u32,
     pub acquaintance: u64,
     pub prev_index: u64,
@@ -28,14 +28,14 @@ pub struct Refused {
     pub next_index: u64,
 }
 
-/// How far each leader has gone back with each member since it last knew more of it.
+/// Tracks how far each leader has backtracked for each member since the match index last advanced.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct BoundedCatchUp {
-    searches: Vec<Search>,
+    searches: Vec<Backtrack>,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
-struct Search {
+struct Backtrack {
     leader: u32,
     member: u32,
     term: u64,
@@ -43,25 +43,25 @@ struct Search {
     match_index: u64,
     /// The lowest next index so far.
     lowest: u64,
-    /// How often it was a new one.
+    /// The number of times the next index reached a new low.
     moves: u64,
     moves_max: u64,
 }
 
 impl BoundedCatchUp {
-    /// This step's node has restarted: its log may be shorter than it was.
+    /// Resets the counts for a restarted node, whose log may now be shorter.
     pub fn restarted(&mut self, step: Step) {
         self.searches
             .retain(|search| search.member != step.node && search.leader != step.node);
     }
 
-    /// The leader of this step has dealt with a member's refusal.
-    pub fn refused(&mut self, ghost: &Ghost, step: Step, refused: Refused) -> Verdict {
+    /// Checks how the leader reacted to a member's rejection.
+    pub fn refused(&mut self, ghost: &Ghost, step: Step, refused: AppendRejection) -> PropertyResult {
         let node = ghost.node(step.node);
         if !node.leads_now() {
             return Ok(());
         }
-        let Refused {
+        let AppendRejection {
             member,
             prev_index,
             next_index,
@@ -69,7 +69,7 @@ impl BoundedCatchUp {
         } = refused;
         let (rule, message) = if next_index > prev_index {
             let message = format!(
-                "was told by node {member} that it has not the entry {prev_index}, and would send it entry {next_index} next."
+                "was told by node {member} that it lacks entry {prev_index}, and would send it entry {next_index} next."
             );
             ("refusal-unheeded", message)
         } else if let Some(search) = self.moved(ghost, step, refused) {
@@ -88,9 +88,9 @@ impl BoundedCatchUp {
         Err(violation.with_nodes([member]))
     }
 
-    /// The search that has gone on for too long with this refusal.
-    fn moved(&mut self, ghost: &Ghost, step: Step, refused: Refused) -> Option<Search> {
-        let Refused {
+    /// Records the rejection, and returns the search if it has now exceeded its bound.
+    fn moved(&mut self, ghost: &Ghost, step: Step, refused: AppendRejection) -> Option<Backtrack> {
+        let AppendRejection {
             member,
             acquaintance,
             match_index,
@@ -98,19 +98,19 @@ impl BoundedCatchUp {
             ..
         } = refused;
         let term = ghost.node(step.node).role_term;
-        let same = |search: &Search| search.leader == step.node && search.member == member;
+        let same = |search: &Backtrack| search.leader == step.node && search.member == member;
         let at = self.searches.iter().position(same);
         let goes_on = at.map(|at| self.searches[at]).filter(|search| {
             (search.term, search.acquaintance, search.match_index) == (term, acquaintance, match_index)
         });
         let search = match goes_on {
             Some(search) if next_index >= search.lowest => return None,
-            Some(search) => Search {
+            Some(search) => Backtrack {
                 lowest: next_index,
                 moves: search.moves + 1,
                 ..search
             },
-            None => Search {
+            None => Backtrack {
                 leader: step.node,
                 member,
                 term,
@@ -129,7 +129,7 @@ impl BoundedCatchUp {
     }
 }
 
-/// Each refusal leaves a term of either log behind; the first may only say where the member's log ends.
+/// Each rejection skips a term of either log, except that the first may only report where the member's log ends.
 fn moves_max(ghost: &Ghost, leader: u32, member: u32, match_index: u64) -> u64 {
     let of = |node: u32| {
         let log = ghost.nodes().nth(node as usize).map(|(_, node)| &node.log);
@@ -138,7 +138,7 @@ fn moves_max(ghost: &Ghost, leader: u32, member: u32, match_index: u64) -> u64 {
     of(leader) + of(member) + 1
 }
 
-/// How many terms the entries after `index` are of.
+/// Counts the terms of the entries after `index`.
 fn terms_above(log: &Log, index: u64) -> u64 {
     let mut terms = 0;
     let mut last = None;

@@ -1,12 +1,12 @@
-//! A leader commits by counting copies only entries of its own term; earlier ones follow with them (Raft §5.4.2,
-//! figure 8).
+//! A leader commits only entries of its own term by counting replicas. Earlier entries commit along with them (Raft
+//! §5.4.2, figure 8).
 //!
-//! Stateless. An old entry on a majority of disks may still be overwritten by a later leader, so counting its copies
-//! decides nothing: each advance of a leader's commit index ends at an entry of its own term.
+//! A later leader may overwrite an old entry even if a majority stores it, so counting its replicas proves nothing.
+//! Each advance of a leader's commit index must therefore end at an entry of its own term. The check is stateless.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "commit-own-term",
@@ -14,8 +14,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 8 and section 5.4.2; CCF NeverCommitEntryPrevTermsProp",
 };
 
-/// The node of this step is about to move its commit index to `index`, within its log.
-pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the node may advance its commit index to `index`, which is within its log.
+pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     let entry_term = node
         .log

@@ -1,20 +1,22 @@
-//! Committed is durable: what a leader commits is on the disks of a majority of the voters (Raft §5.3; etcd
+//! Entries that a leader commits are on the disks of a majority of the voters (Raft §5.3; etcd
 //! `CommittedIsDurableInv`).
 //!
-//! Stateless: reads the mirrored disks. The majority is counted here, of each voter set of the configuration that the
-//! leader acts under (both while joint; learners never); the disk of a node that is down counts, and the leader's own
-//! memory does not. So does what a disk had and lost by its own fault (`Damaged`), until the end of the run: its node
-//! said that it has it, and a leader may hear that late. Where the configuration changes in the event of the commit,
-//! the one before it will do too. Because only a leader decides that an entry is committed, no other node may be first
-//! to commit it. Whether a leader may commit that entry by counting is left to `commit-own-term`, whether it acts under
-//! the right configuration to `configuration-of-log`.
+//! The check is stateless and reads the mirrored disks. It requires a majority of each voter set of the leader's active
+//! configuration: both sets while joint, and never learners. The disk of a node that is down counts, but the leader's
+//! memory does not. Entries that a faulty disk lost (`Damaged`) count until the end of the run, because the node
+//! acknowledged them and a leader may receive that late. If the configuration changes in the same event as the commit,
+//! the previous one is also accepted.
+//!
+//! Only a leader decides that an entry is committed, so no other node may be the first to commit it. `commit-own-term`
+//! checks that the leader may commit the entry by counting, and `configuration-of-log` that it uses the right
+//! configuration.
 
 use super::PropertyInfo;
 use super::configuration::{ConfigurationId, majority};
-use super::ghost::{Ghost, Mark};
+use super::ghost::{Ghost, LogPosition};
 use super::names::names;
 use super::observation::At;
-use super::violation::{Step, Verdict, Violation};
+use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "committed-durable",
@@ -22,9 +24,9 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 5.3; etcd CommittedIsDurableInv and QuorumLogInv; Vanlightly CommittedEntriesReachMajority",
 };
 
-/// The node of this step is about to move its commit index to `index`, within its log; `under` is the configuration in
-/// which, if it leads, it has the copies.
-pub fn committed(ghost: &Ghost, step: Step, index: u64, under: Option<ConfigurationId>) -> Verdict {
+/// Checks that the node may advance its commit index to `index`, which is within its log. For a leader, `under` is the
+/// configuration in which the entry has a quorum of copies, if any.
+pub fn committed(ghost: &Ghost, step: Step, index: u64, under: Option<ConfigurationId>) -> PropertyResult {
     let node = ghost.node(step.node);
     if !node.leads() {
         let first = ghost.committed_last();
@@ -47,9 +49,9 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64, under: Option<Configurat
     Err(too_few(ghost, step, "too-few-copies", under, index, mark).in_term(node.role_term))
 }
 
-/// The run is over: the committed log must still be on the disks of a majority, of the configuration under which its
-/// end was committed.
-pub fn at_rest(ghost: &Ghost, at: At) -> Verdict {
+/// Checks at the end of the run that the committed log is still on a majority of disks, in the configuration that
+/// committed its last entry.
+pub fn at_rest(ghost: &Ghost, at: At) -> PropertyResult {
     let index = ghost.committed_last();
     let Some(committed) = ghost.committed(index) else {
         return Ok(());
@@ -72,7 +74,7 @@ fn too_few(
     rule: &'static str,
     under: ConfigurationId,
     index: u64,
-    mark: Mark,
+    mark: LogPosition,
 ) -> Box<Violation> {
     let holders_of = |voters: &[u32]| -> Vec<u32> {
         let holds = |voter: &u32| ghost.node(*voter).durable_log.holds(index, mark);

@@ -1,22 +1,22 @@
-//! The committed log is immutable: a node never removes, nor loses at a restart, what it holds of it (Raft §5.4.3).
+//! The committed log is immutable: a node never removes a committed entry, nor loses one in a restart (Raft §5.4.3).
 //!
-//! Stateless. What is really implied takes care, because a *correct* node may remove a committed entry: one that lags
-//! in an old term can hold an entry, be told by an old leader that lacks it to remove it, and only later learn of the
-//! new term in which others committed that very entry. So a truncation is wrong
+//! The check is stateless, but the exact rule is subtle, because a *correct* node may remove a committed entry. A node
+//! that lags in an old term can hold an entry, truncate it at the request of an old leader that lacks it, and only
+//! later learn of the new term in which that entry was committed. A truncation is therefore a violation
 //!
-//! - at or below the node's own commit index, always; and
-//! - where the node holds a committed entry and has reached the term of the leader that committed it: every leader it
-//!   can hear since holds that entry.
+//! - if it is at or below the node's own commit index; or
+//! - if the node holds a committed entry there and has reached the term of the leader that committed it, since every
+//!   leader it can follow from then on holds that entry.
 //!
-//! Over a restart: an entry that is durable and committed, and that memory did not truncate since the last boot, must
-//! be recovered, whatever the disk did with writes that were not yet synced. A disk that forgets a sync is found here.
+//! A restart must recover every entry that is durable, committed, and not truncated in memory since the last boot,
+//! whatever happened to unsynced writes. This catches a disk that ignores a sync.
 //!
-//! A truncation of the disk is not asked again: it follows one of memory, perhaps so late that the node's term and the
-//! committed log have moved on. What it removes wrongly is missed by `committed-durable`.
+//! Truncations on disk are not checked separately. Each follows one in memory, possibly so late that the node's term
+//! and the committed log have advanced. `committed-durable` notices any entry that is wrongly removed.
 
 use super::PropertyInfo;
-use super::ghost::{Ghost, Mark};
-use super::violation::{Step, Verdict};
+use super::ghost::{Ghost, LogPosition};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "committed-immutable",
@@ -24,8 +24,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 5.4.3; CCF CommittedLogAppendOnlyProp",
 };
 
-/// Entries from `from` on, within the log, are about to be removed from memory.
-pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> Verdict {
+/// Checks that the node may truncate its in-memory log at `from`, which is within the log.
+pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     if from <= node.commit {
         let commit = node.commit;
@@ -39,7 +39,7 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> Verdict {
             .at_index(from)
             .about_entries([commit]));
     }
-    // If any entry from here on is held and committed, this one is: equal logs have equal beginnings.
+    // Matching logs share a prefix, so if any later entry is held and committed, this one is too.
     let Some(committed) = ghost.committed(from) else {
         return Ok(());
     };
@@ -56,8 +56,8 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> Verdict {
         .at_index(from))
 }
 
-/// The last committed position that the disk of this step's node must still hold when it boots.
-pub fn survivor(ghost: &Ghost, step: Step) -> Option<(u64, Mark)> {
+/// Returns the last committed position that the node must recover when it boots.
+pub fn survivor(ghost: &Ghost, step: Step) -> Option<(u64, LogPosition)> {
     let node = ghost.node(step.node);
     let untouched = node.truncated_from.saturating_sub(1);
     let index = node.durable_log.last().min(untouched).min(ghost.committed_last());
@@ -65,8 +65,8 @@ pub fn survivor(ghost: &Ghost, step: Step) -> Option<(u64, Mark)> {
     node.durable_log.holds(index, mark).then_some((index, mark))
 }
 
-/// The node of this step has booted, and had `survivor` on its disk before.
-pub fn booted(ghost: &Ghost, step: Step, survivor: Option<(u64, Mark)>) -> Verdict {
+/// Checks that a node that has just booted still holds `survivor`.
+pub fn booted(ghost: &Ghost, step: Step, survivor: Option<(u64, LogPosition)>) -> PropertyResult {
     let Some((index, mark)) = survivor else { return Ok(()) };
     let log = &ghost.node(step.node).log;
     if log.holds(index, mark) {

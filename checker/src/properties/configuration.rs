@@ -1,18 +1,18 @@
-//! Configurations: who votes, which sets of voters decide, and which configuration each log puts in force.
+//! Cluster configurations: their voters, their quorums, and which one each log makes current.
 //!
-//! Owns the registry of all configurations of a run (each stored once, compared by number), the record of those that
-//! are committed, and, for one node, the configuration entries of its log. The majorities are counted here, not asked
-//! of the system under test. When a change is allowed is left to the properties.
+//! This module interns the configurations of a run, records which are committed, and tracks the configuration entries
+//! in each node's log. It counts majorities itself rather than trusting the system under test. The properties decide
+//! when a change is allowed.
 
 use std::collections::BTreeMap;
 
 use super::ghost::NODES_MAX;
 use super::names::names;
 
-/// Number of a configuration in [`Configurations`]: equal numbers, equal members.
+/// An index into [`Configurations`]. Equal IDs mean equal members.
 pub type ConfigurationId = u32;
 
-/// The configuration that the run began with, unless a node tells more of it: the founding voters, no learners.
+/// The initial configuration, with the founding voters and no learners, unless a node reports it in more detail.
 pub const FOUNDING: ConfigurationId = 0;
 
 /// Size of the smallest majority of a voter set.
@@ -20,8 +20,8 @@ pub fn majority(voters: &[u32]) -> usize {
     voters.len() / 2 + 1
 }
 
-/// Voters and learners, each in ascending order. With outgoing voters it is joint: a decision then takes a majority of
-/// both voter sets (Raft §6).
+/// Voters and learners, each in ascending order. A configuration with outgoing voters is joint, and a decision then
+/// needs a majority of both voter sets (Raft §6).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Configuration {
     voters: Vec<u32>,
@@ -30,7 +30,7 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    /// Nodes `0..voters` vote.
+    /// Creates a configuration whose voters are `0..voters`.
     fn of_first(voters: u32) -> Self {
         Self {
             voters: (0..voters).collect(),
@@ -60,7 +60,7 @@ impl Configuration {
             && equal(&self.learners, members.learners)
     }
 
-    /// The voter sets, a majority of each of which a decision takes: one, or two while joint.
+    /// Returns the voter sets in which a decision needs a majority: one, or two while joint.
     pub fn voter_sets(&self) -> impl Iterator<Item = &[u32]> {
         let outgoing = (!self.outgoing.is_empty()).then_some(self.outgoing.as_slice());
         std::iter::once(self.voters.as_slice()).chain(outgoing)
@@ -70,24 +70,24 @@ impl Configuration {
         !self.outgoing.is_empty()
     }
 
-    /// Whether `node` votes, in whichever voter set.
+    /// Returns whether `node` is in any voter set.
     pub fn votes(&self, node: u32) -> bool {
         self.voter_sets().any(|voters| voters.contains(&node))
     }
 
-    /// Whether the nodes of which `agrees` holds decide.
+    /// Returns whether the nodes that satisfy `agrees` form a quorum.
     pub fn decides(&self, agrees: impl Fn(u32) -> bool) -> bool {
         self.voter_sets()
             .all(|voters| voters.iter().filter(|voter| agrees(**voter)).count() >= majority(voters))
     }
 
-    /// Whether some voter set of this configuration and some of `other` cannot have majorities without a common node.
+    /// Returns whether the majorities of some voter set here always intersect those of some voter set of `other`.
     pub fn overlaps(&self, other: &Self) -> bool {
         self.voter_sets()
             .any(|own| other.voter_sets().any(|others| majorities_meet(own, others)))
     }
 
-    /// The members as words for a sentence, for example `voters n0 n1 n2`.
+    /// Formats the members for a message, for example `voters n0 n1 n2`.
     pub fn named(&self) -> String {
         use std::fmt::Write;
 
@@ -101,7 +101,7 @@ impl Configuration {
     }
 }
 
-/// Whether every majority of `one` meets every majority of `two`.
+/// Returns whether every majority of `one` intersects every majority of `two`.
 fn majorities_meet(one: &[u32], two: &[u32]) -> bool {
     let common = one.iter().filter(|node| two.contains(node)).count();
     // A majority that avoids the other set where it can still needs this many of the common nodes.
@@ -109,7 +109,7 @@ fn majorities_meet(one: &[u32], two: &[u32]) -> bool {
     needs(one) + needs(two) > common
 }
 
-/// The members of a configuration as a harness tells them: in any order.
+/// The members of a configuration as reported by the harness, in any order.
 #[derive(Clone, Copy, Debug)]
 pub struct Members<'a> {
     pub voters: &'a [u32],
@@ -117,9 +117,9 @@ pub struct Members<'a> {
     pub learners: &'a [u32],
 }
 
-/// A configuration, and the entry or snapshot that holds it.
+/// A configuration and the index of the entry or snapshot that holds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Placed {
+pub struct ConfigurationEntry {
     pub index: u64,
     pub id: ConfigurationId,
 }
@@ -128,21 +128,21 @@ pub struct Placed {
 #[derive(Clone, Debug, Hash)]
 pub struct Configurations {
     known: Vec<Configuration>,
-    /// By the hash chain up to and including the entry that holds it.
+    /// Keyed by the hash chain up to and including the configuration's entry.
     of_entry: BTreeMap<u64, ConfigurationId>,
-    /// Those in the committed log, in ascending order of indices, behind the founding one.
-    committed: Vec<Placed>,
-    /// Whether a node has told the founding one, with its learners.
+    /// The founding configuration, followed by those in the committed log in index order.
+    committed: Vec<ConfigurationEntry>,
+    /// Whether a node has reported the founding configuration, including its learners.
     founding_told: bool,
 }
 
 impl Configurations {
-    /// The founding configuration: nodes `0..voters` vote.
+    /// Creates a registry whose founding voters are `0..voters`.
     pub fn new(voters: u32) -> Self {
         Self {
             known: vec![Configuration::of_first(voters)],
             of_entry: BTreeMap::new(),
-            committed: vec![Placed { index: 0, id: FOUNDING }],
+            committed: vec![ConfigurationEntry { index: 0, id: FOUNDING }],
             founding_told: false,
         }
     }
@@ -151,7 +151,7 @@ impl Configurations {
         &self.known[id as usize]
     }
 
-    /// The configuration in the log entry whose hash chain this is, if that was ever told.
+    /// Returns the configuration reported for the log entry with hash `chain`, if any.
     pub fn of_entry(&self, chain: u64) -> Option<ConfigurationId> {
         self.of_entry.get(&chain).copied()
     }
@@ -161,13 +161,13 @@ impl Configurations {
         self.get(id).consists_of(members)
     }
 
-    /// The configuration that the committed log up to `index` puts in force.
+    /// Returns the latest configuration in the committed log up to `index`.
     pub fn committed_at(&self, index: u64) -> ConfigurationId {
         let at = self.committed.iter().rev().find(|placed| placed.index <= index);
         at.expect("the founding configuration is at index 0").id
     }
 
-    /// A node says that it began with this configuration; the first to say so is a founder.
+    /// Records a node's initial configuration. The first one reported is the founding configuration.
     pub(super) fn found(&mut self, id: ConfigurationId) {
         if !self.founding_told {
             self.founding_told = true;
@@ -175,7 +175,7 @@ impl Configurations {
         }
     }
 
-    /// The number of the configuration with these members, new or not.
+    /// Interns the configuration with these members.
     pub(super) fn admit(&mut self, members: Members<'_>) -> ConfigurationId {
         let place = self
             .known
@@ -192,8 +192,8 @@ impl Configurations {
         self.of_entry.insert(chain, id);
     }
 
-    /// Records those of `placed`, a node's, that are in the log behind `before` up to `index`: they are now committed.
-    pub(super) fn commit(&mut self, placed: &[Placed], before: u64, index: u64) {
+    /// Marks as committed those of a node's configurations whose index is above `before` and at most `index`.
+    pub(super) fn commit(&mut self, placed: &[ConfigurationEntry], before: u64, index: u64) {
         let fresh = placed
             .iter()
             .filter(|placed| placed.index > before && placed.index <= index);
@@ -216,23 +216,23 @@ impl Members<'_> {
     }
 }
 
-/// The configurations in one node's log, and the one it acts under.
+/// The configurations in one node's log, and its active one.
 #[derive(Clone, Debug)]
 pub struct Membership {
-    /// In ascending order of indices; the first is the base, in the snapshot or the founding one.
-    placed: Vec<Placed>,
-    /// As the node says.
+    /// In index order. The first is the base, which is the snapshot's or the founding configuration.
+    placed: Vec<ConfigurationEntry>,
+    /// The active configuration, as reported by the node.
     active: ConfigurationId,
-    /// Whether the node has said so since it booted.
+    /// Whether the node has reported `active` since it booted.
     told: bool,
-    /// The last event in which `active` changed, and what it was before.
+    /// The last event in which `active` changed, and its previous value.
     changed: Option<(u64, ConfigurationId)>,
 }
 
 impl Default for Membership {
     fn default() -> Self {
         Self {
-            placed: vec![Placed { index: 0, id: FOUNDING }],
+            placed: vec![ConfigurationEntry { index: 0, id: FOUNDING }],
             active: FOUNDING,
             told: false,
             changed: None,
@@ -241,27 +241,27 @@ impl Default for Membership {
 }
 
 impl Membership {
-    /// All of them, the base first.
-    pub fn placed(&self) -> &[Placed] {
+    /// Returns the configurations in the log, starting with the base.
+    pub fn placed(&self) -> &[ConfigurationEntry] {
         &self.placed
     }
 
-    /// The last configuration of the log, which the node must act under.
-    pub fn in_force(&self) -> Placed {
+    /// Returns the last configuration in the log, which must be the active one.
+    pub fn in_force(&self) -> ConfigurationEntry {
         *self.placed.last().expect("the base configuration is never removed")
     }
 
-    /// The configuration that the node says it acts under, if it has said so since it booted.
+    /// Returns the active configuration, if the node has reported it since it booted.
     pub fn told(&self) -> Option<ConfigurationId> {
         self.told.then_some(self.active)
     }
 
-    /// The configuration that the node acts under: what it says, or the founding one.
+    /// Returns the active configuration, which is the founding one until the node reports otherwise.
     pub fn active(&self) -> ConfigurationId {
         self.active
     }
 
-    /// The configuration that the node acted under when `event` began.
+    /// Returns the configuration that was active when `event` began.
     pub fn active_before(&self, event: u64) -> ConfigurationId {
         match self.changed {
             Some((changed_in, before)) if changed_in == event => before,
@@ -269,8 +269,8 @@ impl Membership {
         }
     }
 
-    /// The configuration that the log up to `index` puts in force; the base below it.
-    pub fn at(&self, index: u64) -> Placed {
+    /// Returns the latest configuration at or before `index`, falling back to the base.
+    pub fn at(&self, index: u64) -> ConfigurationEntry {
         let at = self.placed.iter().rev().find(|placed| placed.index <= index);
         *at.unwrap_or(&self.placed[0])
     }
@@ -283,8 +283,8 @@ impl Membership {
         self.told = true;
     }
 
-    /// Adds a configuration of the log, unless it is there.
-    pub(super) fn place(&mut self, placed: Placed) {
+    /// Adds a configuration entry, unless it is already present.
+    pub(super) fn place(&mut self, placed: ConfigurationEntry) {
         let before = self.placed.partition_point(|other| other.index < placed.index);
         if before > 0 && self.placed.get(before).is_none_or(|other| other.index != placed.index) {
             self.placed.insert(before, placed);
@@ -303,13 +303,13 @@ impl Membership {
         self.placed.truncate(keep.max(1));
     }
 
-    /// The log is now a snapshot with this base and nothing behind it.
-    pub(super) fn replace(&mut self, base: Placed) {
+    /// Records that a snapshot with the configuration `base` replaced the whole log.
+    pub(super) fn replace(&mut self, base: ConfigurationEntry) {
         self.placed.clear();
         self.placed.push(base);
     }
 
-    pub(super) fn restart(&mut self, base: Placed) {
+    pub(super) fn restart(&mut self, base: ConfigurationEntry) {
         self.replace(base);
         self.active = FOUNDING;
         self.told = false;

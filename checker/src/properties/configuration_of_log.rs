@@ -1,16 +1,16 @@
-//! A configuration takes effect when its entry is appended, and goes with it: a node acts under the last configuration
-//! in its log, or in its snapshot (thesis §4.1).
+//! A node uses the last configuration in its log or snapshot. A configuration takes effect when its entry is appended,
+//! and is reverted if that entry is removed (thesis §4.1).
 //!
-//! Compares what the node says with the mirrored log, after each append, truncation, installed snapshot and boot.
-//! Within one event a node may say it late, so the comparison is made when the event is over. Also holds the harness's
-//! telling of configurations to the log: one entry holds one configuration, and a snapshot holds the one that was
-//! committed up to it. Whether the change was allowed is left to `one-change-at-a-time`.
+//! The configuration that a node reports is compared with its mirrored log after each append, truncation, snapshot
+//! install and boot. The report may come later in the same event, so the comparison waits until the event ends.
+//! Reported members are also checked against the log: an entry always holds the same configuration, and a snapshot
+//! holds the one committed at its index. `one-change-at-a-time` checks whether the change was allowed.
 
 use super::PropertyInfo;
 use super::configuration::Members;
 use super::ghost::Ghost;
 use super::names::names;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "configuration-of-log",
@@ -18,14 +18,14 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "thesis section 4.1; Raft section 6; CCF configurations as a function of the log",
 };
 
-/// The nodes that still have to say, in the event under way, which configuration they now act under.
+/// The nodes that must still report their new active configuration in the current event.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct ConfigurationOfLog {
     open: Vec<Step>,
 }
 
 impl ConfigurationOfLog {
-    /// Log or configuration of this step's node have changed.
+    /// Records that the node's log or active configuration changed.
     pub fn changed(&mut self, ghost: &Ghost, step: Step) {
         let membership = &ghost.node(step.node).membership;
         let agree = membership.active() == membership.in_force().id;
@@ -34,9 +34,9 @@ impl ConfigurationOfLog {
         }
     }
 
-    /// Judges the events before `event`.
+    /// Runs the checks deferred by events before `event`.
     #[inline]
-    pub fn settle(&mut self, ghost: &Ghost, event: u64) -> Verdict {
+    pub fn settle(&mut self, ghost: &Ghost, event: u64) -> PropertyResult {
         if self.open.first().is_none_or(|open| open.at.event == event) {
             return Ok(());
         }
@@ -45,13 +45,13 @@ impl ConfigurationOfLog {
         verdict
     }
 
-    /// Judges what is left: no event is under way.
-    pub fn at_rest(&self, ghost: &Ghost) -> Verdict {
+    /// Runs the remaining deferred checks. No event may be in progress.
+    pub fn at_rest(&self, ghost: &Ghost) -> PropertyResult {
         self.open.iter().try_for_each(|step| agrees(ghost, *step))
     }
 }
 
-fn agrees(ghost: &Ghost, step: Step) -> Verdict {
+fn agrees(ghost: &Ghost, step: Step) -> PropertyResult {
     let node = ghost.node(step.node);
     let (active, in_force) = (node.membership.active(), node.membership.in_force());
     if active == in_force.id || !node.up {
@@ -72,8 +72,8 @@ fn agrees(ghost: &Ghost, step: Step) -> Verdict {
         .at_index(in_force.index))
 }
 
-/// The entry or snapshot at `index` of the step's node is said to hold these members.
-pub fn told(ghost: &Ghost, step: Step, index: u64, members: Members<'_>) -> Verdict {
+/// Checks the members reported for the node's entry or snapshot at `index`.
+pub fn told(ghost: &Ghost, step: Step, index: u64, members: Members<'_>) -> PropertyResult {
     let node = ghost.node(step.node);
     let Some(mark) = node.log.mark(index) else {
         return not_in_log(ghost, step, index);
@@ -103,8 +103,8 @@ pub fn told(ghost: &Ghost, step: Step, index: u64, members: Members<'_>) -> Verd
     Err(step.broken(INFO.name, rule, message).at_index(index))
 }
 
-/// The node of this step says that it acts under the configuration of the entry at `index`.
-pub fn activated(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the configuration entry that the node activated is within its log.
+pub fn activated(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     if index <= ghost.node(step.node).log.last() {
         return Ok(());
     }
@@ -112,7 +112,7 @@ pub fn activated(ghost: &Ghost, step: Step, index: u64) -> Verdict {
 }
 
 #[cold]
-fn not_in_log(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+fn not_in_log(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let last = ghost.node(step.node).log.last();
     let message = format!(
         "node {} has a configuration of entry {index}, which its log, up to entry {last}, does not hold.",

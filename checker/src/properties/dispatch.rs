@@ -1,17 +1,17 @@
-//! Which observation is put to which properties, in which order, and when the mirror follows.
+//! Routes each observation to the properties, in a fixed order, and updates the ghost state.
 //!
-//! Every check sees the state before the observation; the mirror moves when all have agreed. A property that is not
-//! held is passed over, except `index-order` (every call of it stands without `pass`): what it refuses has no place in
-//! the mirror, and [`Properties::observe`] stops judging there. What the properties say is left to them.
+//! Every check sees the state before the observation, and the ghost state is updated once all have passed. Violations
+//! of disabled properties are ignored, except for `index-order`, which is never wrapped in `pass`. The ghost state
+//! cannot represent what it rejects, so [`Properties::observe`] stops checking at that point.
 
-use super::bounded_catch_up::Refused;
+use super::bounded_catch_up::AppendRejection;
 use super::configuration::{ConfigurationId, Members};
-use super::exactly_once::Processed;
-use super::ghost::{HardState, Mark};
-use super::leader_progress::Belief;
-use super::nothing_under_way::UnderWay;
+use super::exactly_once::SessionCommand;
+use super::ghost::{HardState, LogPosition};
+use super::leader_progress::ProgressView;
+use super::nothing_under_way::InFlightCounters;
 use super::observation::{EntryMark, Observation, Role};
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 use super::{
     Properties, apply_order, commit_own_term, committed_durable, committed_immutable, configuration_of_log,
     elected_by_quorum, heartbeat_pause, index_order, leader_append_only, leader_completeness, monotonic_commit,
@@ -19,18 +19,18 @@ use super::{
 };
 
 impl Properties {
-    /// Judges what the events before `event` left open.
+    /// Runs the checks deferred by events before `event`.
     #[inline]
-    pub(super) fn settle(&mut self, event: u64) -> Verdict {
+    pub(super) fn settle(&mut self, event: u64) -> PropertyResult {
         let verdict = self.configuration_of_log.settle(&self.ghost, event);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         let verdict = self.one_change_at_a_time.settle(&self.ghost, event);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         let verdict = self.transfer_holds_writes.settle(event);
-        self.judged.pass(verdict)
+        self.enabled.pass(verdict)
     }
 
-    pub(super) fn check(&mut self, step: Step, observation: &Observation<'_>) -> Verdict {
+    pub(super) fn check(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         match *observation {
             Observation::Booted {
                 term,
@@ -62,8 +62,9 @@ impl Properties {
             Observation::DurableAppended(entry) => self.durable_appended(step, &entry),
             Observation::VoteCast { term, candidate } => {
                 let verdict = self.one_durable_vote.cast(&self.ghost, step, term, candidate);
-                self.judged.pass(verdict)?;
-                self.judged.pass(self.election_restriction.voted(step, term, candidate))
+                self.enabled.pass(verdict)?;
+                self.enabled
+                    .pass(self.election_restriction.voted(step, term, candidate))
             }
             Observation::Committed { index } => self.committed_up_to(step, index),
             Observation::Applied { entry, state_hash } => self.applied(step, &entry, state_hash),
@@ -101,14 +102,14 @@ impl Properties {
         }
     }
 
-    /// What a node hears of leaders and candidates.
-    fn check_hearing(&mut self, step: Step, observation: &Observation<'_>) -> Verdict {
+    /// Handles observations of messages from leaders and candidates.
+    fn check_hearing(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         match *observation {
             Observation::LeaderHeard { term, clock } => self.no_disruption.leader_heard(step, term, clock),
             Observation::VoteAsked { term, clock } => self.no_disruption.vote_asked(&self.ghost, step, term, clock),
             Observation::PreVoteGranted { term, clock } => {
                 let verdict = self.no_disruption.pre_vote_granted(&self.ghost, step, term, clock);
-                return self.judged.pass(verdict);
+                return self.enabled.pass(verdict);
             }
             Observation::PreVoteReceived { term, from } => self.no_disruption.pre_vote_received(step, term, from),
             _ => unreachable!("these are all that a node hears"),
@@ -116,14 +117,14 @@ impl Properties {
         Ok(())
     }
 
-    /// What a leader does for its members, and believes of them.
-    fn check_leader(&mut self, step: Step, observation: &Observation<'_>) -> Verdict {
+    /// Handles observations of how a leader serves and tracks its members.
+    fn check_leader(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         match *observation {
             Observation::MemberSilent {
                 member,
                 silence,
                 answered,
-            } => self.judged.pass(heartbeat_pause::silent(
+            } => self.enabled.pass(heartbeat_pause::silent(
                 &self.ghost,
                 step,
                 self.timing,
@@ -134,7 +135,7 @@ impl Properties {
             Observation::MemberUnheard { member, unheard, clock } => {
                 let told = (member, unheard, clock);
                 let verdict = self.check_quorum.unheard(&self.ghost, step, self.timing, told);
-                self.judged.pass(verdict)
+                self.enabled.pass(verdict)
             }
             Observation::MemberLost { member } => {
                 self.leads_until_removed.lost(step, member);
@@ -148,22 +149,22 @@ impl Properties {
                 messages,
                 bytes,
             } => {
-                let belief = Belief {
+                let belief = ProgressView {
                     member,
                     acquaintance,
                     match_index,
                     next_index,
                 };
                 let verdict = self.leader_progress.believed(&self.ghost, step, belief);
-                self.judged.pass(verdict)?;
-                let under_way = UnderWay {
+                self.enabled.pass(verdict)?;
+                let in_flight = InFlightCounters {
                     member,
                     messages,
                     bytes,
                     acknowledged: next_index == match_index + 1,
                 };
-                self.judged
-                    .pass(nothing_under_way::counted(&self.ghost, step, under_way))
+                self.enabled
+                    .pass(nothing_under_way::counted(&self.ghost, step, in_flight))
             }
             Observation::MemberRefused {
                 member,
@@ -172,7 +173,7 @@ impl Properties {
                 match_index,
                 next_index,
             } => {
-                let refused = Refused {
+                let refused = AppendRejection {
                     member,
                     acquaintance,
                     prev_index,
@@ -180,10 +181,10 @@ impl Properties {
                     next_index,
                 };
                 let verdict = self.bounded_catch_up.refused(&self.ghost, step, refused);
-                self.judged.pass(verdict)
+                self.enabled.pass(verdict)
             }
             Observation::Uncommitted { bytes } => {
-                self.judged
+                self.enabled
                     .pass(nothing_under_way::uncommitted(&self.ghost, step, bytes))
             }
             Observation::TransferBegun => {
@@ -196,18 +197,18 @@ impl Properties {
             }
             Observation::TransferOrdered { term, member } => {
                 let verdict = transfer_when_caught_up::ordered(&self.ghost, &self.leader_progress, step, term, member);
-                self.judged.pass(verdict)
+                self.enabled.pass(verdict)
             }
             Observation::QuietOrdered { term, member } => {
                 let verdict = quiet_when_settled::ordered(&self.ghost, &self.leader_progress, step, term, member);
-                self.judged.pass(verdict)
+                self.enabled.pass(verdict)
             }
             _ => unreachable!("these are all that a leader does for its members"),
         }
     }
 
-    /// What concerns leases, reads and sessions, and so no log.
-    fn check_client(&mut self, step: Step, observation: &Observation<'_>) -> Verdict {
+    /// Handles observations of leases, reads and sessions, which do not affect the log.
+    fn check_client(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         let verdict = match *observation {
             Observation::LeaseHeld { until } => self.lease_disjointness.held(&self.ghost, step, until),
             Observation::LeaseDropped => {
@@ -225,7 +226,7 @@ impl Properties {
                 effect,
                 reply,
             } => {
-                let processed = Processed {
+                let processed = SessionCommand {
                     session,
                     sequence,
                     effect,
@@ -240,16 +241,16 @@ impl Properties {
             }
             _ => unreachable!("what concerns logs, terms and roles was checked before"),
         };
-        self.judged.pass(verdict)
+        self.enabled.pass(verdict)
     }
 
-    fn booted(&mut self, step: Step, hard_state: HardState, snapshot: u64, entries: &[EntryMark]) -> Verdict {
+    fn booted(&mut self, step: Step, hard_state: HardState, snapshot: u64, entries: &[EntryMark]) -> PropertyResult {
         let damaged = std::mem::take(&mut self.ghost.node_mut(step.node).damaged);
         if !damaged {
-            self.judged
+            self.enabled
                 .pass(monotonic_term::booted(&self.ghost, step, hard_state.term))?;
             let verdict = self.one_durable_vote.booted(&self.ghost, step, hard_state);
-            self.judged.pass(verdict)?;
+            self.enabled.pass(verdict)?;
         }
         index_order::booted(&self.ghost, step, snapshot, entries)?;
         let survivor = committed_immutable::survivor(&self.ghost, step).filter(|_| !damaged);
@@ -264,55 +265,55 @@ impl Properties {
         self.transfer_holds_writes.ended(step);
         self.ghost.boot(step.node, hard_state, snapshot, base);
         for entry in entries {
-            self.judged.pass(monotonic_term::appended(&self.ghost, step, entry))?;
+            self.enabled.pass(monotonic_term::appended(&self.ghost, step, entry))?;
             let mark = self.ghost.node(step.node).log.mark_next(entry);
             let verdict = self.log_matching.appended(step, entry.index, mark);
-            self.judged.pass(verdict)?;
+            self.enabled.pass(verdict)?;
             self.ghost.recover_entry(step.node, mark);
         }
         self.configuration_of_log.changed(&self.ghost, step);
         self.election_restriction.booted(&self.ghost, step, hard_state.term);
-        self.judged
+        self.enabled
             .pass(committed_immutable::booted(&self.ghost, step, survivor))
     }
 
-    fn term(&mut self, step: Step, term: u64) -> Verdict {
-        self.judged.pass(monotonic_term::entered(&self.ghost, step, term))?;
+    fn term(&mut self, step: Step, term: u64) -> PropertyResult {
+        self.enabled.pass(monotonic_term::entered(&self.ghost, step, term))?;
         let verdict = self.no_disruption.entered(&self.ghost, step, term);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.election_restriction.entered(&self.ghost, step, term);
         self.ghost.node_mut(step.node).term = term;
         Ok(())
     }
 
-    fn role(&mut self, step: Step, role: Role, term: u64) -> Verdict {
-        self.judged.pass(monotonic_term::entered(&self.ghost, step, term))?;
+    fn role(&mut self, step: Step, role: Role, term: u64) -> PropertyResult {
+        self.enabled.pass(monotonic_term::entered(&self.ghost, step, term))?;
         let before = self.ghost.node(step.node);
         if (before.role, before.role_term) == (role, term) {
             return Ok(());
         }
         let verdict = self.no_disruption.entered(&self.ghost, step, term);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.election_restriction.entered(&self.ghost, step, term);
         if role == Role::Candidate {
-            self.election_restriction.stands(&self.ghost, step, term);
-            let verdict = self.no_disruption.stands(&self.ghost, step, term);
-            self.judged.pass(verdict)?;
+            self.election_restriction.campaigns(&self.ghost, step, term);
+            let verdict = self.no_disruption.campaigns(&self.ghost, step, term);
+            self.enabled.pass(verdict)?;
         }
         let verdict = self.leads_until_removed.changed(&self.ghost, step, role, term);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         let verdict = self.legal_roles.changed(&self.ghost, step, role, term);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         if role == Role::Leader {
             let verdict = self.election_safety.won(step, term);
-            self.judged.pass(verdict)?;
+            self.enabled.pass(verdict)?;
             if self.timing.is_some() {
-                self.judged
+                self.enabled
                     .pass(elected_by_quorum::won(&self.ghost, &self.one_durable_vote, step, term))?;
             }
-            self.judged.pass(leader_completeness::won(&self.ghost, step, term))?;
+            self.enabled.pass(leader_completeness::won(&self.ghost, step, term))?;
             let verdict = self.quorum_overlap.won(&self.ghost, step, term);
-            self.judged.pass(verdict)?;
+            self.enabled.pass(verdict)?;
         }
         let node = self.ghost.node_mut(step.node);
         node.term = term;
@@ -321,13 +322,13 @@ impl Properties {
         Ok(())
     }
 
-    fn truncated(&mut self, step: Step, from: u64) -> Verdict {
+    fn truncated(&mut self, step: Step, from: u64) -> PropertyResult {
         if from > self.ghost.node(step.node).log.last() {
             return Ok(());
         }
-        self.judged
+        self.enabled
             .pass(leader_append_only::truncated(&self.ghost, step, from))?;
-        self.judged
+        self.enabled
             .pass(committed_immutable::truncated(&self.ghost, step, from))?;
         let node = self.ghost.node_mut(step.node);
         node.log.truncate(from);
@@ -338,84 +339,89 @@ impl Properties {
         Ok(())
     }
 
-    fn appended(&mut self, step: Step, entry: &EntryMark) -> Verdict {
+    fn appended(&mut self, step: Step, entry: &EntryMark) -> PropertyResult {
         let node = self.ghost.node(step.node);
         index_order::appended(step, &node.log, entry.index)?;
-        self.judged.pass(leader_append_only::appended(node, step, entry))?;
-        self.judged.pass(monotonic_term::appended(&self.ghost, step, entry))?;
+        self.enabled.pass(leader_append_only::appended(node, step, entry))?;
+        self.enabled.pass(monotonic_term::appended(&self.ghost, step, entry))?;
         let mark = node.log.mark_next(entry);
         let verdict = self.log_matching.appended(step, entry.index, mark);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.transfer_holds_writes.appended(&self.ghost, step, entry.index);
         self.ghost.node_mut(step.node).log.push(mark);
         Ok(())
     }
 
-    fn durable_hard_state(&mut self, step: Step, hard_state: HardState) -> Verdict {
-        self.judged
+    fn durable_hard_state(&mut self, step: Step, hard_state: HardState) -> PropertyResult {
+        self.enabled
             .pass(monotonic_term::durable(&self.ghost, step, hard_state.term))?;
         let verdict = self.one_durable_vote.durable(&self.ghost, step, hard_state);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.ghost.node_mut(step.node).durable = hard_state;
         Ok(())
     }
 
-    fn durable_appended(&mut self, step: Step, entry: &EntryMark) -> Verdict {
+    fn durable_appended(&mut self, step: Step, entry: &EntryMark) -> PropertyResult {
         let node = self.ghost.node(step.node);
         index_order::appended(step, &node.durable_log, entry.index)?;
         let mark = node.durable_log.mark_next(entry);
         let verdict = self.log_matching.appended(step, entry.index, mark);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.ghost.node_mut(step.node).durable_log.push(mark);
         Ok(())
     }
 
-    fn committed_up_to(&mut self, step: Step, index: u64) -> Verdict {
-        self.judged.pass(monotonic_commit::advanced(&self.ghost, step, index))?;
+    fn committed_up_to(&mut self, step: Step, index: u64) -> PropertyResult {
+        self.enabled
+            .pass(monotonic_commit::advanced(&self.ghost, step, index))?;
         if index <= self.ghost.node(step.node).commit {
             return Ok(());
         }
         index_order::committed(&self.ghost, step, index)?;
-        self.judged
+        self.enabled
             .pass(state_machine_safety::committed(&self.ghost, step, index))?;
-        self.judged.pass(commit_own_term::committed(&self.ghost, step, index))?;
+        self.enabled
+            .pass(commit_own_term::committed(&self.ghost, step, index))?;
         let under = self.decides_under(step, index);
-        self.judged
+        self.enabled
             .pass(committed_durable::committed(&self.ghost, step, index, under))?;
-        self.judged
+        self.enabled
             .pass(leader_completeness::committed(&self.ghost, step, index))?;
-        self.judged.pass(self.lease_disjointness.committed(&self.ghost, step))?;
+        self.enabled
+            .pass(self.lease_disjointness.committed(&self.ghost, step))?;
         let node = self.ghost.node(step.node);
         let under = under.unwrap_or(node.membership.active());
         if node.leads() && index > self.ghost.committed_last() {
             let verdict = self.quorum_overlap.committed(&self.ghost, step, index, under);
-            self.judged.pass(verdict)?;
+            self.enabled.pass(verdict)?;
         }
         self.ghost.commit(step.node, index, under);
         Ok(())
     }
 
-    fn applied(&mut self, step: Step, entry: &EntryMark, state_hash: u64) -> Verdict {
-        self.judged.pass(apply_order::applied(&self.ghost, step, entry.index))?;
+    fn applied(&mut self, step: Step, entry: &EntryMark, state_hash: u64) -> PropertyResult {
+        self.enabled
+            .pass(apply_order::applied(&self.ghost, step, entry.index))?;
         if self.ghost.committed(entry.index).is_none() {
-            // Only when apply-order is not held.
+            // Only reachable when apply-order is disabled.
             return Ok(());
         }
-        self.judged
+        self.enabled
             .pass(state_machine_safety::applied(&self.ghost, step, entry))?;
         let verdict = self.state_determinism.applied(step, entry.index, state_hash);
-        self.judged.pass(verdict)?;
+        self.enabled.pass(verdict)?;
         self.ghost.node_mut(step.node).applied = entry.index;
         Ok(())
     }
 
-    fn installed(&mut self, step: Step, index: u64, term: u64) -> Verdict {
+    fn installed(&mut self, step: Step, index: u64, term: u64) -> PropertyResult {
         index_order::installed(&self.ghost, step, index)?;
-        self.judged
+        self.enabled
             .pass(state_machine_safety::installed(&self.ghost, step, index, term))?;
         let node = self.ghost.node(step.node);
-        self.judged.pass(leader_append_only::installed(node, step, index))?;
-        self.judged.pass(monotonic_commit::advanced(&self.ghost, step, index))?;
+        self.enabled.pass(leader_append_only::installed(node, step, index))?;
+        self.enabled
+            .pass(monotonic_commit::advanced(&self.ghost, step, index))?;
         if index < self.ghost.node(step.node).commit {
             return Ok(());
         }
@@ -426,22 +432,22 @@ impl Properties {
         Ok(())
     }
 
-    fn durable_installed(&mut self, step: Step, index: u64, term: u64) -> Verdict {
+    fn durable_installed(&mut self, step: Step, index: u64, term: u64) -> PropertyResult {
         index_order::installed(&self.ghost, step, index)?;
-        self.judged
+        self.enabled
             .pass(state_machine_safety::installed(&self.ghost, step, index, term))?;
         let mark = self.committed_mark(index);
         self.ghost.node_mut(step.node).durable_log.install(index, mark);
         Ok(())
     }
 
-    fn configuration_appended(&mut self, step: Step, index: u64, members: Members<'_>) -> Verdict {
-        self.judged
+    fn configuration_appended(&mut self, step: Step, index: u64, members: Members<'_>) -> PropertyResult {
+        self.enabled
             .pass(configuration_of_log::told(&self.ghost, step, index, members))?;
         self.transfer_holds_writes.is_configuration(step, index);
         let node = self.ghost.node(step.node);
         let Some(mark) = node.log.mark(index) else {
-            // Only when configuration-of-log is not held.
+            // Only reachable when configuration-of-log is disabled.
             return Ok(());
         };
         let base = node.membership.placed()[0].index;
@@ -459,8 +465,8 @@ impl Properties {
         Ok(())
     }
 
-    fn configuration_active(&mut self, step: Step, index: u64) -> Verdict {
-        self.judged
+    fn configuration_active(&mut self, step: Step, index: u64) -> PropertyResult {
+        self.enabled
             .pass(configuration_of_log::activated(&self.ghost, step, index))?;
         let membership = &mut self.ghost.node_mut(step.node).membership;
         let id = membership.at(index).id;
@@ -469,8 +475,7 @@ impl Properties {
         Ok(())
     }
 
-    /// The configuration under which this step's node commits up to `index`, within its log: of a leader, one that has
-    /// the copies.
+    /// If the node is a leader, returns a configuration in which its entry at `index` has a quorum of copies.
     fn decides_under(&self, step: Step, index: u64) -> Option<ConfigurationId> {
         let node = self.ghost.node(step.node);
         if !node.leads() {
@@ -482,7 +487,7 @@ impl Properties {
     }
 
     /// The position at `index` in the committed log.
-    fn committed_mark(&self, index: u64) -> Mark {
+    fn committed_mark(&self, index: u64) -> LogPosition {
         let mark = self.ghost.committed_mark(index);
         mark.expect("a snapshot of committed entries was checked by index-order")
     }

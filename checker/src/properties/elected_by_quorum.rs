@@ -1,15 +1,13 @@
-//! A leader is elected by a quorum: when a node takes the lead in a term, a quorum of the configuration that it acts
-//! under has voted for it in that term (Raft §5.2).
+//! When a node becomes leader, a quorum of its active configuration has voted for it in that term (Raft §5.2).
 //!
-//! The votes are those that left the voters, or became durable on their disks; the winner's own among them. Asked at
-//! the election itself, so a vote that was counted twice, or belongs to another term, shows although no second leader
-//! comes of it.
+//! A vote counts once it has been sent or made durable, including the winner's own. The check runs at the election
+//! itself, so it catches a vote that was counted twice or belongs to a different term even if no second leader results.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::names::names;
 use super::one_durable_vote::OneDurableVote;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "elected-by-quorum",
@@ -17,8 +15,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 5.2; raft.tla BecomeLeader",
 };
 
-/// The node of this step is about to lead `term`.
-pub fn won(ghost: &Ghost, votes: &OneDurableVote, step: Step, term: u64) -> Verdict {
+/// Checks that the node has the votes to lead `term`.
+pub fn won(ghost: &Ghost, votes: &OneDurableVote, step: Step, term: u64) -> PropertyResult {
     let configuration = ghost.configurations.get(ghost.node(step.node).membership.active());
     let voted = |voter| votes.given(voter, term) == Some(step.node);
     if configuration.decides(voted) {

@@ -1,14 +1,14 @@
 //! The election restriction: a node votes only for a candidate whose log is at least as up to date as its own (Raft
-//! §5.4.1). It is what leader completeness rests on, and is broken long before a leader lacks an entry.
+//! §5.4.1). Leader completeness depends on it, and it is violated long before a leader lacks an entry.
 //!
-//! A vote is told when it leaves, which may be late: its node may have taken entries from another leader of that term
-//! since. So a vote is held against the least that the node's log has been since it entered the term: no vote that was
-//! right is refused, and one that was wrong passes only if the log had been cut short before. What a damaged disk has
-//! lost does not count.
+//! A vote is reported when it is sent, by which time the voter may have accepted entries from another leader of that
+//! term. It is therefore checked against the least up-to-date log that the voter has had since entering the term. This
+//! never rejects a correct vote, and misses an incorrect one only if the log was truncated earlier. Entries lost by a
+//! damaged disk do not count.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "election-restriction",
@@ -16,14 +16,14 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 5.4.1; raft.tla HandleRequestVoteRequest",
 };
 
-/// The end of a log, in the order of §5.4.1: by the term of the last entry, then by its index.
+/// The end of a log, ordered as in §5.4.1: by the term of the last entry, then by its index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct End {
+struct LogEnd {
     term: u64,
     index: u64,
 }
 
-impl End {
+impl LogEnd {
     fn of(log: &Log) -> Self {
         Self {
             term: log.last_mark().term,
@@ -32,41 +32,41 @@ impl End {
     }
 }
 
-/// Ends of logs in the last term in which they matter.
+/// The ends of one node's log as a voter and as a candidate.
 #[derive(Clone, Copy, Debug, Default, Hash)]
-struct Ends {
-    /// The node's term, and the least end of its log since it entered it.
-    entered: Option<(u64, End)>,
-    /// The term in which it last stood for election, and the end of its log then.
-    stood: Option<(u64, End)>,
+struct LogEnds {
+    /// The node's term, and the minimum end of its log since it entered that term.
+    entered: Option<(u64, LogEnd)>,
+    /// The term in which the node last campaigned, and the end of its log at that time.
+    stood: Option<(u64, LogEnd)>,
 }
 
 /// The ends of all nodes' logs.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct ElectionRestriction {
-    nodes: Vec<Ends>,
+    nodes: Vec<LogEnds>,
 }
 
 impl ElectionRestriction {
-    fn node(&mut self, node: u32) -> &mut Ends {
+    fn node(&mut self, node: u32) -> &mut LogEnds {
         let node = node as usize;
         if node >= self.nodes.len() {
-            self.nodes.resize(node + 1, Ends::default());
+            self.nodes.resize(node + 1, LogEnds::default());
         }
         &mut self.nodes[node]
     }
 
-    /// The node of this step is in `term`, and may have just entered it.
+    /// Records that the node is in `term`, which it may have just entered.
     pub fn entered(&mut self, ghost: &Ghost, step: Step, term: u64) {
         let ends = self.node(step.node);
         if ends.entered.is_none_or(|(known, _)| known < term) {
-            ends.entered = Some((term, End::of(&ghost.node(step.node).log)));
+            ends.entered = Some((term, LogEnd::of(&ghost.node(step.node).log)));
         }
     }
 
-    /// The node of this step has booted in `term`; what it lost with its disk does not count any more.
+    /// Records that the node booted in `term`. Entries that its disk lost no longer count.
     pub fn booted(&mut self, ghost: &Ghost, step: Step, term: u64) {
-        let end = End::of(&ghost.node(step.node).log);
+        let end = LogEnd::of(&ghost.node(step.node).log);
         let ends = self.node(step.node);
         ends.entered = match ends.entered {
             Some((known, least)) if known == term => Some((term, least.min(end))),
@@ -74,23 +74,23 @@ impl ElectionRestriction {
         };
     }
 
-    /// The log of this step's node has been cut short, or replaced.
+    /// Records that the node's log was truncated or replaced.
     pub fn shortened(&mut self, ghost: &Ghost, step: Step) {
-        let end = End::of(&ghost.node(step.node).log);
+        let end = LogEnd::of(&ghost.node(step.node).log);
         if let Some((_, least)) = &mut self.node(step.node).entered {
             *least = end.min(*least);
         }
     }
 
-    /// The node of this step stands for election in `term`.
-    pub fn stands(&mut self, ghost: &Ghost, step: Step, term: u64) {
-        self.node(step.node).stood = Some((term, End::of(&ghost.node(step.node).log)));
+    /// Records that the node is campaigning in `term`.
+    pub fn campaigns(&mut self, ghost: &Ghost, step: Step, term: u64) {
+        self.node(step.node).stood = Some((term, LogEnd::of(&ghost.node(step.node).log)));
     }
 
-    /// A vote left the node of this step.
-    pub fn voted(&self, step: Step, term: u64, candidate: u32) -> Verdict {
+    /// Checks a vote that the node sent.
+    pub fn voted(&self, step: Step, term: u64, candidate: u32) -> PropertyResult {
         let of = |node: u32| self.nodes.get(node as usize).copied().unwrap_or_default();
-        let in_term = |known: Option<(u64, End)>| known.filter(|(known, _)| *known == term).map(|(_, end)| end);
+        let in_term = |known: Option<(u64, LogEnd)>| known.filter(|(known, _)| *known == term).map(|(_, end)| end);
         let (Some(own), Some(its)) = (in_term(of(step.node).entered), in_term(of(candidate).stood)) else {
             return Ok(());
         };

@@ -1,13 +1,13 @@
 //! Election Safety: at most one leader in a term (Raft figure 3, §5.2).
 //!
-//! Keeps the winner of every term for the whole run, so that a second leader is found also when the first one is long
-//! gone. Each election is for a term that the candidate has just entered, so winning the same term twice is wrong for
-//! one node too. Whether a node may win from the role it was in is left to `legal-roles`.
+//! The winner of every term is kept for the whole run, so a second leader is caught even if the first is long gone. A
+//! candidate always campaigns in a term it has just entered, so one node winning the same term twice is also a
+//! violation. `legal-roles` checks whether a node may win from its previous role.
 
 use std::collections::BTreeMap;
 
 use super::PropertyInfo;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "election-safety",
@@ -22,8 +22,8 @@ pub struct ElectionSafety {
 }
 
 impl ElectionSafety {
-    /// The node of this step became leader of `term`.
-    pub fn won(&mut self, step: Step, term: u64) -> Verdict {
+    /// Records that the node became leader of `term`, and checks that the term was not won before.
+    pub fn won(&mut self, step: Step, term: u64) -> PropertyResult {
         let Some(first) = self.winners.insert(term, step.node) else {
             return Ok(());
         };
@@ -31,7 +31,7 @@ impl ElectionSafety {
         let (rule, message) = if first == node {
             (
                 "term-won-twice",
-                format!("node {node} became leader of term {term} again, after it had ceased to be."),
+                format!("node {node} became leader of term {term} again, after losing the leadership."),
             )
         } else {
             (

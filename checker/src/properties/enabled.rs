@@ -1,11 +1,11 @@
-//! Which properties are held: all, or those that were asked for.
+//! Selects which properties are enforced.
 //!
-//! Owns the choice and its error. What a property says, and in which order they are asked, is left to the others.
+//! Either all properties are enabled, or a subset chosen by name. The order of the checks is defined in `dispatch`.
 
 use super::PROPERTIES;
-use super::violation::Verdict;
+use super::violation::PropertyResult;
 
-/// A name that no property has.
+/// The error returned for a name that matches no property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no property is called `{name}`; the properties are {}", names())]
 pub struct UnknownProperty {
@@ -18,7 +18,7 @@ fn names() -> String {
     names.join(", ")
 }
 
-/// The properties that are held: bit `i` stands for `PROPERTIES[i]`.
+/// The set of enabled properties. Bit `i` stands for `PROPERTIES[i]`.
 #[derive(Clone, Copy, Debug, Hash)]
 pub struct EnabledProperties(u64);
 
@@ -35,14 +35,14 @@ impl EnabledProperties {
         Ok(Self(bits))
     }
 
-    /// Whether the property of this name is held.
+    /// Returns whether the named property is enabled.
     pub fn holds(self, name: &str) -> bool {
         bit(name).is_some_and(|bit| self.0 & bit != 0)
     }
 
-    /// The verdict, as far as it is about a property that is held.
+    /// Passes on a violation only if its property is enabled.
     #[inline]
-    pub fn pass(self, verdict: Verdict) -> Verdict {
+    pub fn pass(self, verdict: PropertyResult) -> PropertyResult {
         match verdict {
             Err(violation) if self.holds(violation.property) => Err(violation),
             _ => Ok(()),

@@ -1,53 +1,52 @@
-//! Exactly once: a command of a session is carried out at one place of the log, and gets one answer (Raft §8; thesis
+//! Exactly once: each command of a session is executed at one log index and always gets the same reply (Raft §8; thesis
 //! §6.3).
 //!
-//! Remembers, for each command, the entry at which it was carried out, on whichever node that was seen first, and its
-//! answer. The log is one (`state-machine-safety`), so a second place is a second effect, on the same node or on
-//! another; a node that restarts and replays its log carries it out at the same place. Memory: one map entry for each
-//! command. What the effect was is left to `state-determinism`.
+//! For each command, one map entry records its reply and the index at which any node first executed it. All nodes apply
+//! the same log (`state-machine-safety`), so a second index means a second effect, on whichever node. A node that
+//! restarts and replays its log executes the command at the same index. `state-determinism` checks the effect itself.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "exactly-once",
-    about: "a command of a session is carried out at one place of the log, and always gets the same answer",
+    about: "a session's command is executed at one log index, and always gets the same answer",
     source: "Raft section 8; thesis section 6.3",
 };
 
-/// What became of a command.
+/// The outcome of a command.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Command {
-    /// Index of the entry at which it was carried out; `None` while only repetitions were seen.
+    /// The index at which it was executed, or `None` if only duplicates have been seen.
     effect: Option<u64>,
     reply: u64,
 }
 
 /// One command of a session, as a node processed it.
 #[derive(Clone, Copy, Debug)]
-pub struct Processed {
+pub struct SessionCommand {
     pub session: u32,
     pub sequence: u64,
     pub effect: bool,
     pub reply: u64,
 }
 
-/// What became of every command.
+/// Tracks the outcome of every command.
 #[derive(Clone, Debug, Default)]
 pub struct ExactlyOnce {
-    /// By (session, sequence). For look-up only.
+    /// Keyed by (session, sequence). Used only for lookups.
     pub(super) commands: HashMap<(u32, u64), Command, FxBuildHasher>,
 }
 
 impl ExactlyOnce {
-    /// The state machine of this step's node processed a command, in the entry that it applied last.
-    pub fn processed(&mut self, ghost: &Ghost, step: Step, processed: Processed) -> Verdict {
+    /// Checks a command that the node's state machine processed in its last applied entry.
+    pub fn processed(&mut self, ghost: &Ghost, step: Step, processed: SessionCommand) -> PropertyResult {
         let index = ghost.node(step.node).applied;
-        let Processed {
+        let SessionCommand {
             session,
             sequence,
             effect,
@@ -64,13 +63,13 @@ impl ExactlyOnce {
         let (rule, what) = match command.effect {
             Some(first) if effect && first != index => (
                 "carried-out-twice",
-                format!("carried it out, which was done at entry {first}"),
+                format!("executed the command, which was already executed at entry {first}"),
             ),
             Some(first) if !effect && first == index => (
                 "effect-lost",
-                "took it for a repetition, and another node carried it out".to_owned(),
+                "treated the command as a duplicate, but another node executed it".to_owned(),
             ),
-            _ if reply != answer => ("answer-differs", "gave another answer than before".to_owned()),
+            _ if reply != answer => ("answer-differs", "gave a different answer than before".to_owned()),
             _ => return Ok(()),
         };
         let message = format!(

@@ -1,7 +1,7 @@
-//! The ghost state: what the harness has been told so far, mirrored once for all properties.
+//! The ghost state: a mirror of everything observed so far, shared by all properties.
 //!
-//! Owns one [`Node`] per node (memory and disk) and the global record of committed entries; configurations are in
-//! `configuration`. It only records: what must not happen is left to the properties, which read it and never change it.
+//! It holds one [`Node`] per node (memory and disk) and the global record of committed entries. Configurations are in
+//! `configuration`. The ghost state only records. The properties read it to detect violations, and never modify it.
 //!
 //! A log is kept as a hash chain, `h(i) = H(h(i - 1), term, digest)`, so two logs agree up to an index exactly when
 //! their hashes there are equal (up to collisions of a 64-bit hash), and the comparison costs one load. Memory: 16
@@ -9,10 +9,10 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::configuration::{ConfigurationId, Configurations, FOUNDING, Members, Membership, Placed};
+use super::configuration::{ConfigurationEntry, ConfigurationId, Configurations, FOUNDING, Members, Membership};
 use super::observation::{EntryMark, Role};
 
-/// Most nodes that one run can hold, voters and others together.
+/// The maximum number of nodes in a run, including non-voters.
 pub const NODES_MAX: u32 = 1024;
 
 /// Hash of the empty log.
@@ -29,12 +29,12 @@ pub fn chain_next(previous: u64, term: u64, digest: u64) -> u64 {
 
 /// A position in a log: the term of the entry there, and the hash of the log up to and including it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Mark {
+pub struct LogPosition {
     pub term: u64,
     pub chain: u64,
 }
 
-impl Mark {
+impl LogPosition {
     /// The position before the first entry.
     const ORIGIN: Self = Self {
         term: 0,
@@ -42,22 +42,22 @@ impl Mark {
     };
 }
 
-/// A log as a hash chain over the entries behind its snapshot.
+/// A log, stored as a hash chain over the entries after its snapshot.
 #[derive(Clone, Debug, Hash)]
 pub struct Log {
     /// Index of the last entry that the snapshot covers; 0 without one.
     snapshot: u64,
     /// The position at `snapshot`.
-    base: Mark,
+    base: LogPosition,
     /// Entry `i` is at `i - snapshot - 1`: no hole, by construction.
-    marks: Vec<Mark>,
+    marks: Vec<LogPosition>,
 }
 
 impl Default for Log {
     fn default() -> Self {
         Self {
             snapshot: 0,
-            base: Mark::ORIGIN,
+            base: LogPosition::ORIGIN,
             marks: Vec::new(),
         }
     }
@@ -70,12 +70,12 @@ impl Log {
     }
 
     /// The position at the end of the log.
-    pub fn last_mark(&self) -> Mark {
+    pub fn last_mark(&self) -> LogPosition {
         self.marks.last().copied().unwrap_or(self.base)
     }
 
     /// The position at `index`; `None` beyond the end and below the snapshot.
-    pub fn mark(&self, index: u64) -> Option<Mark> {
+    pub fn mark(&self, index: u64) -> Option<LogPosition> {
         if index == self.snapshot {
             return Some(self.base);
         }
@@ -83,21 +83,21 @@ impl Log {
         self.marks.get(offset - 1).copied()
     }
 
-    /// The position that this entry takes when it is appended next.
-    pub fn mark_next(&self, entry: &EntryMark) -> Mark {
-        Mark {
+    /// Returns the position that `entry` would have if it were appended next.
+    pub fn mark_next(&self, entry: &EntryMark) -> LogPosition {
+        LogPosition {
             term: entry.term,
             chain: chain_next(self.last_mark().chain, entry.term, entry.digest),
         }
     }
 
-    /// Whether this log holds the entry of `mark` at `index`, and with it the whole log up to there. What the snapshot
-    /// covers is held: only committed entries get there.
-    pub fn holds(&self, index: u64, mark: Mark) -> bool {
+    /// Returns whether the log has `mark` at `index`, and therefore the same prefix. Indices below the snapshot always
+    /// match, because snapshots cover only committed entries.
+    pub fn holds(&self, index: u64, mark: LogPosition) -> bool {
         index < self.snapshot || self.mark(index) == Some(mark)
     }
 
-    pub(super) fn push(&mut self, mark: Mark) {
+    pub(super) fn push(&mut self, mark: LogPosition) {
         self.marks.push(mark);
     }
 
@@ -106,9 +106,9 @@ impl Log {
         self.marks.truncate(usize::try_from(keep).unwrap_or(usize::MAX));
     }
 
-    /// A snapshot up to `index`, where the committed log is at `mark`, takes the place of the log. What follows stays
-    /// if the log held that position, and then this log keeps also what the snapshot covers; says whether it did.
-    pub(super) fn install(&mut self, index: u64, mark: Mark) -> bool {
+    /// Installs a snapshot up to `index`, where the committed log has `mark`. If the log already holds that position,
+    /// it is left unchanged and this returns `true`. Otherwise the snapshot replaces it.
+    pub(super) fn install(&mut self, index: u64, mark: LogPosition) -> bool {
         let held = self.holds(index, mark);
         if !held {
             self.restart(index, mark);
@@ -116,44 +116,45 @@ impl Log {
         held
     }
 
-    fn restart(&mut self, snapshot: u64, base: Mark) {
+    fn restart(&mut self, snapshot: u64, base: LogPosition) {
         self.snapshot = snapshot;
         self.base = base;
         self.marks.clear();
     }
 }
 
-/// Term and vote, as a disk holds them.
+/// The term and vote stored on disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct HardState {
     pub term: u64,
     pub voted_for: Option<u32>,
 }
 
-/// One node: its memory (void while it is down) and its disk (which counts also then).
+/// The mirror of one node: its memory, which is meaningless while it is down, and its disk, which always counts.
 #[derive(Clone, Debug, Hash)]
 pub struct Node {
     pub up: bool,
-    /// Its disk has lost something durable since it last booted.
+    /// Whether the disk has lost durable data since the node last booted.
     pub damaged: bool,
     /// Current term in memory.
     pub term: u64,
     pub role: Role,
-    /// The term in which `role` is held; behind `term` between a change of term and the change of role that follows.
+    /// The term in which `role` is held. Lags `term` between a term change and the role change that follows.
     pub role_term: u64,
     pub commit: u64,
     pub applied: u64,
     pub log: Log,
-    /// Lowest index from which memory was truncated since the boot: below it, memory and disk never parted.
+    /// The lowest index truncated in memory since boot. Below it, memory and disk never diverged.
     pub truncated_from: u64,
     pub durable: HardState,
     pub durable_log: Log,
-    /// What its disk had held each time that it was damaged: it was acknowledged, and a leader may learn of that late.
+    /// The durable log before each time the disk was damaged. A leader may still receive acknowledgements for these
+    /// entries.
     pub forfeited: Vec<Log>,
     pub membership: Membership,
     /// Index of the snapshot that the node booted from or installed last; 0 without one.
     pub snapshot: u64,
-    /// Highest term in which the node was told to stand for election, since it booted.
+    /// The highest term since boot in which the node was told to campaign.
     pub transfer: Option<u64>,
 }
 
@@ -195,9 +196,9 @@ impl Node {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Committed {
     /// The committed entry, with the whole log before it.
-    pub mark: Mark,
-    /// Term of the leader that committed it first. Never falls from one index to the next: a later leader holds all
-    /// that an earlier one committed, and commits beyond it.
+    pub mark: LogPosition,
+    /// The term of the leader that first committed the entry. It never decreases with the index, because a later leader
+    /// holds everything that an earlier one committed and commits beyond it.
     pub leader_term: u64,
 }
 
@@ -205,7 +206,7 @@ pub struct Committed {
 #[derive(Clone, Debug, Hash)]
 pub struct Ghost {
     pub configurations: Configurations,
-    /// The configuration under which a leader was the last to commit something new.
+    /// The configuration under which the committed log last grew.
     pub decided_under: ConfigurationId,
     nodes: Vec<Node>,
     /// Index `i` is at `i - 1`; contiguous from 1.
@@ -227,12 +228,12 @@ impl Ghost {
         }
     }
 
-    /// The founders begin with a snapshot up to `index`, of `term`.
+    /// Records that the founders start from a snapshot ending at `index` and `term`.
     pub(super) fn found(&mut self, index: u64, term: u64) {
-        let mut mark = Mark::ORIGIN;
+        let mut mark = LogPosition::ORIGIN;
         for _ in 0..index {
             let chain = chain_next(mark.chain, term, 0);
-            mark = Mark { term, chain };
+            mark = LogPosition { term, chain };
             self.committed.push(Committed { mark, leader_term: 0 });
         }
     }
@@ -265,36 +266,35 @@ impl Ghost {
         self.committed.len() as u64
     }
 
-    /// The first commit of `index`; `None` if nobody committed it, and for index 0.
+    /// Returns the first commit of `index`, or `None` if it is 0 or no node has committed it.
     pub fn committed(&self, index: u64) -> Option<&Committed> {
         self.committed.get(usize::try_from(index.checked_sub(1)?).ok()?)
     }
 
     /// The position at `index` in the committed log; at 0 the position before the first entry.
-    pub fn committed_mark(&self, index: u64) -> Option<Mark> {
+    pub fn committed_mark(&self, index: u64) -> Option<LogPosition> {
         if index == 0 {
-            Some(Mark::ORIGIN)
+            Some(LogPosition::ORIGIN)
         } else {
             self.committed(index).map(|committed| committed.mark)
         }
     }
 
-    /// Highest index that a leader of a term before `term` was the first to commit; 0 if there is none.
+    /// Returns the highest index first committed by a leader of a term before `term`, or 0 if there is none.
     pub fn committed_before_term(&self, term: u64) -> u64 {
         self.committed.partition_point(|committed| committed.leader_term < term) as u64
     }
 
-    /// Whether the disks of the voters decide, under configuration `id`, that the entry of `mark` at `index` and the
-    /// log up to it are durable. Whether a node is up does not matter.
-    pub fn durable_under(&self, id: ConfigurationId, index: u64, mark: Mark) -> bool {
+    /// Returns whether a quorum of configuration `id` has `mark` at `index` on disk, whether or not those nodes are up.
+    pub fn durable_under(&self, id: ConfigurationId, index: u64, mark: LogPosition) -> bool {
         let holds = |voter: u32| self.node(voter).durable_log.holds(index, mark);
         self.configurations.get(id).decides(holds)
     }
 
-    /// The configuration under which the node decides in `event` that the entry of `mark` at `index` is durable: the
-    /// one that it acted under when the event began, or the one since; `None` if neither has the copies. A copy that a
-    /// disk had and broke its promise of counts: the leader may go by what the node acknowledged before.
-    pub fn decides_under(&self, node: u32, event: u64, index: u64, mark: Mark) -> Option<ConfigurationId> {
+    /// Returns a configuration in which `mark` at `index` is durable on a quorum: either the one active on `node` when
+    /// `event` began, or its current one. Copies lost by a faulty disk count, because the leader may rely on an earlier
+    /// acknowledgement.
+    pub fn decides_under(&self, node: u32, event: u64, index: u64, mark: LogPosition) -> Option<ConfigurationId> {
         let membership = &self.node(node).membership;
         let (before, active) = (membership.active_before(event), membership.active());
         let since = (active != before).then_some(active);
@@ -307,16 +307,16 @@ impl Ghost {
         under.find(|id| self.configurations.get(*id).decides(held))
     }
 
-    /// The node's disk has lost something of what it held.
+    /// Records that the node's disk lost durable data.
     pub(super) fn forfeit(&mut self, node: u32) {
         let node = self.node_mut(node);
         let held = std::mem::take(&mut node.durable_log);
         node.forfeited.push(held);
     }
 
-    /// Starts the node from what its disk held; the entries follow by [`Ghost::recover_entry`].
-    pub(super) fn boot(&mut self, node: u32, hard_state: HardState, snapshot: u64, base: Mark) {
-        let configuration = Placed {
+    /// Boots the node from its durable state. [`Ghost::recover_entry`] then adds the entries.
+    pub(super) fn boot(&mut self, node: u32, hard_state: HardState, snapshot: u64, base: LogPosition) {
+        let configuration = ConfigurationEntry {
             index: snapshot,
             id: self.configurations.committed_at(snapshot),
         };
@@ -337,19 +337,19 @@ impl Ghost {
     }
 
     /// Adds a recovered entry to the logs of a node that is booting.
-    pub(super) fn recover_entry(&mut self, node: u32, mark: Mark) {
+    pub(super) fn recover_entry(&mut self, node: u32, mark: LogPosition) {
         let node = &mut self.nodes[node as usize];
         node.log.push(mark);
         node.durable_log.push(mark);
         if let Some(id) = self.configurations.of_entry(mark.chain) {
             let index = node.log.last();
-            node.membership.place(Placed { index, id });
+            node.membership.place(ConfigurationEntry { index, id });
         }
     }
 
-    /// Puts a snapshot up to `index`, where the committed log is at `mark`, in place of the log in memory.
-    pub(super) fn install(&mut self, node: u32, index: u64, mark: Mark) {
-        let base = Placed {
+    /// Installs in memory a snapshot up to `index`, where the committed log has `mark`.
+    pub(super) fn install(&mut self, node: u32, index: u64, mark: LogPosition) {
+        let base = ConfigurationEntry {
             index,
             id: self.configurations.committed_at(index),
         };
@@ -362,14 +362,14 @@ impl Ghost {
         node.snapshot = index;
     }
 
-    /// Records that the entry at `index`, whose hash chain this is, holds a configuration.
+    /// Records that the entry at `index`, with hash `chain`, holds a configuration.
     pub(super) fn place_configuration(&mut self, node: u32, index: u64, chain: u64, members: Members<'_>) {
         let id = self.admit_configuration(members);
         self.configurations.remember_entry(chain, id);
-        self.node_mut(node).membership.place(Placed { index, id });
+        self.node_mut(node).membership.place(ConfigurationEntry { index, id });
     }
 
-    /// The number of the configuration with these members; all of them are nodes from now on.
+    /// Interns the configuration with these members, and makes room for each of them as a node.
     pub(super) fn admit_configuration(&mut self, members: Members<'_>) -> ConfigurationId {
         if let Some(last) = members.nodes_end().checked_sub(1) {
             self.admit(last);
@@ -377,8 +377,8 @@ impl Ghost {
         self.configurations.admit(members)
     }
 
-    /// Records the node's new commit index, and what it commits for the first time anywhere, which was decided `under`
-    /// this configuration.
+    /// Records the node's new commit index, and any entries that it is the first to commit. `under` is the
+    /// configuration that committed them.
     pub(super) fn commit(&mut self, node: u32, index: u64, under: ConfigurationId) {
         let before = self.committed_last();
         let node = &mut self.nodes[node as usize];

@@ -1,25 +1,24 @@
-//! Heartbeats are paused, never stopped: a leader that is awake leaves no member without a message for so long that it
-//! may take the leader for dead (Raft §5.2), however long the member has not answered; and a member that does answer
-//! gets one in each heartbeat interval.
+//! Heartbeats may back off but never stop. An active leader never leaves a member without a message for so long that it
+//! could presume the leader dead (Raft §5.2), however long that member has been unresponsive. A responsive member gets
+//! a message in every heartbeat interval.
 //!
-//! Asked whenever the leader acts, on its own clock: a process that was held up cannot have sent anything meanwhile,
-//! and whoever acts again has sent what was overdue when it is done. A heartbeat may be left out where it would come
-//! within a quarter of the interval behind another message, and a leader looks at its clock once in an interval: hence
-//! the bounds.
+//! Checked whenever the leader acts, on its own clock: a stalled process cannot send, but must send anything overdue
+//! once it runs again. The bounds allow for a leader that reads its clock once per interval, and that skips a heartbeat
+//! within a quarter interval of another message.
 
 use super::PropertyInfo;
 use super::Timing;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict, span};
+use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "heartbeat-pause",
-    about: "a leader at work leaves no member without a message for an election timeout, nor one that answers for two intervals",
+    about: "an active leader leaves no member without a message for an election timeout, nor one that answers for two intervals",
     source: "Raft section 5.2; thesis section 3.4; exponential back-off with a cap",
 };
 
-/// The leader of this step has acted, and its last message to `member` left `silence` ns ago; since then the member has
-/// answered, `answered` ns ago, or it has not.
+/// Checks a leader that has just acted and last sent to `member` `silence` ns ago. If the member has replied since,
+/// `answered` says how many ns ago.
 pub fn silent(
     ghost: &Ghost,
     step: Step,
@@ -27,7 +26,7 @@ pub fn silent(
     member: u32,
     silence: u64,
     answered: Option<u64>,
-) -> Verdict {
+) -> PropertyResult {
     let Some(timing) = timing.filter(|_| ghost.node(step.node).leads_now()) else {
         return Ok(());
     };
@@ -44,7 +43,7 @@ pub fn silent(
         return Ok(());
     };
     let message = format!(
-        "node {}, a leader at work, has let node {member} be without a message for {}; less than {} is allowed.",
+        "node {}, an active leader, has left node {member} without a message for {}; less than {} is allowed.",
         step.node,
         span(since),
         span(bound)

@@ -1,13 +1,13 @@
 //! The order of a node's indices, `snapshot ≤ applied ≤ commit ≤ last`, over a log without holes (Raft figure 2, §7).
 //!
-//! Stateless. Each part of the order is asked where it could break: `commit ≤ last` at a commit, the snapshot and the
-//! holes at a boot, the snapshot when one is installed, the holes at each append. `applied ≤ commit` is asked by
-//! `apply-order`, and a truncation below the commit index is refused by `committed-immutable`.
+//! The check is stateless, and tests each part where it could break: `commit ≤ last` on commit, the snapshot on boot
+//! and install, and holes on boot and append. `apply-order` checks `applied ≤ commit`, and `committed-immutable`
+//! rejects truncation below the commit index.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};
 use super::observation::EntryMark;
-use super::violation::{Step, Verdict, Violation};
+use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "index-order",
@@ -15,8 +15,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 2 and section 7; the log panics of etcd; openraft state ordering",
 };
 
-/// The node of this step is about to move its commit index to `index`.
-pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the node's new commit index is within its log.
+pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let last = ghost.node(step.node).log.last();
     if index <= last {
         return Ok(());
@@ -29,13 +29,13 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
     Err(violation.at_index(index).about_entries([last]))
 }
 
-/// An entry is about to be appended at `index` to this `log` of the step's node.
-pub fn appended(step: Step, log: &Log, index: u64) -> Verdict {
+/// Checks that `index` is the next index of `log`.
+pub fn appended(step: Step, log: &Log, index: u64) -> PropertyResult {
     follows(step, log.last(), index)
 }
 
-/// The node of this step is about to boot from a snapshot and these entries.
-pub fn booted(ghost: &Ghost, step: Step, snapshot: u64, entries: &[EntryMark]) -> Verdict {
+/// Checks the snapshot and entries that the node is about to boot from.
+pub fn booted(ghost: &Ghost, step: Step, snapshot: u64, entries: &[EntryMark]) -> PropertyResult {
     let committed = ghost.committed_last();
     if snapshot > committed {
         return Err(beyond_commit(step, "restarted from", snapshot, committed));
@@ -45,8 +45,8 @@ pub fn booted(ghost: &Ghost, step: Step, snapshot: u64, entries: &[EntryMark]) -
         .try_for_each(|(last, entry)| follows(step, last, entry.index))
 }
 
-/// Memory or disk of this step's node is about to hold a snapshot up to `index`.
-pub fn installed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that a snapshot about to be installed, in memory or on disk, covers only committed entries.
+pub fn installed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let committed = ghost.committed_last();
     if index <= committed {
         return Ok(());
@@ -62,10 +62,10 @@ fn beyond_commit(step: Step, how: &str, snapshot: u64, committed: u64) -> Box<Vi
         .at_index(snapshot)
 }
 
-fn follows(step: Step, last: u64, index: u64) -> Verdict {
+fn follows(step: Step, last: u64, index: u64) -> PropertyResult {
     if index == last + 1 {
         return Ok(());
     }
-    let message = format!("a log of node {} has entry {index} behind entry {last}.", step.node);
+    let message = format!("a log of node {} has entry {index} after entry {last}.", step.node);
     Err(step.broken(INFO.name, "hole-or-overlap", message).at_index(index))
 }

@@ -1,12 +1,12 @@
 //! Leader Append-Only: a leader never overwrites or deletes entries in its log (Raft figure 3, §5.3).
 //!
-//! Stateless. Also holds a leader to creating entries of its own term only. What a follower may remove is left to
-//! `committed-immutable`.
+//! The check is stateless, and also requires a leader to create only entries of its own term. `committed-immutable`
+//! checks what a follower may remove.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Node};
 use super::observation::EntryMark;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "leader-append-only",
@@ -14,8 +14,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 3 and section 5.3; CCF PermittedLogChangesProp",
 };
 
-/// Entries from `from` on, within the log, are about to be removed.
-pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> Verdict {
+/// Checks that the node may truncate its log at `from`, which is within the log.
+pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     if !node.leads() {
         return Ok(());
@@ -31,8 +31,8 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> Verdict {
         .at_index(from))
 }
 
-/// A snapshot up to `index` is about to take the place of the log of `node`.
-pub fn installed(node: &Node, step: Step, index: u64) -> Verdict {
+/// Checks that `node` may replace its log with a snapshot up to `index`.
+pub fn installed(node: &Node, step: Step, index: u64) -> PropertyResult {
     if !node.leads() {
         return Ok(());
     }
@@ -47,8 +47,8 @@ pub fn installed(node: &Node, step: Step, index: u64) -> Verdict {
         .at_index(index))
 }
 
-/// `entry` is about to be appended to the log of `node`.
-pub fn appended(node: &Node, step: Step, entry: &EntryMark) -> Verdict {
+/// Checks that `node` may append `entry`.
+pub fn appended(node: &Node, step: Step, entry: &EntryMark) -> PropertyResult {
     if !node.leads() || entry.term == node.role_term {
         return Ok(());
     }

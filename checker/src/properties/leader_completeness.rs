@@ -1,13 +1,13 @@
 //! Leader Completeness: an entry committed in a term is in the logs of the leaders of all later terms (Raft figure 3,
 //! §5.4).
 //!
-//! Stateless: reads the global record of commits. Asks twice: of a node that wins an election, and, because the leader
-//! of an old term may learn late that its entry was committed, of the leaders of later terms when a commit becomes
-//! known.
+//! The check is stateless and reads the global record of commits. It runs when a node wins an election. Because the
+//! leader of an old term may learn of a commit late, it also runs against the leaders of later terms on each new
+//! commit.
 
 use super::PropertyInfo;
-use super::ghost::{Ghost, Mark};
-use super::violation::{Step, Verdict, Violation};
+use super::ghost::{Ghost, LogPosition};
+use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "leader-completeness",
@@ -15,8 +15,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 3 and section 5.4; etcd LeaderCompletenessInv; Vanlightly LeaderHasAllAckedValues",
 };
 
-/// The node of this step became leader of `term`.
-pub fn won(ghost: &Ghost, step: Step, term: u64) -> Verdict {
+/// Checks that the new leader of `term` holds every entry committed in earlier terms.
+pub fn won(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
     let index = ghost.committed_before_term(term);
     let Some(committed) = ghost.committed(index) else {
         return Ok(());
@@ -35,8 +35,8 @@ pub fn won(ghost: &Ghost, step: Step, term: u64) -> Verdict {
     ))
 }
 
-/// The node of this step is about to move its commit index to `index`, within its log.
-pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that leaders of later terms hold the entry at `index`, which is in the node's log and about to be committed.
+pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     if index <= ghost.committed_last() {
         return Ok(());
@@ -68,7 +68,7 @@ fn incomplete(
     leader: u32,
     term: u64,
     index: u64,
-    mark: Mark,
+    mark: LogPosition,
     leader_term: u64,
 ) -> Box<Violation> {
     let message = format!(

@@ -1,16 +1,16 @@
-//! What a leader believes of its members is true (Raft figure 2: `matchIndex`, `nextIndex`).
+//! A leader's view of its members' progress is accurate (Raft figure 2: `matchIndex`, `nextIndex`).
 //!
-//! - The match index only rises, as long as the leader takes the member for the same: one that was removed and added
-//!   again, or has lost its disk, is met anew.
-//! - The next index is above it.
+//! - The match index never decreases, unless the leader resets its tracking because the member was removed and added
+//!   again or lost its disk.
+//! - The next index is above the match index.
 //! - The member's disk holds the leader's log up to the match index.
 //!
-//! The last is not asked of a member that is in a later term than the leader: it may have truncated since what it had
-//! acknowledged. Nor of one whose disk has broken its promises in this run, which the leader learns of later.
+//! The last rule exempts a member in a later term than the leader, which may have truncated entries it acknowledged. It
+//! also exempts a member whose disk was damaged in this run, which the leader only learns later.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "leader-progress",
@@ -18,37 +18,37 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 2; CCF MonotonicMatchIndexProp; Schultz 2022, AsyncRaft H_LeaderMatchIndexValid",
 };
 
-/// What a leader believes of one member.
+/// A leader's view of one member's progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Belief {
+pub struct ProgressView {
     pub member: u32,
     pub acquaintance: u64,
     pub match_index: u64,
     pub next_index: u64,
 }
 
-/// The latest belief of each leader about each member.
+/// Tracks each leader's latest view of each member.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct LeaderProgress {
-    /// By leader: the term of its leadership, and what it believes.
-    beliefs: Vec<(u64, Vec<Belief>)>,
-    /// The nodes whose disks have broken their promises.
+    /// Indexed by leader: its term and its view of its members.
+    beliefs: Vec<(u64, Vec<ProgressView>)>,
+    /// The nodes whose disks were damaged.
     damaged: Vec<u32>,
 }
 
 impl LeaderProgress {
-    /// The disk of this step's node has lost or changed what it held.
+    /// Records that the node's disk lost or corrupted durable data.
     pub fn damaged(&mut self, step: Step) {
         self.damaged.push(step.node);
     }
 
-    /// The leader of this step believes this now.
-    pub fn believed(&mut self, ghost: &Ghost, step: Step, belief: Belief) -> Verdict {
+    /// Checks the leader's updated view of a member.
+    pub fn believed(&mut self, ghost: &Ghost, step: Step, belief: ProgressView) -> PropertyResult {
         let node = ghost.node(step.node);
         if !node.leads_now() {
             return Ok(());
         }
-        let Belief {
+        let ProgressView {
             member,
             match_index,
             next_index,
@@ -58,7 +58,7 @@ impl LeaderProgress {
         let fell = before.filter(|before| before.match_index > match_index);
         let (rule, message) = if let Some(before) = fell {
             let message = format!(
-                "has its match index of node {member} fall from {} to {match_index}.",
+                "lowered its match index for node {member} from {} to {match_index}.",
                 before.match_index
             );
             ("match-fell", message)
@@ -72,7 +72,7 @@ impl LeaderProgress {
                 .nth(member as usize)
                 .map_or(0, |(_, peer)| peer.durable_log.last());
             let message = format!(
-                "believes that the disk of node {member} holds its log up to {match_index}; that disk holds another log, or \
+                "believes that the disk of node {member} holds its log up to {match_index}; that disk holds a different log, or \
                  ends at {holds}."
             );
             ("match-not-durable", message)
@@ -85,8 +85,8 @@ impl LeaderProgress {
         Err(violation.with_nodes([member]))
     }
 
-    /// Records a belief; gives the one before it, of the same acquaintance in the same leadership.
-    fn replace(&mut self, leader: u32, term: u64, belief: Belief) -> Option<Belief> {
+    /// Stores `belief`, and returns the previous one if it has the same term and `acquaintance`.
+    fn replace(&mut self, leader: u32, term: u64, belief: ProgressView) -> Option<ProgressView> {
         let place = leader as usize;
         if place >= self.beliefs.len() {
             self.beliefs.resize(place + 1, (0, Vec::new()));
@@ -108,9 +108,8 @@ impl LeaderProgress {
         }
     }
 
-    /// Whether the disk of `member` holds the log of this step's leader up to `index`, as far as that can be asked: a
-    /// member in a later term may have truncated since what it had acknowledged, and one whose disk has broken its
-    /// promises is not asked.
+    /// Returns whether the disk of `member` holds the leader's log up to `index`. Always true for a member in a later
+    /// term, which may have truncated acknowledged entries, and for one with a damaged disk.
     pub fn holds(&self, ghost: &Ghost, step: Step, member: u32, index: u64) -> bool {
         let leader = ghost.node(step.node);
         let Some((_, peer)) = ghost.nodes().nth(member as usize) else {

@@ -1,32 +1,32 @@
-//! A leader that removes itself leads on until its removal is committed (thesis §4.2.2). If it quits before, nobody may
-//! be left who has the entry, and who could be elected under it: the change, and with it the cluster, waits for a
-//! timeout.
+//! A leader that removes itself keeps leading until the removal is committed (thesis §4.2.2). If it steps down earlier,
+//! there may be no electable node that has the entry, and both the change and the cluster stall until a timeout.
 //!
-//! Asked of the event in which the leader appends a configuration in which it has no vote: only that it hears no quorum
-//! any more can have made it quit its own term then. Later it may for other reasons, such as a write that failed.
+//! Checked only in the event in which the leader appends a configuration where it has no vote. In that event, the only
+//! valid reason to step down within its term is losing contact with a quorum. Later there may be others, such as a
+//! failed write.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::observation::Role;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "leads-until-removed",
-    about: "a leader that appends its own removal leads on until that is committed",
+    about: "a leader that appends its own removal keeps leading until that is committed",
     source: "thesis section 4.2.2",
 };
 
-/// The latest removal that a leader appended of itself.
+/// Tracks the latest entry with which a leader removed itself.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct LeadsUntilRemoved {
-    /// Where, and at which entry.
+    /// The event and node, and the index of the entry.
     removal: Option<(Step, u64)>,
-    /// The members that it has lost sight of by then.
+    /// The members that the leader had lost contact with by then.
     lost: Vec<u32>,
 }
 
 impl LeadsUntilRemoved {
-    /// The log of this step's node has got a configuration at `index`.
+    /// Records that the node appended a configuration at `index`.
     pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64) {
         let node = ghost.node(step.node);
         let id = node.membership.at(index).id;
@@ -36,15 +36,15 @@ impl LeadsUntilRemoved {
         }
     }
 
-    /// The leader of this step has not heard `member` for an election timeout, and quits.
+    /// Records that the leader is stepping down and has not heard from `member` for an election timeout.
     pub fn lost(&mut self, step: Step, member: u32) {
         if self.removal.is_some_and(|(removal, _)| is_same_event(removal, step)) {
             self.lost.push(member);
         }
     }
 
-    /// The node of this step is about to take a role.
-    pub fn changed(&self, ghost: &Ghost, step: Step, role: Role, term: u64) -> Verdict {
+    /// Checks that the node may change to `role`.
+    pub fn changed(&self, ghost: &Ghost, step: Step, role: Role, term: u64) -> PropertyResult {
         let node = ghost.node(step.node);
         let quits = node.leads() && role != Role::Leader && term == node.role_term;
         let open = |(removal, index): &(Step, u64)| is_same_event(*removal, step) && node.commit < *index;
@@ -56,8 +56,7 @@ impl LeadsUntilRemoved {
             return Ok(());
         }
         let message = format!(
-            "node {}, leader of term {term}, has appended its removal at entry {index}, which is not committed, and leads no \
-             more.",
+            "node {}, leader of term {term}, has appended its removal at entry {index}, which is not committed, and no longer leads.",
             step.node
         );
         let violation = step.broken(INFO.name, "quit-before-committed", message);

@@ -1,14 +1,14 @@
-//! Leases are disjoint: while a leader may answer reads alone, no leader of another term does, or commits (thesis
-//! §6.4.1).
+//! Leases are disjoint: while a leader may serve reads locally, no leader of a different term may do so or commit
+//! (thesis §6.4.1).
 //!
-//! Everything is in true time, which no node can read: the harness turns the end of a lease on the leader's clock into
-//! it, so a clock that runs outside the bound that leases allow for is found here. A lease counts from when it is told
-//! until its end, as long as its node is up and leads the term that it led then; a node that is paused counts, because
-//! it may answer as soon as it goes on. What a read then sees is left to `read-freshness`.
+//! All times are true time, which no node can read. The harness converts each lease's expiry from the leader's clock,
+//! so this catches clocks that drift more than leases allow. A lease counts from when it is reported until it expires,
+//! as long as its node is up and leads the same term. A paused node counts, because it may serve a read as soon as it
+//! resumes. `read-freshness` checks what reads actually see.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict, span};
+use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "lease-disjointness",
@@ -16,7 +16,7 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "thesis section 6.4.1; Moraru, Andersen and Kaminsky 2014, Paxos quorum leases",
 };
 
-/// The lease that a node had last.
+/// A node's most recent lease.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Lease {
     term: u64,
@@ -26,15 +26,15 @@ struct Lease {
 /// The leases of all nodes.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct LeaseDisjointness {
-    /// By node.
+    /// Indexed by node.
     leases: Vec<Lease>,
-    /// The latest end of any lease ever: behind it there is nothing to look for.
+    /// The latest expiry of any lease so far. After it, there is nothing to check.
     end: u64,
 }
 
 impl LeaseDisjointness {
-    /// The node of this step may answer reads alone until `until`.
-    pub fn held(&mut self, ghost: &Ghost, step: Step, until: u64) -> Verdict {
+    /// Records and checks a lease that lets the node serve reads locally until `until`.
+    pub fn held(&mut self, ghost: &Ghost, step: Step, until: u64) -> PropertyResult {
         let node = ghost.node(step.node);
         let term = node.role_term;
         let place = step.node as usize;
@@ -80,16 +80,16 @@ impl LeaseDisjointness {
         Err(violation.with_nodes(other.map(|(other, _)| other)))
     }
 
-    /// The node of this step gave up its lease.
+    /// Records that the node gave up its lease.
     pub fn dropped(&mut self, step: Step) {
         if let Some(lease) = self.leases.get_mut(step.node as usize) {
             *lease = Lease::default();
         }
     }
 
-    /// The node of this step is about to move its commit index.
+    /// Checks that no lease of an earlier term is valid when a leader advances its commit index.
     #[inline]
-    pub fn committed(&self, ghost: &Ghost, step: Step) -> Verdict {
+    pub fn committed(&self, ghost: &Ghost, step: Step) -> PropertyResult {
         if step.at.time >= self.end || !ghost.node(step.node).leads() {
             return Ok(());
         }

@@ -1,27 +1,28 @@
-//! Roles change only as the paper draws it (Raft figure 4; pre-vote: thesis §9.6; learners: thesis §4.2.1).
+//! Roles change only along the transitions in the paper (Raft figure 4; pre-vote: thesis §9.6; learners: thesis
+//! §4.2.1).
 //!
 //! ```text
 //! follower → pre-candidate → candidate → leader        and from each back to follower
 //! ```
 //!
-//! A candidate whose election timed out asks again as pre-candidate. Without pre-vote, a follower becomes candidate
-//! directly and a candidate stands again in a later term. A candidate wins the term in which it stands. A learner never
-//! stands. A boot makes a follower, so no node restarts as leader. A node that its leader told to stand (leadership
-//! transfer, thesis §3.10) becomes candidate of the next term without pre-vote.
+//! A candidate whose election times out retries as a pre-candidate. Without pre-vote, a follower becomes a candidate
+//! directly, and a candidate campaigns again in a later term. A candidate can only win the term it campaigns in. A
+//! learner never campaigns. Every node boots as a follower, never as leader. The target of a leadership transfer
+//! (thesis §3.10) becomes a candidate in the next term without a pre-vote.
 //!
-//! Once a node has said which configuration it acts under, it becomes candidate or leader only as a voter of it. While
-//! the entry of that configuration is not committed as far as the node knows, being a voter of the last one that is, or
-//! of any after it, will do: a node that is removed may still be needed to elect a leader (thesis §4.2.2). How often a
-//! term may be won is left to `election-safety`.
+//! Once a node has reported its active configuration, it may become candidate or leader only if it is a voter in it.
+//! Until the node knows that configuration to be committed, it is enough to be a voter in the last committed one or any
+//! later one, because a removed node may still be needed to elect a leader (thesis §4.2.2). `election-safety` checks
+//! how often a term is won.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::observation::Role;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "legal-roles",
-    about: "a node becomes leader only through pre-candidate and candidate, in the term in which it stands",
+    about: "a node becomes leader only through pre-candidate and candidate, in the term in which it campaigns",
     source: "Raft figure 4; thesis sections 9.6 and 4.2.1; CCF StateTransitionsProp",
 };
 
@@ -32,13 +33,12 @@ pub struct LegalRoles {
 }
 
 impl LegalRoles {
-    /// Rules for elections with pre-vote, or without.
     pub fn new(pre_vote: bool) -> Self {
         Self { pre_vote }
     }
 
-    /// The node of this step is about to take `role` in `term`; role or term differ from before.
-    pub fn changed(&self, ghost: &Ghost, step: Step, role: Role, term: u64) -> Verdict {
+    /// Checks that the node may take `role` in `term`, at least one of which is new.
+    pub fn changed(&self, ghost: &Ghost, step: Step, role: Role, term: u64) -> PropertyResult {
         let node = ghost.node(step.node);
         let (before, before_term) = (node.role, node.role_term);
         let rule = match (role, before) {
@@ -59,7 +59,7 @@ impl LegalRoles {
             (Role::Leader, Role::Leader) => Some("leader-changed-term"),
         };
         let Some(rule) = rule else {
-            return may_stand(ghost, step, role, term);
+            return may_campaign(ghost, step, role, term);
         };
         let message = format!(
             "node {}, {} in term {before_term}, became {} in term {term}.",
@@ -71,14 +71,14 @@ impl LegalRoles {
     }
 }
 
-/// Whether the node of this step, about to take `role`, is a voter as far as that role takes one.
-fn may_stand(ghost: &Ghost, step: Step, role: Role, term: u64) -> Verdict {
+/// Checks that the node is a voter, if `role` requires that.
+fn may_campaign(ghost: &Ghost, step: Step, role: Role, term: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     let (Role::Candidate | Role::Leader, Some(active)) = (role, node.membership.told()) else {
         return Ok(());
     };
     let votes = |id| ghost.configurations.get(id).votes(step.node);
-    // Several may be uncommitted as far as the node knows, after a restart above all.
+    // The node may consider several configurations uncommitted, especially after a restart.
     let committed = node.membership.at(node.commit).index;
     let mut undecided = node
         .membership

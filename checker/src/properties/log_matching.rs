@@ -1,18 +1,18 @@
 //! Log Matching: if two logs have an entry of the same index and term, they are equal up to there (Raft figure 3,
 //! §5.3).
 //!
-//! Remembers the hash chain of every entry that any log ever held, in memory or on a disk, also when that entry has
-//! since been removed: one leader creates an entry, once, so the chain at an index and term is decided for ever. An
-//! index rarely sees more than one term, so a dense table holds the latest term of each index, and what a later term
-//! pushed out goes to a map. Memory: 16 bytes for each index, and one map entry for each entry that lost its place to
-//! another term; no more than the entries that the run created.
+//! The check remembers the hash chain of every entry that any log ever held, in memory or on disk, even after its
+//! removal. Each entry is created once by one leader, so the chain at a given index and term never changes. An index
+//! rarely sees more than one term, so a dense table holds the latest term of each index, and displaced entries go to a
+//! map. This takes 16 bytes per index plus one map entry per displaced entry, which is bounded by the number of entries
+//! created in the run.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::PropertyInfo;
-use super::ghost::Mark;
-use super::violation::{Step, Verdict, Violation};
+use super::ghost::LogPosition;
+use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "log-matching",
@@ -24,20 +24,20 @@ pub const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Debug, Default)]
 pub struct LogMatching {
     /// The highest term seen at each index; index `i` is at `i - 1`.
-    pub(super) latest: Vec<Mark>,
-    /// (index, term) → chain, for all lower terms. For look-up only.
+    pub(super) latest: Vec<LogPosition>,
+    /// Maps (index, term) to the chain, for all lower terms. Used only for lookups.
     pub(super) older: HashMap<(u64, u64), u64, FxBuildHasher>,
 }
 
 impl LogMatching {
-    /// The logs of the founders begin behind a snapshot, of which this is the next mark.
-    pub fn found(&mut self, mark: Mark) {
+    /// Records the next position covered by the founders' initial snapshot.
+    pub fn found(&mut self, mark: LogPosition) {
         self.latest.push(mark);
     }
 
-    /// A log of this step's node is about to hold, at `index`, the entry of `mark`. Indices come without holes: each is
-    /// at most one above the highest seen before.
-    pub fn appended(&mut self, step: Step, index: u64, mark: Mark) -> Verdict {
+    /// Checks an entry about to be added at `index` to either of the node's logs. `index` must be at most one above the
+    /// highest seen so far.
+    pub fn appended(&mut self, step: Step, index: u64, mark: LogPosition) -> PropertyResult {
         let offset = usize::try_from(index - 1).expect("a log that is held in memory has an index that fits it");
         let Some(latest) = self.latest.get_mut(offset) else {
             assert!(
@@ -70,8 +70,7 @@ impl LogMatching {
 #[cold]
 fn mismatch(step: Step, index: u64, term: u64) -> Box<Violation> {
     let message = format!(
-        "node {} holds entry {index} of term {term} with another content, or another log before it, than a log that held \
-         an entry of that index and term before.",
+        "node {} holds entry {index} of term {term} whose content or preceding log differs from that of an earlier entry with the same index and term.",
         step.node
     );
     step.broken(INFO.name, "other-log", message)

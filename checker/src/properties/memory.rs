@@ -1,9 +1,8 @@
-//! When two states of the properties are the same: what a search over all runs has to know, to go on from one of them
-//! only.
+//! State hashing, which lets an exhaustive search explore only one of several equivalent states.
 //!
-//! The hash of [`Properties`](super::Properties) covers all that a later verdict may depend on. It is derived, field by
-//! field; here is what cannot be: maps, whose order says nothing, and the event in which a node last changed its
-//! configuration, which matters within that event alone.
+//! The hash of [`Properties`](super::Properties) covers everything that a later verdict may depend on. Most of it is
+//! derived. The manual implementations here ignore the order of maps, and the event in which a node last changed its
+//! configuration, which only matters within that event.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -40,7 +39,7 @@ impl Hash for ExactlyOnce {
     }
 }
 
-/// The same for equal maps, in whichever order they were filled.
+/// Hashes a map independently of its iteration order.
 fn hash_map<K: Hash, V: Hash, H: Hasher>(map: &HashMap<K, V, FxBuildHasher>, state: &mut H) {
     let sum = map
         .iter()

@@ -1,53 +1,54 @@
 //! Online safety checks of replicated logs over plain observations.
 //!
-//! A harness tells [`Properties`] what it sees on each node ([`Observation`]); the first observation that breaks a
-//! property comes back as a [`Violation`]. The checks believe nobody: they know only the numbers that they are told,
-//! count majorities themselves, and keep history, so a second leader of a term is found also when the first has long
-//! gone. Each is a constant number of loads and compares for an observation (the hash chain makes "the same log up to
-//! here" one comparison); a boot costs time in the length of the recovered log. Nothing is allocated in the steady
-//! state, apart from the amortised growth of vectors that are indexed by log index.
+//! A harness reports what it sees on each node to [`Properties`] as [`Observation`]s. The first one that breaks a
+//! property yields a [`Violation`]. The checks do not trust the system: they work from the reported numbers alone,
+//! count majorities themselves, and remember the past, so they catch a second leader of a term even if the first is
+//! long gone.
+//!
+//! Each check costs a constant number of loads and comparisons per observation, because a hash chain compares log
+//! prefixes in one step. A boot is linear in the length of the recovered log. The steady state does not allocate, apart
+//! from the amortized growth of vectors indexed by log index.
 //!
 //! | property | holds when | source |
 //! |---|---|---|
 //! | `election-safety` | a term is won at most once, ever | Raft figure 3, §5.2; raft.tla `elections`; etcd `ElectionSafetyInv` |
 //! | `leader-append-only` | a leader only appends, and only entries of its own term | Raft figure 3, §5.3; CCF `PermittedLogChangesProp` |
-//! | `log-matching` | entries of equal index and term, in memory or on disk, end equal logs | Raft figure 3, §5.3; etcd, CCF `LogMatchingInv` |
+//! | `log-matching` | logs that share an index and term, in memory or on disk, are equal up to there | Raft figure 3, §5.3; etcd, CCF `LogMatchingInv` |
 //! | `leader-completeness` | a leader's log holds all that leaders of earlier terms committed | Raft figure 3, §5.4; etcd `LeaderCompletenessInv` |
-//! | `state-machine-safety` | what is committed or applied first at an index is so on every node, for ever | Raft figure 3, §5.4.3; etcd, CCF `LogInv` |
-//! | `committed-durable` | what a leader commits is on the disks of a majority; nobody commits before a leader does | Raft §5.3; etcd `CommittedIsDurableInv`, `QuorumLogInv` |
+//! | `state-machine-safety` | every node commits and applies the same entry at each index | Raft figure 3, §5.4.3; etcd, CCF `LogInv` |
+//! | `committed-durable` | committed entries are on a majority of disks; no node commits before a leader does | Raft §5.3; etcd `CommittedIsDurableInv`, `QuorumLogInv` |
 //! | `commit-own-term` | a leader commits up to an entry of its own term | Raft figure 8, §5.4.2; CCF `NeverCommitEntryPrevTermsProp` |
 //! | `one-durable-vote` | a node votes for one candidate in a term, across restarts, and only after the vote is durable | Raft §5.2; thesis §3.8; raft.tla `HandleRequestVoteRequest` |
 //! | `election-restriction` | a node votes only for a candidate whose log is at least as up to date as its own | Raft §5.4.1 |
 //! | `elected-by-quorum` | a leader has the votes of a quorum of its configuration, given in its term | Raft §5.2; raft.tla `BecomeLeader` |
-//! | `monotonic-term` | terms never fall: in memory, on disk, over a restart, along a log | Raft §5.1; CCF `MonotonicTermProp`, `MonoLogInv` |
-//! | `monotonic-commit` | a commit index never falls while the node is up | Raft figure 2; CCF `MonotonicCommitIndexProp` |
+//! | `monotonic-term` | terms never decrease: in memory, on disk, across a restart, along a log | Raft §5.1; CCF `MonotonicTermProp`, `MonoLogInv` |
+//! | `monotonic-commit` | a commit index never decreases while the node is up | Raft figure 2; CCF `MonotonicCommitIndexProp` |
 //! | `index-order` | snapshot ≤ applied ≤ commit ≤ last, and logs have no holes | Raft figure 2, §7; etcd's log panics |
-//! | `committed-immutable` | a node never removes, or loses at a restart, what it holds of the committed log | Raft §5.4.3; CCF `CommittedLogAppendOnlyProp` |
+//! | `committed-immutable` | a node never removes a committed entry, or loses one in a restart | Raft §5.4.3; CCF `CommittedLogAppendOnlyProp` |
 //! | `legal-roles` | follower → pre-candidate → candidate → leader, and back to follower | Raft figure 4; thesis §9.6; CCF `StateTransitionsProp` |
 //! | `apply-order` | entries are applied in order, without gap or repetition, and only when committed | Raft figure 2, §5.3; thesis §3.8 |
 //! | `state-determinism` | the state machine is the same on all nodes at the same applied index | Raft §2; thesis §3.1 |
 //! | `configuration-of-log` | a node acts under the last configuration in its log, committed or not | Raft §6; thesis §4.1 |
 //! | `one-change-at-a-time` | a leader appends a configuration only when the one before, and an entry of its term, are committed | Raft §6; thesis §4.1, §4.3 |
-//! | `quorum-overlap` | quorums of elections and commits that follow each other have a common node | Raft §6; thesis §4.1, §4.3 |
-//! | `lease-disjointness` | while a leader's lease lasts, nobody else has one and no later leader commits | thesis §6.4.1 |
-//! | `read-freshness` | a read sees all that was committed anywhere when it was asked | Raft §8; thesis §6.4 |
-//! | `exactly-once` | a command of a session is carried out at one place of the log, and gets one answer | Raft §8; thesis §6.3 |
-//! | `no-disruption` | a node with a leader helps no candidate; a candidate comes with the pre-votes of a quorum | thesis §9.6, §4.2.3 |
-//! | `leader-progress` | what a leader believes of its members' logs is true, and only rises | Raft figure 2; CCF `MonotonicMatchIndexProp` |
-//! | `bounded-catch-up` | a leader heeds a member's refusals, and finds where the logs agree in as many as the logs have terms | Raft §5.3 |
-//! | `nothing-under-way` | a leader's accounts of what is under way and uncommitted are empty when nothing is | etcd's `Inflights`, `uncommittedSize` |
-//! | `heartbeat-pause` | a leader at work lets no member be without a message for an election timeout | Raft §5.2; thesis §3.4 |
+//! | `quorum-overlap` | the quorums of successive elections and commits intersect | Raft §6; thesis §4.1, §4.3 |
+//! | `lease-disjointness` | while a leader's lease lasts, no other node has one and no later leader commits | thesis §6.4.1 |
+//! | `read-freshness` | a read sees everything committed anywhere before it was requested | Raft §8; thesis §6.4 |
+//! | `exactly-once` | a session's command is executed at one log index, and always gets the same reply | Raft §8; thesis §6.3 |
+//! | `no-disruption` | a node with a leader supports no candidate; a candidate has a quorum of pre-votes | thesis §9.6, §4.2.3 |
+//! | `leader-progress` | a leader's match indices are accurate and never decrease | Raft figure 2; CCF `MonotonicMatchIndexProp` |
+//! | `bounded-catch-up` | a leader acts on a member's refusals, and needs one per term to find where the logs agree | Raft §5.3 |
+//! | `nothing-under-way` | a leader's in-flight and uncommitted counters are zero when nothing is outstanding | etcd's `Inflights`, `uncommittedSize` |
+//! | `heartbeat-pause` | an active leader leaves no member without a message for an election timeout | Raft §5.2; thesis §3.4 |
 //! | `check-quorum` | a leader that has heard from no quorum for an election timeout steps down | thesis §6.2 |
-//! | `leads-until-removed` | a leader that appends its own removal leads on until that is committed | thesis §4.2.2 |
-//! | `transfer-holds-writes` | a leader that hands over appends no commands | thesis §3.10 |
-//! | `transfer-when-caught-up` | a leader tells only a member that holds its whole log to stand for election | thesis §3.10 |
+//! | `leads-until-removed` | a leader that appends its own removal keeps leading until that is committed | thesis §4.2.2 |
+//! | `transfer-holds-writes` | a leader appends no commands during a leadership transfer | thesis §3.10 |
+//! | `transfer-when-caught-up` | a leader tells a member to campaign only if it holds the leader's whole log | thesis §3.10 |
 //! | `quiet-when-settled` | a group goes quiet only when the whole log is committed and on every member's disk | CockroachDB, TiKV |
 //!
-//! Each property lives in a file of its own name, with the state that only it needs; what several read is in `ghost`
-//! and `configuration`, and `dispatch` says which observation is put to which properties, in which order. Those from
-//! `configuration-of-log` on ask only about what the harness tells: without configurations, leases, reads or sessions
-//! they hold, and `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the settings of the
-//! nodes ([`Properties::timing`]).
+//! Each property has its own file, which also holds its private state. Shared state is in `ghost` and `configuration`,
+//! and `dispatch` routes observations to properties. The properties from `configuration-of-log` onward check only what
+//! the harness reports, and hold trivially without configurations, leases, reads or sessions. `no-disruption`,
+//! `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the nodes' settings ([`Properties::timing`]).
 //!
 //! Not checked here: liveness, and what clients see (that is linearizability).
 //!
@@ -115,14 +116,14 @@ pub use enabled::UnknownProperty;
 use ghost::Ghost;
 pub use observation::{At, EntryMark, Observation, Role};
 use violation::Step;
-pub use violation::{Verdict, Violation};
+pub use violation::{PropertyResult, Violation};
 
-/// What a property is called, what it says, and where it comes from.
+/// The name, statement and source of a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct PropertyInfo {
-    /// Its name, in kebab-case.
+    /// The property's name, in kebab-case.
     pub name: &'static str,
-    /// What it says, in one sentence.
+    /// A one-sentence statement of the property.
     pub about: &'static str,
     /// Paper, thesis or specification, with section.
     pub source: &'static str,
@@ -165,34 +166,34 @@ pub const PROPERTIES: &[PropertyInfo] = &[
     quiet_when_settled::INFO,
 ];
 
-/// The settings of the nodes that some properties are about; the same on all nodes. Times in nanoseconds on a node's
-/// own clock.
+/// The node settings that some properties depend on, shared by all nodes. Times are in nanoseconds on a node's own
+/// clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Timing {
     /// The shortest election timeout.
     pub election_timeout_min: u64,
     /// The longest election timeout.
     pub election_timeout_max: u64,
-    /// How often a leader speaks to each member.
+    /// The interval between a leader's heartbeats to each member.
     pub heartbeat_interval: u64,
-    /// Whether a leader that hears no quorum steps down (thesis §6.2), and a node that has heard of a leader within the
-    /// shortest election timeout hears no candidate (§4.2.3).
+    /// Whether a leader that does not hear from a quorum steps down (thesis §6.2), and a node that has heard from a
+    /// leader within the minimum election timeout ignores candidates (§4.2.3).
     pub check_quorum: bool,
 }
 
-/// All properties of one cluster over one run.
+/// Checks all properties of one cluster over one run.
 ///
-/// Tell it everything through [`observe`](Self::observe); ask [`at_rest`](Self::at_rest) once at the end. The first
-/// violation is final: what follows a broken property means nothing, so every later call returns the same violation.
+/// Report every observation through [`observe`](Self::observe), and call [`at_rest`](Self::at_rest) once at the end.
+/// The first violation is final: anything after it is meaningless, so every later call returns the same violation.
 ///
-/// Equal hashes between events ([`event_over`](Self::event_over)) mean that equal observations lead to equal verdicts
-/// from there on, whatever was told before: a search over many runs can go on from one of them. The numbers of events
-/// are left out as far as they only name places.
+/// If two values hash equally between events ([`event_over`](Self::event_over)), the same future observations yield the
+/// same verdicts, so a search over many runs needs to continue from only one of them. The hash omits event numbers that
+/// merely identify a location.
 #[derive(Clone, Debug, Hash)]
 pub struct Properties {
     ghost: Ghost,
-    judged: EnabledProperties,
-    /// The mirror lost the nodes: a property that is not held broke the order of a log.
+    enabled: EnabledProperties,
+    /// Whether the ghost state lost track of the nodes because `index-order` was violated while disabled.
     lost: bool,
     election_safety: election_safety::ElectionSafety,
     election_restriction: election_restriction::ElectionRestriction,
@@ -218,9 +219,9 @@ pub struct Properties {
 }
 
 impl Properties {
-    /// The properties of a cluster whose founding voters are the nodes `0..voters`. Nodes with higher numbers
-    /// (below 1024) may be observed too; they count in no quorum until a configuration makes them voters. Pre-vote is
-    /// taken to be on: see [`pre_vote`](Self::pre_vote).
+    /// Creates a checker for a cluster whose founding voters are `0..voters`. Nodes with higher numbers (below 1024)
+    /// may also be observed, but count toward no quorum until a configuration makes them voters.
+    /// [`pre_vote`](Self::pre_vote) is on by default.
     ///
     /// # Panics
     ///
@@ -228,7 +229,7 @@ impl Properties {
     pub fn new(voters: u32) -> Self {
         Self {
             ghost: Ghost::new(voters),
-            judged: EnabledProperties::ALL,
+            enabled: EnabledProperties::ALL,
             lost: false,
             election_safety: election_safety::ElectionSafety::default(),
             election_restriction: election_restriction::ElectionRestriction::default(),
@@ -254,8 +255,8 @@ impl Properties {
         }
     }
 
-    /// Says whether elections go through a pre-vote (thesis §9.6). Without one a follower may become candidate
-    /// directly, and a candidate may stand again in the next term.
+    /// Sets whether elections use pre-vote (thesis §9.6). Without it, a follower may become a candidate directly, and a
+    /// candidate may campaign again in the next term.
     #[must_use]
     pub fn pre_vote(mut self, on: bool) -> Self {
         self.pre_vote = on;
@@ -264,8 +265,8 @@ impl Properties {
         self
     }
 
-    /// Says that the founders begin with a snapshot in the place of the log up to `index`, whose last entry is of
-    /// `term`: what it stands for is committed before anybody leads.
+    /// Declares that the founders start from a snapshot whose last entry has this `index` and `term`. The entries it
+    /// covers count as committed before there is any leader.
     ///
     /// ```
     /// use checker::properties::{At, Observation, Properties};
@@ -283,9 +284,9 @@ impl Properties {
         self
     }
 
-    /// Says how the nodes are set. Without it `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and
-    /// `check-quorum` ask nothing; with it, who stands for election must have been told to have pre-votes, where those
-    /// are on, and who wins, to have votes.
+    /// Provides the nodes' settings, without which `no-disruption`, `elected-by-quorum`, `heartbeat-pause` and
+    /// `check-quorum` check nothing. The harness must then report the votes of each winner and, if pre-vote is on, the
+    /// pre-votes of each candidate.
     #[must_use]
     pub fn timing(mut self, timing: Timing) -> Self {
         self.timing = Some(timing);
@@ -293,16 +294,16 @@ impl Properties {
         self
     }
 
-    /// Holds only the properties of these names; the others are followed and not judged. The first violation of one
-    /// that is held is final as ever. What a broken property leads to may then be found by others: hold what the run is
-    /// about.
+    /// Enforces only the named properties. The others are tracked, but their violations are ignored. The first
+    /// violation of an enabled property is still final. An ignored violation may go on to break other properties, so
+    /// enable the ones that the run is meant to test.
     ///
-    /// Where `index-order` is not held and a log gets a hole, a commit beyond its end, or a snapshot of what nobody
-    /// committed, nothing more can be known of the nodes: the rest of the run is not judged.
+    /// If `index-order` is disabled and a log gets a hole, a commit beyond its end, or a snapshot of uncommitted
+    /// entries, the nodes can no longer be tracked and the rest of the run is not checked.
     ///
     /// # Errors
     ///
-    /// A name that is in no row of [`PROPERTIES`].
+    /// When a name is not in [`PROPERTIES`].
     ///
     /// ```
     /// use checker::properties::Properties;
@@ -312,7 +313,7 @@ impl Properties {
     /// assert!(unknown.to_string().starts_with("no property is called `election-safty`"));
     /// ```
     pub fn only(mut self, names: &[&str]) -> Result<Self, UnknownProperty> {
-        self.judged = EnabledProperties::of(names)?;
+        self.enabled = EnabledProperties::of(names)?;
         Ok(self)
     }
 
@@ -321,16 +322,16 @@ impl Properties {
         self.ghost.committed_last()
     }
 
-    /// Takes one observation of `node`.
+    /// Records and checks one observation of `node`.
     ///
     /// # Errors
     ///
-    /// The first property that does not hold. It is final: every later call returns it again.
+    /// Returns the first violation, as does every later call.
     ///
     /// # Panics
     ///
     /// If `node` is 1024 or above.
-    pub fn observe(&mut self, at: At, node: u32, observation: &Observation<'_>) -> Verdict {
+    pub fn observe(&mut self, at: At, node: u32, observation: &Observation<'_>) -> PropertyResult {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
         }
@@ -341,7 +342,7 @@ impl Properties {
         let step = Step { at, node };
         let verdict = self.settle(at.event).and_then(|()| self.check(step, observation));
         let Err(violation) = verdict else { return Ok(()) };
-        if !self.judged.holds(violation.property) {
+        if !self.enabled.holds(violation.property) {
             self.lost = true;
             return Ok(());
         }
@@ -349,15 +350,15 @@ impl Properties {
         Err(violation)
     }
 
-    /// Says that the event under way is over: judges what that event left open, and names it and its node.
+    /// Ends the current event and runs the checks it deferred. A violation names that event and its node.
     ///
-    /// Whatever is left open is judged at the next observation of another event in any case; a harness that calls this
-    /// after each event learns of a violation before anything else has happened.
+    /// Deferred checks also run at the first observation of the next event. Calling this after each event lets a
+    /// harness learn of a violation before anything else happens.
     ///
     /// # Errors
     ///
-    /// As [`observe`](Self::observe).
-    pub fn event_over(&mut self) -> Verdict {
+    /// See [`observe`](Self::observe).
+    pub fn event_over(&mut self) -> PropertyResult {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
         }
@@ -371,22 +372,22 @@ impl Properties {
         verdict
     }
 
-    /// Checks at the end of a run what holds at any moment but is too dear to ask each time, that the committed log is
-    /// still on the disks of a majority, and what the last event has left open.
+    /// Runs the final checks of a run: those deferred by the last event, and that the committed log is still on a
+    /// majority of disks. The latter must always hold, but is too expensive to check each time.
     ///
     /// # Errors
     ///
     /// The first violation of the run, or the one found now.
-    pub fn at_rest(&self, at: At) -> Verdict {
+    pub fn at_rest(&self, at: At) -> PropertyResult {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
         }
         if self.lost {
             return Ok(());
         }
-        self.judged.pass(self.configuration_of_log.at_rest(&self.ghost))?;
-        self.judged.pass(self.one_change_at_a_time.at_rest(&self.ghost))?;
-        self.judged.pass(self.transfer_holds_writes.at_rest())?;
-        self.judged.pass(committed_durable::at_rest(&self.ghost, at))
+        self.enabled.pass(self.configuration_of_log.at_rest(&self.ghost))?;
+        self.enabled.pass(self.one_change_at_a_time.at_rest(&self.ghost))?;
+        self.enabled.pass(self.transfer_holds_writes.at_rest())?;
+        self.enabled.pass(committed_durable::at_rest(&self.ghost, at))
     }
 }

@@ -1,10 +1,10 @@
-//! The commit index never falls while a node is up (Raft figure 2).
+//! The commit index never decreases while a node is up (Raft figure 2).
 //!
-//! Stateless: compares with the mirrored commit index, which a boot sets back to the snapshot.
+//! The check is stateless and uses the mirrored commit index, which a boot resets to the snapshot.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "monotonic-commit",
@@ -12,8 +12,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 2; CCF MonotonicCommitIndexProp",
 };
 
-/// The node of this step is about to move its commit index to `index`.
-pub fn advanced(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the node's new commit index is not below the old one.
+pub fn advanced(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let before = ghost.node(step.node).commit;
     if index >= before {
         return Ok(());

@@ -1,11 +1,12 @@
-//! Terms only rise: in a node's memory, on its disk, over a restart, and along its log (Raft §5.1).
+//! Terms never decrease: in a node's memory, on its disk, across a restart, or along its log (Raft §5.1).
 //!
-//! Stateless: compares with the mirrored term. A log never holds an entry of a term that its node has not entered.
+//! A log also never holds an entry from a term that its node has not entered. The check is stateless and uses the
+//! mirrored term.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::observation::EntryMark;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "monotonic-term",
@@ -13,8 +14,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 5.1; CCF MonotonicTermProp, MonoTermInv and MonoLogInv",
 };
 
-/// The node of this step says that its current term is `term`.
-pub fn entered(ghost: &Ghost, step: Step, term: u64) -> Verdict {
+/// Checks the current term that the node reports.
+pub fn entered(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
     let before = ghost.node(step.node).term;
     if term >= before {
         return Ok(());
@@ -23,8 +24,8 @@ pub fn entered(ghost: &Ghost, step: Step, term: u64) -> Verdict {
     Err(step.broken(INFO.name, "term-fell", message).in_term(term))
 }
 
-/// The disk of this step's node is about to hold `term`.
-pub fn durable(ghost: &Ghost, step: Step, term: u64) -> Verdict {
+/// Checks a term that is about to become durable.
+pub fn durable(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
     let before = ghost.node(step.node).durable.term;
     if term >= before {
         return Ok(());
@@ -36,8 +37,8 @@ pub fn durable(ghost: &Ghost, step: Step, term: u64) -> Verdict {
     Err(step.broken(INFO.name, "durable-term-fell", message).in_term(term))
 }
 
-/// The node of this step is about to boot in `term`.
-pub fn booted(ghost: &Ghost, step: Step, term: u64) -> Verdict {
+/// Checks the term that the node recovers at boot.
+pub fn booted(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
     let before = ghost.node(step.node).durable.term;
     if term >= before {
         return Ok(());
@@ -49,8 +50,8 @@ pub fn booted(ghost: &Ghost, step: Step, term: u64) -> Verdict {
     Err(step.broken(INFO.name, "term-lost-at-restart", message).in_term(term))
 }
 
-/// `entry` is about to be appended to the log of this step's node, or is recovered by it.
-pub fn appended(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
+/// Checks the term of an entry that the node is about to append or recover.
+pub fn appended(ghost: &Ghost, step: Step, entry: &EntryMark) -> PropertyResult {
     let node = ghost.node(step.node);
     let EntryMark { index, term, .. } = *entry;
     let before = node.log.last_mark().term;
@@ -58,7 +59,7 @@ pub fn appended(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
         (
             "log-term-fell",
             format!(
-                "node {} holds entry {index} of term {term} behind one of term {before}.",
+                "node {} holds entry {index} of term {term} after one of term {before}.",
                 step.node
             ),
         )

@@ -1,6 +1,6 @@
-//! Nodes in messages, as stories and pages name them.
+//! Formats node lists for messages, with the names that stories and pages use.
 
-/// `n0 n2`; `nobody` if there is none.
+/// Formats `nodes` as `n0 n2`, or as `nobody` if there are none.
 pub fn names(nodes: impl IntoIterator<Item = u32>) -> String {
     let names: Vec<String> = nodes.into_iter().map(|node| format!("n{node}")).collect();
     if names.is_empty() {

@@ -1,53 +1,53 @@
-//! No disruption: a node that comes back, or that was removed, deposes no leader whom the others hear (thesis §9.6,
+//! No disruption: a node that rejoins or was removed does not depose a leader that the others can hear (thesis §9.6,
 //! §4.2.3).
 //!
-//! Three rules make that so, and each is asked of the node that keeps it, on that node's own clock:
+//! Three rules ensure this. Each is checked on the node that must follow it, using that node's clock:
 //!
-//! - with pre-vote, a node grants one only if it leads nobody, and has heard nothing of the leader of its term for the
-//!   shortest election timeout;
-//! - with check-quorum, a request for a vote that comes sooner than that, and not on the leader's order, does not move
-//!   the node to the request's term;
-//! - with pre-vote, a node that no leader has told to stand (§3.10) enters an election only with the pre-votes of a
-//!   quorum of the configuration that it acts under.
+//! - With pre-vote, a node grants a pre-vote only if it is not the leader and has not heard from the leader of its term
+//!   for the minimum election timeout.
+//! - With check-quorum, a vote request that arrives sooner than that does not advance the node's term, unless it is
+//!   part of a leadership transfer.
+//! - With pre-vote, a node campaigns only with pre-votes from a quorum of its active configuration, unless a leader
+//!   told it to (§3.10).
 //!
-//! Not asked: that no term ever changes while a leader is at work. A correct leader steps down when it hears no quorum,
-//! and a quorum that has not heard from it for long enough elects another; who hears whom is for the network to decide.
-//! Nor what a node promised in an earlier life, which is for leases (`lease-disjointness`).
+//! The term may still change while a leader is running. A correct leader steps down when it cannot hear a quorum, a
+//! quorum that cannot hear it elects another, and connectivity is up to the network. Promises that a node made before a
+//! restart are covered by `lease-disjointness`.
 
 use super::PropertyInfo;
 use super::Timing;
 use super::ghost::Ghost;
 use super::names::names;
-use super::violation::{Step, Verdict, span};
+use super::violation::{PropertyResult, Step, span};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "no-disruption",
-    about: "a node with a leader helps no candidate, and a candidate comes with the pre-votes of a quorum",
+    about: "a node with a leader supports no candidate, and a candidate has a quorum of pre-votes",
     source: "thesis sections 9.6 and 4.2.3",
 };
 
-/// What one node has heard in this life.
+/// The messages that one node has received since it booted.
 #[derive(Clone, Debug, Default, Hash)]
 struct HeardState {
-    /// Term of the leader that spoke last, and when on the node's own clock.
+    /// The term of the last leader heard from, and the time on the node's clock.
     leader: Option<(u64, u64)>,
-    /// The event in which a candidate asked who was not to be heard, and the term that it asked for.
+    /// The event and term of a vote request that the node must ignore.
     unheard: Option<(u64, u64)>,
-    /// The pre-votes that came: for which term, and from whom. One of an earlier life may be for a later term.
+    /// The pre-votes received, as (term, sender). One requested before a restart may be for a later term.
     pre_votes: Vec<(u64, u32)>,
 }
 
-/// What all nodes have heard, and the rules that are held.
+/// Tracks what each node has received, and which rules apply.
 #[derive(Clone, Debug, Hash)]
 pub struct NoDisruption {
     pre_vote: bool,
     timing: Option<Timing>,
-    /// By node.
+    /// Indexed by node.
     heard_states: Vec<HeardState>,
 }
 
 impl NoDisruption {
-    /// The rules of clusters with pre-vote, or without; without `timing` nothing is asked.
+    /// Creates the check, which does nothing without `timing`.
     pub fn new(pre_vote: bool, timing: Option<Timing>) -> Self {
         Self {
             pre_vote,
@@ -64,17 +64,17 @@ impl NoDisruption {
         &mut self.heard_states[place]
     }
 
-    /// The node of this step starts anew.
+    /// Clears the state of a restarted node.
     pub fn restarted(&mut self, step: Step) {
         *self.heard_state(step.node) = HeardState::default();
     }
 
-    /// The leader of `term` spoke to the node of this step at `clock`.
+    /// Records that the node heard from the leader of `term` at `clock`.
     pub fn leader_heard(&mut self, step: Step, term: u64, clock: u64) {
         self.heard_state(step.node).leader = Some((term, clock));
     }
 
-    /// A candidate of `term` asked the node of this step for its vote at `clock`.
+    /// Records that the node received a vote request for `term` at `clock`.
     pub fn vote_asked(&mut self, ghost: &Ghost, step: Step, term: u64, clock: u64) {
         let on = self.timing.is_some_and(|timing| timing.check_quorum);
         if on && self.has_leader(ghost, step, clock) {
@@ -82,15 +82,15 @@ impl NoDisruption {
         }
     }
 
-    /// A granted pre-vote for `term` left the node of this step at `clock`.
-    pub fn pre_vote_granted(&mut self, ghost: &Ghost, step: Step, term: u64, clock: u64) -> Verdict {
+    /// Checks that the node may grant a pre-vote for `term` at `clock`.
+    pub fn pre_vote_granted(&mut self, ghost: &Ghost, step: Step, term: u64, clock: u64) -> PropertyResult {
         if !self.pre_vote || !self.has_leader(ghost, step, clock) {
             return Ok(());
         }
         let own = ghost.node(step.node).term;
         let message = match self.heard_state(step.node).leader {
             Some((heard, at)) if heard == own => format!(
-                "node {} granted a pre-vote for term {term} {} after the leader of its term {own} had spoken.",
+                "node {} granted a pre-vote for term {term} {} after hearing from the leader of its term {own}.",
                 step.node,
                 span(clock - at)
             ),
@@ -104,7 +104,7 @@ impl NoDisruption {
             .in_term(term))
     }
 
-    /// A granted pre-vote for `term` from node `from` reached the node of this step.
+    /// Records that the node received a pre-vote for `term` from node `from`.
     pub fn pre_vote_received(&mut self, step: Step, term: u64, from: u32) {
         let pre_votes = &mut self.heard_state(step.node).pre_votes;
         if !pre_votes.contains(&(term, from)) {
@@ -112,8 +112,8 @@ impl NoDisruption {
         }
     }
 
-    /// The node of this step is about to enter `term`.
-    pub fn entered(&mut self, ghost: &Ghost, step: Step, term: u64) -> Verdict {
+    /// Checks that the node is not entering `term` because of a request that it should have ignored.
+    pub fn entered(&mut self, ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
         let own = ghost.node(step.node).term;
         let unheard = self
             .heard_states
@@ -129,8 +129,8 @@ impl NoDisruption {
         Err(step.broken(INFO.name, "heard-a-candidate", message).in_term(term))
     }
 
-    /// The node of this step is about to stand for election in `term`.
-    pub fn stands(&mut self, ghost: &Ghost, step: Step, term: u64) -> Verdict {
+    /// Checks that the node has the pre-votes to campaign in `term`.
+    pub fn campaigns(&mut self, ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
         let node = ghost.node(step.node);
         let told = node.transfer.is_some_and(|by| by.checked_add(1) == Some(term));
         if !self.pre_vote || self.timing.is_none() || told {
@@ -149,7 +149,7 @@ impl NoDisruption {
             return Ok(());
         }
         let message = format!(
-            "node {} stands for election in term {term}; it has the pre-votes of {} for it, and acts under {}.",
+            "node {} campaigns in term {term}; it has the pre-votes of {} for it, and acts under {}.",
             step.node,
             names(granted()),
             configuration.named()
@@ -159,7 +159,7 @@ impl NoDisruption {
         Err(violation.in_term(term).with_nodes(granted))
     }
 
-    /// Whether the node of this step, at `clock`, leads or has just heard the leader of its term.
+    /// Returns whether, at `clock`, the node is the leader of its term or has recently heard from it.
     fn has_leader(&mut self, ghost: &Ghost, step: Step, clock: u64) -> bool {
         let Some(timing) = self.timing else { return false };
         let node = ghost.node(step.node);

@@ -1,41 +1,41 @@
-//! Nothing is under way where nothing can be: a leader's account of what it has sent to a member, and what limits how
-//! much more it may send, comes back to zero (etcd's leaks of in-flight windows and of uncommitted bytes).
+//! A leader's flow-control counters return to zero when nothing is outstanding. This catches bugs like etcd's leaks of
+//! in-flight windows and uncommitted bytes.
 //!
-//! - Without messages under way there are no bytes under way.
-//! - Once a member has acknowledged all that was sent to it, no message is.
+//! - If no messages are in flight, no bytes are.
+//! - Once a member has acknowledged everything sent to it, no messages are in flight.
 //! - Once a leader has committed its whole log, it counts no uncommitted bytes.
 //!
-//! An account that stays too high narrows the window, for ever or until the next leader. That it is not too low, and
-//! what the limits are, is not asked.
+//! A counter that stays too high narrows the window until the next leader, or forever. Counters that are too low, and
+//! the limits themselves, are not checked.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "nothing-under-way",
-    about: "a leader's accounts of what is under way and uncommitted are empty when nothing is",
+    about: "a leader's in-flight and uncommitted counters are zero when nothing is outstanding",
     source: "etcd/raft tracker.Inflights and uncommittedSize; etcd a370b6f, e419ba5",
 };
 
-/// What a leader counts as under way to one member.
+/// A leader's in-flight counters for one member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct UnderWay {
+pub struct InFlightCounters {
     pub member: u32,
     pub messages: u64,
     pub bytes: u64,
-    /// All that was sent is acknowledged.
+    /// Whether the member has acknowledged everything sent to it.
     pub acknowledged: bool,
 }
 
-/// The leader of this step counts this.
-pub fn counted(ghost: &Ghost, step: Step, under_way: UnderWay) -> Verdict {
-    let UnderWay {
+/// Checks the leader's in-flight counters for one member.
+pub fn counted(ghost: &Ghost, step: Step, in_flight: InFlightCounters) -> PropertyResult {
+    let InFlightCounters {
         member,
         messages,
         bytes,
         acknowledged,
-    } = under_way;
+    } = in_flight;
     let rule = if messages == 0 && bytes > 0 {
         "bytes-without-messages"
     } else if acknowledged && messages > 0 {
@@ -44,10 +44,10 @@ pub fn counted(ghost: &Ghost, step: Step, under_way: UnderWay) -> Verdict {
         return Ok(());
     };
     let message = format!(
-        "node {} counts {messages} messages with {bytes} bytes under way to node {member}{}.",
+        "node {} counts {messages} messages with {bytes} bytes in flight to node {member}{}.",
         step.node,
         if acknowledged {
-            ", which has acknowledged all"
+            ", which has acknowledged everything"
         } else {
             ""
         }
@@ -58,8 +58,8 @@ pub fn counted(ghost: &Ghost, step: Step, under_way: UnderWay) -> Verdict {
         .with_nodes([member]))
 }
 
-/// The leader of this step counts so many bytes of entries of its term as uncommitted.
-pub fn uncommitted(ghost: &Ghost, step: Step, bytes: u64) -> Verdict {
+/// Checks the leader's count of uncommitted bytes in entries of its term.
+pub fn uncommitted(ghost: &Ghost, step: Step, bytes: u64) -> PropertyResult {
     let node = ghost.node(step.node);
     if bytes == 0 || !node.leads_now() || node.commit < node.log.last() {
         return Ok(());

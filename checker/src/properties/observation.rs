@@ -1,11 +1,11 @@
-//! What the properties are told: plain numbers about one node at one moment of a run.
+//! The input to the properties: plain numbers that describe one node at one moment of a run.
 //!
-//! Owns the vocabulary between a harness and the checks. It knows neither a simulator nor a consensus library: whoever
-//! drives a run translates what it sees into these values. What they imply is left to the properties.
+//! These types are the interface between a harness and the checks, and depend on no simulator or consensus library. The
+//! driver of a run translates what it sees into observations, and the properties draw the conclusions.
 
 use serde::Serialize;
 
-/// Where in a run something was observed.
+/// The point in a run at which something was observed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Hash)]
 pub struct At {
     /// Number of the event in the run.
@@ -14,7 +14,7 @@ pub struct At {
     pub time: u64,
 }
 
-/// The part that a node plays (Raft paper, figure 4; pre-candidate: thesis, section 9.6; learner: section 4.2.1).
+/// The role of a node (Raft paper, figure 4; pre-candidate: thesis, section 9.6; learner: section 4.2.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Hash)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
@@ -22,7 +22,7 @@ pub enum Role {
     Follower,
     /// Asks whether it could win, in a term that it has not entered yet.
     PreCandidate,
-    /// Stands for election in its current term.
+    /// Campaigns in its current term.
     Candidate,
     /// Won the election of its current term.
     Leader,
@@ -31,7 +31,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The role as a word for a sentence, for example `pre-candidate`.
+    /// Returns the role's name for use in messages, for example `pre-candidate`.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Follower => "follower",
@@ -43,7 +43,7 @@ impl Role {
     }
 }
 
-/// One log entry, as far as the properties look at it.
+/// The parts of a log entry that the properties need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 pub struct EntryMark {
     /// Position in the log; the first entry has index 1.
@@ -54,20 +54,21 @@ pub struct EntryMark {
     pub digest: u64,
 }
 
-/// One thing observed on one node.
+/// A change or action observed on one node.
 ///
-/// The harness reports every change, in the order in which it took place. Where several happen within one event, the
-/// order is the one of the algorithm: term before role, role before log, log before commit, commit before apply, apply
-/// before the answers to reads; a configuration right after its entry, leases and the active configuration anywhere
-/// behind the log. A vote comes only after the write that makes it durable. All that one node does in one event carries
-/// the same [`At::event`]: what may be told late within an event (the active configuration, a commit that permits a
-/// change of configuration) is judged when the node is next observed in another one.
+/// The harness reports every change in the order it occurred. Within an event, the order follows the algorithm: term,
+/// role, log, commit, apply, then responses to reads. A configuration comes right after its entry. Leases and the
+/// active configuration may come anywhere after the log. A vote comes only after the write that makes it durable.
 ///
-/// From `Installed` on, each is told only by a harness that has the thing: without it, nothing is asked about it.
+/// Everything that a node does in one event carries the same [`At::event`]. Some facts may be reported late within an
+/// event: the active configuration, and a commit that permits a configuration change. Their checks are deferred until
+/// the next event is observed.
+///
+/// The variants from `Installed` onward are optional. If a harness does not report a feature, it is not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Observation<'a> {
-    /// The node started, or restarted, from its disk. Its durable hard state and log are exactly what is listed; its
-    /// log in memory is the same; commit and applied index begin at `snapshot`; its role is follower.
+    /// The node started or restarted from its disk, as a follower. Its hard state and log, both durable and in memory,
+    /// are exactly as listed. Its commit and applied indices start at `snapshot`.
     Booted {
         /// Recovered current term; 0 on an empty disk.
         term: u64,
@@ -75,28 +76,28 @@ pub enum Observation<'a> {
         voted_for: Option<u32>,
         /// Index of the last entry that the recovered snapshot covers; 0 without a snapshot.
         snapshot: u64,
-        /// Recovered log, from index `snapshot + 1` on.
+        /// Recovered log, starting at index `snapshot + 1`.
         entries: &'a [EntryMark],
     },
-    /// The disk of the node, which is down, has lost or changed what it had durably held: its next boot may recover
-    /// less, even of term and vote, and nobody is to blame for that. What the node does of it later is judged as ever.
-    /// Told by a harness that knows what it did to the disk, never on the word of the node.
+    /// While the node was down, its disk lost or corrupted durable data. Its next boot may recover less, including term
+    /// and vote, without that being a violation. Its later behavior is checked as usual. The harness must report this
+    /// from the faults it injected, never from the node's own claims.
     Damaged,
-    /// The node's process ended. Its disk stays, and goes on counting.
+    /// The node's process ended. Its disk is preserved and still counts toward quorums.
     Crashed,
-    /// The current term, in memory.
+    /// The current term changed in memory.
     Term {
         /// The new current term.
         term: u64,
     },
-    /// The node took a role.
+    /// The node changed its role.
     Role {
-        /// The role.
+        /// The new role.
         role: Role,
-        /// The term in which it is held.
+        /// The term in which the node has this role.
         term: u64,
     },
-    /// Entries from `from` on were removed from the log in memory.
+    /// The in-memory log was truncated at `from`.
     Truncated {
         /// Index of the first removed entry.
         from: u64,
@@ -110,22 +111,22 @@ pub enum Observation<'a> {
         /// Durable vote of that term.
         voted_for: Option<u32>,
     },
-    /// The disk has durably removed the entries from `from` on.
+    /// The log on disk was durably truncated at `from`.
     DurableTruncated {
         /// Index of the first removed entry.
         from: u64,
     },
     /// The disk now durably holds this entry at the end of its log.
     DurableAppended(EntryMark),
-    /// A vote left the node: a granted reply (not of a pre-vote), or a candidate's vote for itself when its request
-    /// left. The same vote may leave again.
+    /// The node sent a vote: either a granted reply (not to a pre-vote), or a candidate's own vote when it sends its
+    /// request. The same vote may be sent repeatedly.
     VoteCast {
         /// Term of the vote.
         term: u64,
-        /// The candidate that got it.
+        /// The candidate voted for.
         candidate: u32,
     },
-    /// The node's commit index is now this.
+    /// The node's commit index changed.
     Committed {
         /// The new commit index.
         index: u64,
@@ -134,31 +135,34 @@ pub enum Observation<'a> {
     Applied {
         /// The applied entry.
         entry: EntryMark,
-        /// Hash of the state machine after it.
+        /// Hash of the state machine after applying the entry.
         state_hash: u64,
     },
-    /// A leader's snapshot replaced the log in memory up to `index`: commit and applied index are now `index`. What
-    /// followed in the log stays if the log held exactly the last entry of the snapshot; otherwise all of it went.
+    /// A leader's snapshot replaced the in-memory log up to `index`, which becomes the commit and applied index. Later
+    /// entries are kept if the log held the snapshot's last entry, and discarded otherwise.
     Installed {
         /// Term of the last entry that the snapshot covers.
         term: u64,
         /// Index of that entry.
         index: u64,
     },
-    /// The disk now durably holds a leader's snapshot in place of its log up to `index`. What followed stays or goes as
-    /// with [`Observation::Installed`].
+    /// A leader's snapshot durably replaced the log on disk up to `index`. Later entries are treated as for
+    /// [`Observation::Installed`].
     DurableInstalled {
         /// Term of the last entry that the snapshot covers.
         term: u64,
         /// Index of that entry.
         index: u64,
     },
-    /// The entry at `index` of the log in memory holds a configuration. Follows its [`Observation::Appended`]; after a
-    /// boot, told for each recovered entry that holds one, in order, and before them, with the index of the snapshot,
-    /// for the configuration in the snapshot, if there is one; after [`Observation::Installed`], with the index of the
-    /// snapshot, for the configuration in it. With index 0, after a boot, for the configuration that the node began
-    /// with, where that is not just the founding voters (the first node to tell it is a founder). Node numbers are in
-    /// any order, without repetition.
+    /// The entry at `index` of the in-memory log holds a configuration. Reported after its [`Observation::Appended`].
+    /// Node numbers may be in any order, without duplicates.
+    ///
+    /// After a boot, this is reported for the snapshot's configuration, if any, and then for each recovered
+    /// configuration entry in order. After [`Observation::Installed`], it is reported for the snapshot's configuration.
+    /// A snapshot's configuration has the snapshot's index.
+    ///
+    /// Index 0, after a boot, reports the node's initial configuration if that is not just the founding voters. The
+    /// first node to report one is a founder.
     ConfigurationAppended {
         /// Index of the entry, or of the snapshot.
         index: u64,
@@ -169,163 +173,164 @@ pub enum Observation<'a> {
         /// Nodes that receive the log and have no vote.
         learners: &'a [u32],
     },
-    /// The node now acts under the configuration of this entry. Told whenever it changes, and after a boot. An index
-    /// that the snapshot covers stands for the configuration of the snapshot, 0 for the founding one.
+    /// The node's active configuration is now the one in this entry. Reported on every change and after a boot. An
+    /// index covered by the snapshot means the snapshot's configuration, and 0 means the founding one.
     ConfigurationActive {
         /// Index of the entry.
         index: u64,
     },
-    /// The node, as leader of its current term, may answer reads alone until then. Told when it changes, behind the
-    /// role; it ends by itself with the role, the term or the process.
+    /// The node, as leader of its current term, holds a lease to serve reads locally. Reported on every change, after
+    /// the role. The lease ends implicitly with the role, the term or the process.
     LeaseHeld {
-        /// End of the lease in true time, in nanoseconds since the start of the run; the lease does not include it.
+        /// The exclusive end of the lease in true time, in nanoseconds since the start of the run.
         until: u64,
     },
-    /// The node gave up its lease before the end.
+    /// The node gave up its lease early.
     LeaseDropped,
     /// A client's read reached the node.
     ReadAsked {
-        /// Number of the read. The same read may be asked again, here or elsewhere.
+        /// The ID of the read, which may be retried on this or another node.
         read: u64,
     },
-    /// The node answered a read from its state machine, once for each time it was asked. Reads that are refused or
-    /// passed on are not told; a node that answers a read was asked that read in the same life.
+    /// The node served a read from its state machine. Reported once per request, but not for reads that are refused or
+    /// forwarded. The node must have received the read since it last booted.
     ReadServed {
-        /// Number of the read.
+        /// The ID given in [`Observation::ReadAsked`].
         read: u64,
-        /// The read index: the state machine had applied at least the log up to here.
+        /// The read index. The state machine had applied the log at least this far.
         index: u64,
     },
-    /// The state machine processed the command of a session that was in the entry applied last. Told right after its
-    /// [`Observation::Applied`]. Commands that are refused without an answer of their own (an expired session, a
-    /// sequence number whose answer was forgotten) are not told.
+    /// The state machine processed the session command in the last applied entry. Reported right after its
+    /// [`Observation::Applied`]. Not reported for commands that are rejected without a reply of their own, because the
+    /// session expired or the reply was forgotten.
     SessionApplied {
         /// The session, unique in the run.
         session: u32,
-        /// Number of the command in its session.
+        /// The command's sequence number within the session.
         sequence: u64,
-        /// Whether the command was carried out; `false` for a recognised repetition, which only gets the same answer.
+        /// Whether the command was executed. It is `false` for a detected duplicate, which only gets the same reply
+        /// again.
         effect: bool,
-        /// Hash of the answer.
+        /// Hash of the reply.
         reply: u64,
     },
-    /// The leader of `term` told the node to stand for election at once (thesis, section 3.10).
+    /// The leader of `term` told the node to campaign immediately (thesis, section 3.10).
     TransferReceived {
         /// Current term of the node, which is the leader's.
         term: u64,
     },
-    /// Entries, a heartbeat or a piece of a snapshot from the leader of `term` reached the node, which is in no later
-    /// term and deals with it.
+    /// The node is processing entries, a heartbeat or a snapshot chunk from the leader of `term`, and is not in a later
+    /// term.
     LeaderHeard {
         /// Term of the leader.
         term: u64,
-        /// The node's own clock, in nanoseconds. As everywhere here, it never goes back within a life, or is taken to
-        /// stand still.
+        /// The node's own clock, in nanoseconds. In all observations it is monotonic between boots: a clock that goes
+        /// back is treated as standing still.
         clock: u64,
     },
-    /// A request for the node's vote in a later term than its own reached it, from a candidate whom no leader has told
-    /// to stand. Comes before what the node makes of it.
+    /// The node received a vote request for a later term than its own, outside of a leadership transfer. Reported
+    /// before the node reacts.
     VoteAsked {
         /// The term of the candidate.
         term: u64,
         /// The node's own clock, in nanoseconds.
         clock: u64,
     },
-    /// A granted pre-vote left the node.
+    /// The node sent a granted pre-vote.
     PreVoteGranted {
-        /// The term that the other may stand in.
+        /// The term in which the requester may campaign.
         term: u64,
         /// The node's own clock, in nanoseconds.
         clock: u64,
     },
-    /// A granted pre-vote for this node reached it. Comes before what the node makes of it.
+    /// The node received a granted pre-vote. Reported before the node reacts.
     PreVoteReceived {
-        /// The term that it may stand in.
+        /// The term in which the node may campaign.
         term: u64,
-        /// Who granted it.
+        /// The node that granted the pre-vote.
         from: u32,
     },
-    /// The node, a leader that is awake, has acted, and its last message to a member left more than a heartbeat
-    /// interval ago on its own clock, or there was none since it leads or the member is one. Told behind all that left.
+    /// A leader that is not quiesced has acted, and has sent a member nothing for more than a heartbeat interval on its
+    /// own clock, or nothing since it became leader or the member joined. Reported after everything it sent.
     MemberSilent {
-        /// The member.
+        /// The member that has been sent nothing.
         member: u32,
-        /// How long ago, in nanoseconds.
+        /// The time since the last message, in nanoseconds.
         silence: u64,
-        /// How long ago the member answered, in nanoseconds, if it has answered since that message left.
+        /// The time since the member replied, in nanoseconds, if it has replied since that message was sent.
         answered: Option<u64>,
     },
-    /// The node, a leader that is awake, has acted, and has heard nothing from a member for longer than the longest
-    /// election timeout on its own clock: no answer to this acquaintance, and it was met, or the group woke, longer ago
-    /// than that.
+    /// A leader that is not quiesced has acted, and has not heard from a member for longer than the maximum election
+    /// timeout on its own clock. The time counts from the member's last reply, the start of its current `acquaintance`,
+    /// or when the group woke, whichever is latest.
     MemberUnheard {
-        /// The member.
+        /// The unresponsive member.
         member: u32,
-        /// For how long, in nanoseconds.
+        /// The length of the silence, in nanoseconds.
         unheard: u64,
         /// The node's own clock, in nanoseconds.
         clock: u64,
     },
-    /// The node, a leader, is about to quit in its own term, and has heard nothing from this member for the longest
-    /// election timeout on its own clock. Told before the role that it takes.
+    /// A leader is about to step down within its term, and has not heard from this member for the maximum election
+    /// timeout on its own clock. Reported before the role change.
     MemberLost {
-        /// The member.
+        /// The unresponsive member.
         member: u32,
     },
-    /// What the node, a leader, knows of a member. Told whenever the acquaintance or the match index changes, the next
-    /// index falls, or nothing is under way any more.
+    /// A leader's view of a member's progress. Reported whenever `acquaintance` or the match index changes, the next
+    /// index decreases, or nothing remains in flight.
     MemberProgress {
-        /// The member.
+        /// The member being tracked.
         member: u32,
-        /// Number of the acquaintance within the leadership: another one when the leader begins anew with the member.
+        /// A generation number within this leadership, which changes when the leader resets its tracking of the member.
         acquaintance: u64,
-        /// The member's log is durably the leader's up to here.
+        /// The index up to which the member's durable log matches the leader's.
         match_index: u64,
         /// The first entry that the next message will hold.
         next_index: u64,
-        /// Messages with entries that are not answered.
+        /// The number of unanswered messages that carry entries.
         messages: u64,
-        /// Bytes of entries in them.
+        /// The total size of the entries in those messages.
         bytes: u64,
     },
-    /// The node, a leader, has dealt with a member's refusal of the entries after `prev_index`: the member's log has
-    /// not the leader's entry there. Told before the progress that comes of it. A refusal that something newer
-    /// contradicts is not told: one of another acquaintance, of what was acknowledged meanwhile, of what lies behind
-    /// the place that is probed, or of a member that gets a snapshot.
+    /// A leader processed a member's rejection of the entries after `prev_index`, where the member lacks the leader's
+    /// entry. Reported before the resulting progress. Stale rejections are not reported: those with a different
+    /// `acquaintance`, for entries since acknowledged, for an index past the one being probed, or from a member that is
+    /// receiving a snapshot.
     MemberRefused {
-        /// The member.
+        /// The member that rejected the entries.
         member: u32,
-        /// Number of the acquaintance within the leadership.
+        /// The generation number, as in [`Observation::MemberProgress`].
         acquaintance: u64,
-        /// Index of the entry that the member has not.
+        /// The index of the entry that the member lacks.
         prev_index: u64,
-        /// The member's log is durably the leader's up to here.
+        /// The index up to which the member's durable log matches the leader's.
         match_index: u64,
         /// The first entry that the next message will hold.
         next_index: u64,
     },
-    /// The node, a leader, has committed its whole log, and counts so many bytes of its entries as uncommitted.
+    /// A leader has committed its whole log, and reports its counter of uncommitted bytes.
     Uncommitted {
-        /// Bytes.
+        /// The size of the entries that the leader still counts as uncommitted.
         bytes: u64,
     },
-    /// An order to hand over reached the node, a leader.
+    /// A leader received a command to transfer leadership.
     TransferBegun,
-    /// The node answered that order: it was refused, given up, or carried out, or another term has come.
+    /// The node answered the transfer command: it was refused, abandoned or completed, or the term changed.
     TransferEnded,
-    /// An order to stand for election at once left the node, as leader of `term`.
+    /// The node, as leader of `term`, told a member to campaign immediately.
     TransferOrdered {
-        /// The term of its leadership.
+        /// The term that the node leads.
         term: u64,
-        /// Who is to stand.
+        /// The target of the transfer.
         member: u32,
     },
-    /// The word that the group goes quiet, without heartbeats until something happens, left the node, as leader of
-    /// `term`.
+    /// The node, as leader of `term`, told a member that the group is quiescing: heartbeats stop until something
+    /// happens.
     QuietOrdered {
-        /// The term of its leadership.
+        /// The term that the node leads.
         term: u64,
-        /// Who is told.
+        /// The recipient of the message.
         member: u32,
     },
 }

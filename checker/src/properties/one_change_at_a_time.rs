@@ -1,22 +1,22 @@
-//! One change of configuration at a time (Raft §6; thesis §4.1 and §4.3).
+//! One configuration change at a time (Raft §6; thesis §4.1 and §4.3).
 //!
 //! A leader appends a configuration only when
 //!
-//! - it has committed an entry of its own term: before, a change of an earlier leader that it does not know of may
-//!   still win (the bug of single-server changes that Ongaro reported in 2015); and
-//! - the configuration before, in its log, is committed: so a joint one is left only when it is, and at most one is
-//!   uncommitted.
+//! - it has committed an entry of its own term, because until then an earlier leader's change that it does not know of
+//!   may still win (the single-server membership bug that Ongaro reported in 2015); and
+//! - the previous configuration in its log is committed, so a joint configuration is left only once committed, and at
+//!   most one is uncommitted.
 //!
-//! The first entry of a log may be a configuration too: with it, the first leader writes down who founded the cluster.
+//! The first entry of a log may also be a configuration, with which the first leader records the founding members.
 //!
-//! A commit and the append that it permits may come in one event, the append first; so an append whose permission is
-//! missing is judged when the event is over. What the new configuration may be is left to `quorum-overlap`. What a
-//! leader inherits uncommitted, in whatever number, is not its own doing and is not asked.
+//! An append may be reported before the commit that permits it within the same event, so the check is deferred to the
+//! end of the event. `quorum-overlap` checks the contents of the new configuration. A leader is not responsible for
+//! uncommitted configurations that it inherits, however many there are.
 
 use super::PropertyInfo;
-use super::configuration::Placed;
+use super::configuration::ConfigurationEntry;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "one-change-at-a-time",
@@ -24,29 +24,29 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 6; thesis sections 4.1 and 4.3; Ongaro 2015, bug in single-server membership changes",
 };
 
-/// A configuration that a leader appended before what permits it.
+/// A configuration that a leader appended before the commit that permits it.
 #[derive(Clone, Copy, Debug, Hash)]
-struct Change {
+struct PendingChange {
     step: Step,
     term: u64,
     index: u64,
-    before: Placed,
+    before: ConfigurationEntry,
 }
 
-/// The changes of the event under way that still lack their permission.
+/// The changes in the current event that are not yet permitted.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct OneChangeAtATime {
-    open: Vec<Change>,
+    open: Vec<PendingChange>,
 }
 
 impl OneChangeAtATime {
-    /// The node of this step is about to hold a configuration at `index` of its log, behind that of `before`.
-    pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64, before: Placed) {
+    /// Records that the node is appending a configuration at `index`. `before` is the previous one.
+    pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64, before: ConfigurationEntry) {
         let node = ghost.node(step.node);
         if !node.leads() || index == 1 {
             return;
         }
-        let change = Change {
+        let change = PendingChange {
             step,
             term: node.role_term,
             index,
@@ -57,9 +57,9 @@ impl OneChangeAtATime {
         }
     }
 
-    /// Judges the events before `event`.
+    /// Runs the checks deferred by events before `event`.
     #[inline]
-    pub fn settle(&mut self, ghost: &Ghost, event: u64) -> Verdict {
+    pub fn settle(&mut self, ghost: &Ghost, event: u64) -> PropertyResult {
         if self.open.first().is_none_or(|open| open.step.at.event == event) {
             return Ok(());
         }
@@ -68,14 +68,14 @@ impl OneChangeAtATime {
         verdict
     }
 
-    /// Judges what is left: no event is under way.
-    pub fn at_rest(&self, ghost: &Ghost) -> Verdict {
+    /// Runs the remaining deferred checks. No event may be in progress.
+    pub fn at_rest(&self, ghost: &Ghost) -> PropertyResult {
         self.open.iter().try_for_each(|change| permitted(ghost, change))
     }
 }
 
-/// The rule that stands against the change, if any.
-fn missing(ghost: &Ghost, change: &Change) -> Option<&'static str> {
+/// Returns the rule that the change violates, if any.
+fn missing(ghost: &Ghost, change: &PendingChange) -> Option<&'static str> {
     let node = ghost.node(change.step.node);
     let committed_term = node.log.mark(node.commit).map(|mark| mark.term);
     if committed_term.is_none_or(|term| term < change.term) {
@@ -89,11 +89,11 @@ fn missing(ghost: &Ghost, change: &Change) -> Option<&'static str> {
     }
 }
 
-fn permitted(ghost: &Ghost, change: &Change) -> Verdict {
+fn permitted(ghost: &Ghost, change: &PendingChange) -> PropertyResult {
     let Some(rule) = missing(ghost, change) else {
         return Ok(());
     };
-    let Change {
+    let PendingChange {
         step,
         term,
         index,
@@ -101,7 +101,7 @@ fn permitted(ghost: &Ghost, change: &Change) -> Verdict {
     } = *change;
     let commit = ghost.node(step.node).commit;
     let message = format!(
-        "node {}, leader of term {term}, appended a configuration at entry {index}, behind that of entry {}; its commit \
+        "node {}, leader of term {term}, appended a configuration at entry {index}, after the one at entry {}; its commit \
          index is {commit}.",
         step.node, before.index
     );

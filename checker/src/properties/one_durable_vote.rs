@@ -1,37 +1,37 @@
-//! One durable vote: a node votes for at most one candidate in a term, across restarts, and its vote is durable before
-//! it leaves (Raft §5.2; thesis §3.8).
+//! One durable vote: a node votes for at most one candidate per term, across restarts, and its vote is durable before
+//! it is sent (Raft §5.2; thesis §3.8).
 //!
-//! Keeps every vote of every node, as it left the node or became durable, for the whole run: 16 bytes for each. A vote
-//! may leave late, when the disk is already in a later term: then it is harmless, because the node cannot vote in its
-//! term again. Pre-votes are not votes and are not told.
+//! Every vote that is sent or made durable is kept for the whole run, at 16 bytes each. A vote may be sent late, when
+//! the disk is already in a later term. That is harmless, because the node cannot vote in the old term again. Pre-votes
+//! are not reported as votes.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, HardState};
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "one-durable-vote",
-    about: "a node votes for one candidate in a term, across restarts, and its vote is durable before it leaves",
+    about: "a node votes for one candidate in a term, across restarts, and its vote is durable before it is sent",
     source: "Raft section 5.2; thesis section 3.8; raft.tla HandleRequestVoteRequest",
 };
 
 /// Every vote of every node.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct OneDurableVote {
-    /// By node: (term, candidate), in ascending order of terms.
+    /// Each node's (term, candidate) pairs, sorted by term.
     votes: Vec<Vec<(u64, u32)>>,
 }
 
 impl OneDurableVote {
-    /// A vote left the node of this step.
-    pub fn cast(&mut self, ghost: &Ghost, step: Step, term: u64, candidate: u32) -> Verdict {
+    /// Records and checks a vote that the node sent.
+    pub fn cast(&mut self, ghost: &Ghost, step: Step, term: u64, candidate: u32) -> PropertyResult {
         self.remember(step, term, candidate, "second-vote")?;
         let durable = ghost.node(step.node).durable;
         if durable.term > term || (durable.term, durable.voted_for) == (term, Some(candidate)) {
             return Ok(());
         }
         let message = format!(
-            "node {} let its vote of term {term} for node {candidate} leave while its disk held term {} and {}.",
+            "node {} sent its vote of term {term} for node {candidate} while its disk held term {} and {}.",
             step.node,
             durable.term,
             named(durable.voted_for)
@@ -40,24 +40,24 @@ impl OneDurableVote {
         Err(violation.in_term(term).with_nodes([candidate]))
     }
 
-    /// Whom `node` voted for in `term`, as far as its vote has left or become durable.
+    /// Returns the candidate that `node` voted for in `term`, if the vote was sent or made durable.
     pub fn given(&self, node: u32, term: u64) -> Option<u32> {
         let votes = self.votes.get(node as usize)?;
         let at = votes.binary_search_by_key(&term, |(voted_term, _)| *voted_term).ok()?;
         Some(votes[at].1)
     }
 
-    /// The disk of this step's node is about to hold `hard_state`, of no earlier term than before.
-    pub fn durable(&mut self, ghost: &Ghost, step: Step, hard_state: HardState) -> Verdict {
+    /// Checks a hard state that is about to become durable. Its term must not have decreased.
+    pub fn durable(&mut self, ghost: &Ghost, step: Step, hard_state: HardState) -> PropertyResult {
         self.replaced(ghost, step, hard_state, "durable-vote-changed")
     }
 
-    /// The node of this step is about to boot with `hard_state`, of no earlier term than its disk held.
-    pub fn booted(&mut self, ghost: &Ghost, step: Step, hard_state: HardState) -> Verdict {
+    /// Checks the hard state that the node recovers at boot. Its term must not have decreased.
+    pub fn booted(&mut self, ghost: &Ghost, step: Step, hard_state: HardState) -> PropertyResult {
         self.replaced(ghost, step, hard_state, "vote-lost-at-restart")
     }
 
-    fn replaced(&mut self, ghost: &Ghost, step: Step, hard_state: HardState, rule: &'static str) -> Verdict {
+    fn replaced(&mut self, ghost: &Ghost, step: Step, hard_state: HardState, rule: &'static str) -> PropertyResult {
         let HardState { term, voted_for } = hard_state;
         let before = ghost.node(step.node).durable;
         if before.term == term && before.voted_for.is_some() && before.voted_for != voted_for {
@@ -74,14 +74,14 @@ impl OneDurableVote {
         voted_for.map_or(Ok(()), |candidate| self.remember(step, term, candidate, rule))
     }
 
-    /// Records a vote, and objects if the node voted for somebody else in that term.
-    fn remember(&mut self, step: Step, term: u64, candidate: u32, rule: &'static str) -> Verdict {
+    /// Records a vote, and fails if the node already voted for a different candidate in that term.
+    fn remember(&mut self, step: Step, term: u64, candidate: u32, rule: &'static str) -> PropertyResult {
         let node = step.node as usize;
         if node >= self.votes.len() {
             self.votes.resize(node + 1, Vec::new());
         }
         let votes = &mut self.votes[node];
-        // Terms only rise, so the place is at the end or next to it.
+        // Terms only increase, so the insertion point is at or near the end.
         let above = votes
             .iter()
             .rev()
@@ -98,7 +98,7 @@ impl OneDurableVote {
         if first == candidate {
             return Ok(());
         }
-        let message = format!("node {node} voted for node {candidate} in term {term}, and before for node {first}.");
+        let message = format!("node {node} voted for node {candidate} in term {term}, after voting for node {first}.");
         let violation = step.broken(INFO.name, rule, message);
         Err(violation.in_term(term).with_nodes([candidate, first]))
     }

@@ -1,12 +1,12 @@
-//! A group goes quiet, without heartbeats and elections, only when nothing is left to do: the leader has committed its
-//! whole log, and every member's disk holds it. A member that lacks something would never learn of it in the silence.
+//! A group quiesces, stopping heartbeats and elections, only when the leader's whole log is committed and on every
+//! member's disk. Otherwise a lagging member would never catch up.
 //!
-//! Not asked of a member that has lost its disk, or is in a later term than the leader: see [`LeaderProgress::holds`].
+//! Members that lost their disk or are in a later term than the leader are exempt: see [`LeaderProgress::holds`].
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::leader_progress::LeaderProgress;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "quiet-when-settled",
@@ -14,8 +14,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "CockroachDB replica quiescence; TiKV hibernated regions",
 };
 
-/// The node of this step, as leader of `term`, has told `member` that the group goes quiet.
-pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, member: u32) -> Verdict {
+/// Checks that the node, as leader of `term`, may tell `member` to quiesce.
+pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, member: u32) -> PropertyResult {
     let leader = ghost.node(step.node);
     let last = leader.log.last();
     let (rule, what) = if leader.commit < last {

@@ -1,16 +1,16 @@
-//! Reads are fresh: a read sees all that was committed anywhere when it was asked (Raft §8; thesis §6.4).
+//! Reads are fresh: a read sees everything that was committed anywhere when it arrived (Raft §8; thesis §6.4).
 //!
-//! Remembers, for each read that a node was asked, the highest index committed on any node then. Asked twice before it
-//! is answered, it is held to the first time. A crash forgets what a node was asked. Memory: one map entry for each
-//! read under way, and for each that was refused, until the node restarts. Whether the answer is right is left to
-//! linearizability.
+//! For each read that reaches a node, the check records the highest index committed on any node at that time. If a read
+//! arrives twice before it is served, the first arrival counts. A crash clears a node's pending reads. Each in-flight
+//! read takes one map entry, as does each refused read until the node restarts. The linearizability check verifies the
+//! returned value.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "read-freshness",
@@ -18,43 +18,43 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 8; thesis section 6.4; etcd ReadIndex",
 };
 
-/// A read that a node was asked.
+/// A read that a node has received but not served.
 #[derive(Clone, Copy, Debug, Hash)]
-pub(super) struct Asked {
-    /// Highest index committed anywhere when it was asked first.
+pub(super) struct PendingRead {
+    /// The highest index committed anywhere when the read first arrived.
     floor: u64,
-    /// How many answers are due.
+    /// The number of outstanding responses.
     due: u32,
 }
 
-/// The reads under way.
+/// Tracks the reads in flight.
 #[derive(Clone, Debug, Default)]
 pub struct ReadFreshness {
-    /// By node, then by the number of the read. For look-up only.
-    pub(super) asked: Vec<HashMap<u64, Asked, FxBuildHasher>>,
+    /// Indexed by node, then keyed by read ID. Used only for lookups.
+    pub(super) asked: Vec<HashMap<u64, PendingRead, FxBuildHasher>>,
 }
 
 impl ReadFreshness {
-    /// The node of this step was asked `read`.
+    /// Records that the node received `read`.
     pub fn asked(&mut self, ghost: &Ghost, step: Step, read: u64) {
         let place = step.node as usize;
         if place >= self.asked.len() {
             self.asked.resize_with(place + 1, HashMap::default);
         }
         let floor = ghost.committed_last();
-        let asked = self.asked[place].entry(read).or_insert(Asked { floor, due: 0 });
+        let asked = self.asked[place].entry(read).or_insert(PendingRead { floor, due: 0 });
         asked.due += 1;
     }
 
-    /// The process of this step's node ended or began.
+    /// Forgets the reads of a node that crashed or booted.
     pub fn restarted(&mut self, step: Step) {
         if let Some(asked) = self.asked.get_mut(step.node as usize) {
             asked.clear();
         }
     }
 
-    /// The node of this step answered `read` from a state machine that had applied at least the log up to `index`.
-    pub fn served(&mut self, ghost: &Ghost, step: Step, read: u64, index: u64) -> Verdict {
+    /// Checks a read that the node served with read index `index`.
+    pub fn served(&mut self, ghost: &Ghost, step: Step, read: u64, index: u64) -> PropertyResult {
         let applied = ghost.node(step.node).applied;
         let (rule, other, message) = match self.take(step, read) {
             None => (
@@ -85,7 +85,7 @@ impl ReadFreshness {
         Err(violation.about_entries([other]))
     }
 
-    /// The floor of a read that is now answered; `None` if the node was not asked.
+    /// Consumes one request for `read` and returns its floor, or `None` if the node never received it.
     fn take(&mut self, step: Step, read: u64) -> Option<u64> {
         let asked = self.asked.get_mut(step.node as usize)?;
         let this = asked.get_mut(&read)?;

@@ -1,10 +1,10 @@
 //! State machines are deterministic: equal applied index, equal state (Raft §2).
 //!
-//! Keeps the state hash of each applied index as the first node had it: 16 bytes for each. Which entry was applied is
-//! left to `state-machine-safety`: where both hold, a difference is the state machine's own.
+//! The first state hash reported for each applied index is kept, at 16 bytes each. `state-machine-safety` checks that
+//! the same entries were applied, so any remaining difference comes from the state machine itself.
 
 use super::PropertyInfo;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "state-determinism",
@@ -12,15 +12,15 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 2; thesis section 3.1",
 };
 
-/// The state at one applied index, as the first node had it.
+/// The first state reported for an applied index.
 #[derive(Clone, Copy, Debug, Hash)]
-struct First {
+struct FirstState {
     state_hash: u64,
     node: u32,
 }
 
-/// What stands for an index that a snapshot jumped over before anybody was seen to apply it.
-const NOBODY: First = First {
+/// The placeholder for an index that a snapshot skipped before any node was seen to apply it.
+const NOBODY: FirstState = FirstState {
     state_hash: 0,
     node: u32::MAX,
 };
@@ -29,19 +29,19 @@ const NOBODY: First = First {
 #[derive(Clone, Debug, Default, Hash)]
 pub struct StateDeterminism {
     /// Index `i` is at `i - 1`.
-    first: Vec<First>,
+    first: Vec<FirstState>,
 }
 
 impl StateDeterminism {
-    /// The node of this step has `state_hash` after it applied the committed entry at `index`.
-    pub fn applied(&mut self, step: Step, index: u64, state_hash: u64) -> Verdict {
+    /// Checks the node's `state_hash` after it applied the committed entry at `index`.
+    pub fn applied(&mut self, step: Step, index: u64, state_hash: u64) -> PropertyResult {
         let offset = usize::try_from(index - 1).expect("a log that is held in memory has an index that fits it");
         if offset >= self.first.len() {
             self.first.resize(offset + 1, NOBODY);
         }
         let first = &mut self.first[offset];
         if first.node == NOBODY.node {
-            *first = First {
+            *first = FirstState {
                 state_hash,
                 node: step.node,
             };

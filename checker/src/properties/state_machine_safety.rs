@@ -1,12 +1,12 @@
 //! State Machine Safety: no two nodes commit or apply different entries at the same index (Raft figure 3, §5.4.3).
 //!
-//! Stateless: reads the global record of commits, which the first commit of an index fills for ever. The comparison is
-//! of hash chains, so one index answers for all before it.
+//! The check is stateless and reads the global record of commits, where the first commit of an index is final. It
+//! compares hash chains, so checking one index covers all earlier ones.
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, chain_next};
 use super::observation::EntryMark;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "state-machine-safety",
@@ -14,8 +14,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft figure 3 and section 5.4.3; etcd and CCF LogInv; Vanlightly NoLogDivergence",
 };
 
-/// The node of this step is about to move its commit index to `index`, within its log.
-pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
+/// Checks that the node's log, which it is about to commit up to `index`, matches the committed log.
+pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let shared = index.min(ghost.committed_last());
     let Some(first) = ghost.committed(shared) else {
         return Ok(());
@@ -25,8 +25,8 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
         return Ok(());
     }
     let message = format!(
-        "node {} committed up to entry {index}, and its log up to entry {shared} (there of term {}) differs from what was \
-         committed before (there of term {}, by the leader of term {}).",
+        "node {} committed up to entry {index}, and its log up to entry {shared} (ending in term {}) differs from what was \
+         committed before (ending in term {}, by the leader of term {}).",
         step.node,
         log.mark(shared).map_or(0, |mark| mark.term),
         first.mark.term,
@@ -38,8 +38,8 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> Verdict {
         .at_index(shared))
 }
 
-/// The node of this step applied `entry`, at or below its commit index.
-pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
+/// Checks that `entry`, applied at or below the node's commit index, is the committed one.
+pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> PropertyResult {
     let index = entry.index;
     let first = ghost
         .committed(index)
@@ -51,8 +51,7 @@ pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
         return Ok(());
     }
     let message = format!(
-        "node {} applied entry {index} of term {} with digest {:016x}; what was committed there, an entry of term {}, is \
-         another one.",
+        "node {} applied entry {index} of term {} with digest {:016x}; what was committed there, an entry of term {}, is different.",
         step.node, entry.term, entry.digest, first.mark.term
     );
     Err(step
@@ -61,9 +60,8 @@ pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> Verdict {
         .at_index(index))
 }
 
-/// Memory or disk of this step's node is about to hold a snapshot that ends with an entry of `term` at `index`, which
-/// is committed.
-pub fn installed(ghost: &Ghost, step: Step, index: u64, term: u64) -> Verdict {
+/// Checks that a snapshot about to be installed, in memory or on disk, has the term of the committed entry at `index`.
+pub fn installed(ghost: &Ghost, step: Step, index: u64, term: u64) -> PropertyResult {
     let first = ghost
         .committed_mark(index)
         .expect("a snapshot of committed entries was checked by index-order");

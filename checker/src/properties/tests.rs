@@ -1,8 +1,8 @@
 //! Tests of the properties: each fires on a stream that breaks it, and none on the streams of correct clusters.
 //!
-//! `cluster` is a small correct Raft that reports what it does; `clean` runs it under arbitrary schedules; `broken`
-//! holds one stream for each rule of each property; `legal` holds the surprising streams that are correct; `only` is
-//! about holding some properties, and `memory` about when two states of them are the same.
+//! `cluster` is a small, correct Raft that reports what it does, and `clean` runs it under arbitrary schedules.
+//! `broken` has one stream per rule of each property, and `legal` has streams that are surprising but correct. `only`
+//! tests enabling a subset of the properties, and `memory` tests state hashing.
 
 mod broken;
 mod clean;
@@ -11,7 +11,7 @@ mod legal;
 mod memory;
 mod only;
 
-use super::{At, EntryMark, Observation, Properties, Role, Timing, Verdict};
+use super::{At, EntryMark, Observation, Properties, PropertyResult, Role, Timing};
 
 /// Feeds observations one by one, numbering the events.
 struct Feed {
@@ -32,13 +32,13 @@ impl Feed {
         feed
     }
 
-    fn observe(&mut self, node: u32, observation: Observation<'_>) -> Verdict {
+    fn observe(&mut self, node: u32, observation: Observation<'_>) -> PropertyResult {
         self.events += 1;
         self.observe_in_event(node, observation)
     }
 
     /// Event `n` takes place at `1_000 * n` ns.
-    fn observe_in_event(&mut self, node: u32, observation: Observation<'_>) -> Verdict {
+    fn observe_in_event(&mut self, node: u32, observation: Observation<'_>) -> PropertyResult {
         self.properties.observe(
             At {
                 event: self.events,
@@ -56,14 +56,15 @@ impl Feed {
         }
     }
 
-    /// Feeds an observation of the event under way that breaks nothing.
+    /// Feeds a valid observation as part of the current event.
     fn also(&mut self, node: u32, observation: Observation<'_>) {
         if let Err(violation) = self.observe_in_event(node, observation) {
             panic!("{observation:?} on node {node} should be fine: {violation}");
         }
     }
 
-    /// What the event under way left open breaks `signature`, when the next event begins and at the end of the run.
+    /// Asserts that the current event's deferred checks fail with `signature`, both at the next event and at the end of
+    /// the run.
     fn leaves(&mut self, signature: &str) {
         let at = At {
             event: self.events,
@@ -76,7 +77,7 @@ impl Feed {
         assert_eq!(violation.at.event, self.events - 1);
     }
 
-    /// The node appends and syncs an entry that holds a configuration, and acts under it, in one event.
+    /// Appends, syncs and activates a configuration entry in one event.
     fn configure(&mut self, node: u32, entry: EntryMark, voters: &[u32], outgoing: &[u32]) {
         self.ok(node, Observation::Appended(entry));
         self.also(node, configuration(entry.index, voters, outgoing));
@@ -96,7 +97,7 @@ impl Feed {
         );
     }
 
-    /// The node stands for election and, if it wins, leads; each of `voters` votes for it, durably.
+    /// Elects `node` in `term` with durable votes from `voters`.
     fn elect(&mut self, node: u32, term: u64, voters: &[u32]) {
         self.stand(node, term);
         for voter in voters {
@@ -106,14 +107,14 @@ impl Feed {
         self.ok(node, role(Role::Leader, term));
     }
 
-    /// The node stands for election in `term`, from the term before.
+    /// Makes `node` campaign in `term`, starting from the previous term.
     fn stand(&mut self, node: u32, term: u64) {
         let before = term - 1;
         self.ok(node, role(Role::PreCandidate, before));
         self.ok(node, role(Role::Candidate, term));
     }
 
-    /// As [`stand`](Self::stand), with the pre-votes of `others`.
+    /// Like [`stand`](Self::stand), with pre-votes from `others`.
     fn stand_with_pre_votes(&mut self, node: u32, term: u64, others: &[u32]) {
         let before = term - 1;
         self.ok(node, role(Role::PreCandidate, before));
@@ -123,13 +124,13 @@ impl Feed {
         self.ok(node, role(Role::Candidate, term));
     }
 
-    /// The node stands for election without entering a new term.
+    /// Makes `node` campaign without entering a new term.
     fn stand_in_same_term(&mut self, node: u32, term: u64) {
         self.ok(node, role(Role::PreCandidate, term));
         self.ok(node, role(Role::Candidate, term));
     }
 
-    /// The node makes its vote durable and lets it leave.
+    /// Makes the node's vote durable and sends it.
     fn vote(&mut self, node: u32, term: u64, candidate: u32) {
         self.ok(node, durable(term, Some(candidate)));
         self.ok(node, vote(term, candidate));
@@ -166,7 +167,7 @@ const TIMING: Timing = Timing {
     check_quorum: true,
 };
 
-/// The nodes of `feed` are set to [`TIMING`] from here on.
+/// Applies [`TIMING`] to the nodes of `feed`.
 fn timed(mut feed: Feed) -> Feed {
     feed.properties = feed.properties.timing(TIMING);
     feed

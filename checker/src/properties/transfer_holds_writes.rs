@@ -1,43 +1,44 @@
-//! A transfer of leadership holds writes: from when a leader takes the order to hand over until it has done so or given
-//! up, it appends no command (thesis §3.10, step 1). Otherwise the target, which must have all of the leader's log, may
-//! never catch up.
+//! A leadership transfer blocks writes: a leader appends no commands from when it accepts a transfer until it completes
+//! or abandons it (thesis §3.10, step 1). Otherwise the target, which needs the leader's whole log, might never catch
+//! up.
 //!
-//! Configurations are no commands: a joint one that is committed meanwhile is left. They are told right behind their
-//! entry, so an entry is judged when its event is over. How long a transfer may take is not asked here.
+//! Configurations are exempt, so the leader can leave a joint configuration that commits during the transfer. A
+//! configuration is reported just after its entry, so each entry is checked at the end of its event. The duration of a
+//! transfer is not checked.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "transfer-holds-writes",
-    about: "a leader that hands over appends no commands",
+    about: "a leader appends no commands during a leadership transfer",
     source: "thesis section 3.10",
 };
 
-/// The transfers under way.
+/// Tracks the transfers in progress.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct TransferHoldsWrites {
-    /// (node, term of its leadership), of each that hands over.
+    /// The (node, term) of each leader that is transferring.
     begun: Vec<(u32, u64)>,
-    /// An entry that such a leader appended in the event under way, and is no configuration as far as is known: step,
-    /// term, index.
+    /// The step, term and index of an entry that such a leader appended in the current event, and that has not been
+    /// reported as a configuration.
     open: Option<(Step, u64, u64)>,
 }
 
 impl TransferHoldsWrites {
-    /// The node of this step takes the order to hand over.
+    /// Records that the node accepted a transfer command.
     pub fn begun(&mut self, ghost: &Ghost, step: Step) {
         self.ended(step);
         self.begun.push((step.node, ghost.node(step.node).role_term));
     }
 
-    /// It has handed over, given up, or refused.
+    /// Records that the node completed, abandoned or refused its transfer.
     pub fn ended(&mut self, step: Step) {
         self.begun.retain(|(node, _)| *node != step.node);
     }
 
-    /// The node of this step has appended the entry at `index`.
+    /// Records that the node appended the entry at `index`.
     #[inline]
     pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64) {
         if self.begun.is_empty() {
@@ -49,14 +50,14 @@ impl TransferHoldsWrites {
         }
     }
 
-    /// The entry at `index` of this step's node holds a configuration.
+    /// Exempts the node's entry at `index`, which holds a configuration.
     pub fn is_configuration(&mut self, step: Step, index: u64) {
         self.open = self.open.filter(|(open, _, at)| (open.node, *at) != (step.node, index));
     }
 
-    /// Judges the events before `event`.
+    /// Runs the check deferred by an event before `event`.
     #[inline]
-    pub fn settle(&mut self, event: u64) -> Verdict {
+    pub fn settle(&mut self, event: u64) -> PropertyResult {
         if self.open.is_none_or(|(step, ..)| step.at.event == event) {
             return Ok(());
         }
@@ -65,13 +66,13 @@ impl TransferHoldsWrites {
         verdict
     }
 
-    /// Judges what is left: no event is under way.
-    pub fn at_rest(&self) -> Verdict {
+    /// Runs any remaining deferred check. No event may be in progress.
+    pub fn at_rest(&self) -> PropertyResult {
         let Some((step, term, index)) = self.open else {
             return Ok(());
         };
         let message = format!(
-            "node {}, leader of term {term}, appended a command at entry {index} while it handed over.",
+            "node {}, leader of term {term}, appended a command at entry {index} during a leadership transfer.",
             step.node
         );
         let violation = step.broken(INFO.name, "command-during-a-transfer", message);

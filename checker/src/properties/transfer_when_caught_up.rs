@@ -1,33 +1,32 @@
-//! A leader hands over to a member that has everything: it tells a member to stand for election only once the member's
-//! log is its own (thesis §3.10, step 2). Told earlier, the member loses the election, and the group is without a
-//! leader for nothing.
+//! A leader tells a transfer target to campaign only once the target holds its whole log (thesis §3.10, step 2). Any
+//! earlier, the target loses the election and the group is needlessly left without a leader.
 //!
-//! Not asked of a member that has lost its disk, or is in a later term than the leader: see [`LeaderProgress::holds`].
+//! Members that lost their disk or are in a later term than the leader are exempt: see [`LeaderProgress::holds`].
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
 use super::leader_progress::LeaderProgress;
-use super::violation::{Step, Verdict};
+use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
     name: "transfer-when-caught-up",
-    about: "a leader tells only a member that holds its whole log to stand for election",
+    about: "a leader tells a member to campaign only if it holds the leader's whole log",
     source: "thesis section 3.10",
 };
 
-/// The node of this step, as leader of `term`, has told `member` to stand.
-pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, member: u32) -> Verdict {
+/// Checks that the node, as leader of `term`, may tell `member` to campaign.
+pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, member: u32) -> PropertyResult {
     let leader = ghost.node(step.node);
     let last = leader.log.last();
     let (rule, message) = if !leader.leads() || leader.role_term != term {
         let message = format!(
-            "node {}, which does not lead term {term}, told node {member} to stand for election.",
+            "node {}, which does not lead term {term}, told node {member} to campaign.",
             step.node
         );
         ("not-the-leader", message)
     } else if !progress.holds(ghost, step, member, last) {
         let message = format!(
-            "node {}, leader of term {term}, told node {member} to stand for election, whose disk does not hold its log up to entry {last}.",
+            "node {}, leader of term {term}, told node {member} to campaign, but that node's disk does not hold the leader's log up to entry {last}.",
             step.node
         );
         ("told-too-early", message)

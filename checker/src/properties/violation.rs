@@ -1,51 +1,49 @@
-//! A property that did not hold: which, where, and in plain words why.
+//! The result of a failed check: which property was violated, where, and why.
 //!
-//! Owns the value that a failed check hands back. Grouping, printing and replaying are left to the caller.
+//! Grouping, printing and replaying violations is up to the caller.
 
 use serde::Serialize;
 
 use super::observation::At;
 
-/// The outcome of a check. The violation is boxed: it is large, and the good case must stay cheap.
-pub type Verdict = Result<(), Box<Violation>>;
+/// The result of a check. The violation is boxed because it is large and the success path must stay cheap.
+pub type PropertyResult = Result<(), Box<Violation>>;
 
-/// One property that did not hold, and where.
+/// A violation of a property, and where it occurred.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error, Hash)]
 #[error("{property} violated on node {node} at event {}: {message}", at.event)]
 pub struct Violation {
     /// Name of the property, in kebab-case, as listed in [`PROPERTIES`](super::PROPERTIES).
     pub property: &'static str,
-    /// Which of the property's rules was broken, in kebab-case: the part of the place that is the same in every run.
+    /// The rule of the property that was broken, in kebab-case. It contains nothing specific to the run.
     pub rule: &'static str,
-    /// Event and time of what broke it. A property that can be judged only when the event is over is told later, and
-    /// names this event all the same.
+    /// The event and time of the violation. Deferred checks report later, but still name the offending event.
     pub at: At,
-    /// The node that broke it, in that event.
+    /// The node that caused the violation.
     pub node: u32,
-    /// The term that it concerns, where there is one.
+    /// The term involved, if any.
     pub term: Option<u64>,
-    /// The log index that it concerns, where there is one.
+    /// The log index involved, if any.
     pub index: Option<u64>,
-    /// Every node that it is about: [`node`](Self::node) first, then those that it contradicts or that have a part in
-    /// it.
+    /// All nodes involved: [`node`](Self::node) first, then those that it conflicts with or that contributed.
     pub nodes: Vec<u32>,
-    /// Every log entry that it is about, ascending.
+    /// The indices of all log entries involved, in ascending order.
     pub entries: Vec<u64>,
-    /// The commands of clients that it is about, by session and number.
+    /// The client commands involved, as (session, sequence number).
     pub commands: Vec<(u32, u64)>,
-    /// One or two sentences with the numbers.
+    /// A description in one or two sentences, with the concrete numbers.
     pub message: String,
 }
 
 impl Violation {
-    /// The key under which failures of the same kind are grouped: property and rule, without any number of the run, for
-    /// example `election-safety/second-leader`.
+    /// Returns the key for grouping failures of the same kind: the property and rule, with nothing specific to the run.
+    /// For example, `election-safety/second-leader`.
     pub fn signature(&self) -> String {
         format!("{}/{}", self.property, self.rule)
     }
 }
 
-/// Where the observation under check stands: what every check needs in order to report.
+/// The event and node of the observation being checked. "The node" in a check's documentation means this one.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Step {
     pub at: At,
@@ -53,7 +51,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// Starts a violation of `property` at this step; term, index and message follow by the methods below.
+    /// Creates a violation of `property` at this step. The builder methods below add the term, index and other details.
     #[cold]
     pub fn broken(self, property: &'static str, rule: &'static str, message: String) -> Box<Violation> {
         Box::new(Violation {
@@ -82,7 +80,7 @@ impl Violation {
         self.about_entries([index])
     }
 
-    /// It is about these entries too; 0 stands for none.
+    /// Adds to the entries involved, ignoring index 0.
     pub(super) fn about_entries(mut self: Box<Self>, entries: impl IntoIterator<Item = u64>) -> Box<Self> {
         self.entries.extend(entries.into_iter().filter(|entry| *entry > 0));
         self.entries.sort_unstable();
@@ -90,7 +88,7 @@ impl Violation {
         self
     }
 
-    /// It is about these nodes too.
+    /// Adds to the nodes involved.
     pub(super) fn with_nodes(mut self: Box<Self>, nodes: impl IntoIterator<Item = u32>) -> Box<Self> {
         for node in nodes {
             if !self.nodes.contains(&node) {
@@ -100,14 +98,14 @@ impl Violation {
         self
     }
 
-    /// It is about this command of a client too.
+    /// Adds to the client commands involved.
     pub(super) fn with_command(mut self: Box<Self>, session: u32, sequence: u64) -> Box<Self> {
         self.commands.push((session, sequence));
         self
     }
 }
 
-/// A time or a span in nanoseconds, for a sentence: `150.000 ms`.
+/// Formats a time or duration given in nanoseconds: `150.000 ms`.
 pub fn span(ns: u64) -> String {
     format!("{}.{:03} ms", ns / 1_000_000, ns / 1_000 % 1_000)
 }

@@ -1,44 +1,44 @@
-//! The shortest cycle of a component, of the kind that says most.
+//! Finds the shortest cycle of the most informative kind in a component.
 //!
-//! The strongly connected components of each kind's edges tell in linear time whether there is such a cycle, and where.
-//! So a cycle is always found. Only the search for a shorter one, and for one with a single anti-dependency, has a
+//! The strongly connected components of each kind's edges show in linear time whether and where such a cycle exists, so
+//! a cycle is always found. Only the searches for a shorter cycle and for one with a single anti-dependency have a
 //! budget.
 
 use std::collections::VecDeque;
 
-use super::graph::{Edge, Sorted};
+use super::graph::{Edge, SortedGraph};
 use super::level::Nodes;
 use super::report::Cycle;
 
-/// Most edges that are followed in one search.
+/// The maximum number of edges followed in one search.
 const LOOKS_MAX: u64 = 4_000_000;
 
-/// Cycles below these weights are looked for in turn: a walk that has to stay short is cheap.
+/// The weight bounds to try in turn. Searches with a low bound are cheap.
 const BOUNDS: [u32; 3] = [4, 16, u32::MAX];
 
-/// Which edges a cycle may have, the kinds with a worse name first.
+/// The edges that a cycle may use. [`KINDS`] lists the more severe anomalies first.
 #[derive(Clone, Copy)]
-struct Kind {
+struct CycleKind {
     reads: bool,
-    /// Most anti-dependencies: none, one, any.
+    /// The maximum number of anti-dependencies: 0, 1 or unlimited.
     anti: u32,
-    /// Whether the order of clients and real time may take part.
+    /// Whether session and real-time edges are allowed.
     order: bool,
-    /// Whether orders of writes may that no read shows. Such a one says little, so what was read is preferred.
+    /// Whether write orders that no read shows are allowed. They explain little, so observed edges are preferred.
     deduced: bool,
 }
 
-const KINDS: [Kind; 16] = {
-    const fn kind(reads: bool, anti: u32, order: bool) -> Kind {
-        Kind {
+const KINDS: [CycleKind; 16] = {
+    const fn kind(reads: bool, anti: u32, order: bool) -> CycleKind {
+        CycleKind {
             reads,
             anti,
             order,
             deduced: false,
         }
     }
-    const fn deduced(reads: bool, anti: u32, order: bool) -> Kind {
-        Kind {
+    const fn deduced(reads: bool, anti: u32, order: bool) -> CycleKind {
+        CycleKind {
             deduced: true,
             ..kind(reads, anti, order)
         }
@@ -63,7 +63,7 @@ const KINDS: [Kind; 16] = {
     ]
 };
 
-impl Kind {
+impl CycleKind {
     fn takes(self, edge: Edge) -> bool {
         match edge {
             Edge::WriteWrite(_) | Edge::Step => true,
@@ -78,14 +78,14 @@ impl Kind {
 /// A walk through a graph: each node with the edge that leaves it.
 type Walk = Vec<(u32, Edge)>;
 
-/// The cycle to tell of `component`, and whether it is known to have no shorter one of that kind.
-pub(super) fn shortest(sorted: &Sorted, component: &[u32], nodes: Nodes, txns: usize) -> (Cycle, bool) {
+/// Returns the cycle to report for `component`, and whether it is known to be the shortest of its kind.
+pub(super) fn shortest(sorted: &SortedGraph, component: &[u32], nodes: Nodes, txns: usize) -> (Cycle, bool) {
     let mut numbers = component.to_vec();
     numbers.sort_unstable();
-    let of_kind = |kind: Kind| {
+    let of_kind = |kind: CycleKind| {
         let part = sorted.part(&numbers, |edge| kind.takes(edge));
-        let mut search = Search::new(&part, &part.order().err()?);
-        let rest = (kind.anti == 1).then(|| sorted.part(&numbers, |edge| Kind { anti: 0, ..kind }.takes(edge)));
+        let mut search = CycleSearch::new(&part, &part.order().err()?);
+        let rest = (kind.anti == 1).then(|| sorted.part(&numbers, |edge| CycleKind { anti: 0, ..kind }.takes(edge)));
         let order = rest.map(|rest| rest.order().unwrap_or_default());
         BOUNDS.into_iter().find_map(|bound| {
             (search.best_weight, search.looks) = (bound, 0);
@@ -94,7 +94,7 @@ pub(super) fn shortest(sorted: &Sorted, component: &[u32], nodes: Nodes, txns: u
                 None => search.through_every_node(),
             }
             Some((
-                told(&numbers, search.best.as_ref()?, nodes, txns),
+                collapsed(&numbers, search.best.as_ref()?, nodes, txns),
                 search.looks <= LOOKS_MAX,
             ))
         })
@@ -106,24 +106,24 @@ pub(super) fn shortest(sorted: &Sorted, component: &[u32], nodes: Nodes, txns: u
 }
 
 /// A search for the lightest cycle of a graph. Steps weigh nothing, and every other edge weighs one.
-struct Search<'a> {
-    graph: &'a Sorted,
+struct CycleSearch<'a> {
+    graph: &'a SortedGraph,
     /// The strongly connected component of each node that is on a cycle.
     components: Vec<Option<u32>>,
-    /// For each node that the current walk has reached: its weight there, the node before, and the edge between.
+    /// For each node reached by the current walk: its distance, its predecessor, and the edge between them.
     reached: Vec<Option<(u32, u32, Edge)>>,
     best: Option<Walk>,
     best_weight: u32,
     looks: u64,
 }
 
-impl<'a> Search<'a> {
-    fn new(graph: &'a Sorted, cyclic: &[Vec<u32>]) -> Self {
+impl<'a> CycleSearch<'a> {
+    fn new(graph: &'a SortedGraph, cyclic: &[Vec<u32>]) -> Self {
         let mut components = vec![None; graph.len()];
         for (number, nodes) in (0..).zip(cyclic) {
             nodes.iter().for_each(|&node| components[node as usize] = Some(number));
         }
-        Search {
+        CycleSearch {
             graph,
             components,
             reached: vec![None; graph.len()],
@@ -140,7 +140,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// `order` is one that all other edges keep, or empty if they have none.
+    /// `order` is a topological order of all other edges, or empty if they are cyclic.
     fn through_one_anti_dependency(&mut self, order: &[u32]) {
         let mut ranks = vec![0; self.graph.len()];
         (0_u32..)
@@ -161,7 +161,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Looks for a lighter cycle that leaves `start` by one of `first`, and goes on by the edges that it `takes`.
+    /// Looks for a lighter cycle that leaves `start` by an edge in `first` and continues along edges accepted by
+    /// `takes`.
     fn close(&mut self, start: u32, first: &[(u32, Edge)], takes: impl Fn(u32, Edge) -> bool) {
         let component = self.components[start as usize];
         if component.is_none() || self.best_weight <= 2 || self.looks > LOOKS_MAX {
@@ -203,23 +204,24 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The cycle by its transactions: nodes that are none of one, and the two of one, are taken together.
-fn told(numbers: &[u32], cycle: &[(u32, Edge)], nodes: Nodes, txns: usize) -> Cycle {
+/// Converts a cycle of nodes to a cycle of transactions, dropping auxiliary nodes and merging each transaction's two
+/// nodes.
+fn collapsed(numbers: &[u32], cycle: &[(u32, Edge)], nodes: Nodes, txns: usize) -> Cycle {
     let txn = |place: u32| nodes.txn(numbers[place as usize], txns);
-    let mut told: Cycle = Vec::new();
+    let mut collapsed: Cycle = Vec::new();
     // Begin at the first node of a transaction.
     let start = cycle.iter().position(|&(place, _)| txn(place).is_some()).unwrap_or(0);
     let mut why = Edge::Step;
     for step in 0..cycle.len() {
         let (place, edge) = cycle[(start + step) % cycle.len()];
         if let Some(txn) = txn(place) {
-            match told.last_mut() {
+            match collapsed.last_mut() {
                 Some(last) if last.0 == txn => {}
                 Some(last) => {
                     last.1 = why;
-                    told.push((txn, Edge::Step));
+                    collapsed.push((txn, Edge::Step));
                 }
-                None => told.push((txn, Edge::Step)),
+                None => collapsed.push((txn, Edge::Step)),
             }
             why = Edge::Step;
         }
@@ -227,10 +229,10 @@ fn told(numbers: &[u32], cycle: &[(u32, Edge)], nodes: Nodes, txns: usize) -> Cy
             why = edge;
         }
     }
-    if told.len() > 1 && told.first().map(|first| first.0) == told.last().map(|last| last.0) {
-        told.pop();
-    } else if let Some(last) = told.last_mut() {
+    if collapsed.len() > 1 && collapsed.first().map(|first| first.0) == collapsed.last().map(|last| last.0) {
+        collapsed.pop();
+    } else if let Some(last) = collapsed.last_mut() {
         last.1 = why;
     }
-    told
+    collapsed
 }

@@ -1,8 +1,8 @@
-//! The transactions of a history in a form that the levels of isolation are told by.
+//! The transactions of a history, indexed for checking isolation levels.
 //!
-//! Owns who wrote what: keys and values have small numbers, each version its writer. A transaction that failed is none,
-//! but what it would have written is known; it takes its place as one that does nothing. One of unknown outcome counts
-//! once somebody has seen what it wrote; what nobody has seen need not have happened.
+//! Keys and values get small numbers, and each version is mapped to its writer. A failed transaction is kept as an
+//! empty one, but its attempted writes are remembered. A transaction of unknown outcome counts once one of its writes
+//! has been read; otherwise it need not have happened.
 
 use std::hash::BuildHasher;
 use std::ops::Range;
@@ -13,23 +13,23 @@ use rustc_hash::FxBuildHasher;
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, PackedAtom, Value};
 use crate::models::{Access, Hint, access, accesses};
 
-/// The transaction that stands for the start: it wrote what was there.
+/// The virtual transaction that wrote the initial state.
 pub(super) const START: u32 = 0;
 
-/// What one step of a transaction did; keys are numbers.
+/// One step of a transaction, with its key as an index.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Did {
+pub(super) enum MicroOp {
     Read(u32, Atom),
     Write(u32, Atom),
     Append(u32),
 }
 
-/// A [`Did`] as it is stored, in two thirds of the room.
+/// A [`MicroOp`] packed into two thirds of the space.
 #[derive(Clone, Copy)]
-struct Step {
+struct PackedStep {
     key: u32,
     verb: Verb,
-    /// Of a write or an append: whether its transaction writes nothing more to the key.
+    /// For a write or append, whether it is the transaction's last one to this key.
     is_last: bool,
     value: PackedAtom,
 }
@@ -43,9 +43,9 @@ enum Verb {
 
 /// The step that wrote a value to a key.
 #[derive(Clone, Copy)]
-struct Written {
+struct WriteSite {
     step: u32,
-    /// [`SEVERAL`] if other steps wrote the same.
+    /// The writing transaction, or [`SEVERAL`] if other steps wrote the same value.
     txn: u32,
 }
 
@@ -53,7 +53,7 @@ const SEVERAL: u32 = u32::MAX;
 
 /// A hint on a write that is known to have taken effect.
 #[derive(Clone, Copy)]
-pub(super) struct Hinted {
+pub(super) struct WriteHint {
     pub(super) txn: u32,
     pub(super) key: u32,
     pub(super) step: usize,
@@ -67,25 +67,25 @@ pub(super) struct Txn {
     pub(super) id: Option<OperationId>,
     pub(super) client: u32,
     pub(super) call: u64,
-    /// `None`: of unknown outcome.
+    /// The response time, or `None` if the outcome is unknown.
     pub(super) returned: Option<u64>,
-    /// Whether it took effect for certain; one that did not need to, and has returned, cannot take effect later.
+    /// Whether the transaction certainly took effect. An uncertain one that has returned cannot take effect later.
     pub(super) is_certain: bool,
     steps: (u32, u32),
 }
 
-/// Who wrote a version.
+/// The writer of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Writer {
-    /// A transaction, its step among all steps, and whether that was its last write to the key.
+    /// A transaction, the global index of its step, and whether that was its last write to the key.
     Txn { txn: u32, step: usize, is_last: bool },
-    /// One that failed.
+    /// A failed transaction.
     Failed(OperationSource),
-    /// Several, so that nobody can tell.
+    /// The value was written more than once, so the writer is ambiguous.
     Several,
 }
 
-/// Where an operation that failed is: among the operations, or among those that were dropped when the file was read.
+/// Locates a failed operation, either in the history or among those dropped on import.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OperationSource {
     History(OperationId),
@@ -95,25 +95,25 @@ pub(super) enum OperationSource {
 pub(super) struct Database<'h> {
     pub(super) history: &'h History,
     pub(super) txns: Vec<Txn>,
-    steps: Vec<Step>,
+    steps: Vec<PackedStep>,
     /// The object and the register of each key.
     pub(super) keys: Vec<(Atom, Atom)>,
     pub(super) is_list: Vec<bool>,
-    /// What a key holds at the start.
+    /// The initial value of each key.
     initial: Vec<OwnedValue>,
-    /// A table for each key, hashed by value: the keys in use at one time stay in the cache, and one table for all
-    /// would not.
-    written: Vec<HashTable<Written>>,
+    /// One table per key, hashed by value. The tables of the active keys stay in cache, whereas a single table would
+    /// not.
+    written: Vec<HashTable<WriteSite>>,
     aborted: HashMap<(u32, Atom), OperationSource, FxBuildHasher>,
-    pub(super) hints: Vec<Hinted>,
+    pub(super) hints: Vec<WriteHint>,
 }
 
-/// Why nothing can be said.
+/// The reason that a history cannot be analyzed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Unfit(pub(super) String);
+pub(super) struct Unanalyzable(pub(super) String);
 
 impl<'h> Database<'h> {
-    /// The database of the operations `ids`, as `known` tells them; `None` where one had not been called.
+    /// Indexes the operations yielded by `ids`, along with the failed operations dropped on import.
     pub(super) fn new(
         history: &'h History,
         initial: &[(OwnedValue, OwnedValue)],
@@ -220,14 +220,14 @@ impl<'h> Database<'h> {
             if verb != Verb::Read {
                 self.wrote(txn, start, key, value);
             }
-            self.steps.push(Step {
+            self.steps.push(PackedStep {
                 key,
                 verb,
                 is_last: true,
                 value: PackedAtom::new(value),
             });
             if operation.output.is_some() {
-                self.hints.extend(hints.into_iter().map(|hint| Hinted {
+                self.hints.extend(hints.into_iter().map(|hint| WriteHint {
                     txn,
                     key,
                     step: self.steps.len() - 1,
@@ -250,8 +250,8 @@ impl<'h> Database<'h> {
         for earlier in &mut self.steps[start as usize..] {
             earlier.is_last &= earlier.key != key;
         }
-        let value_of = |written: &Written| self.steps[written.step as usize].value.get();
-        let new = Written {
+        let value_of = |written: &WriteSite| self.steps[written.step as usize].value.get();
+        let new = WriteSite {
             step: self.steps.len() as u32,
             txn,
         };
@@ -264,7 +264,7 @@ impl<'h> Database<'h> {
             .and_modify(|known| {
                 // A register may be set to one value twice by one transaction.
                 let is_own = !self.is_list[key as usize] && known.txn == txn;
-                *known = Written {
+                *known = WriteSite {
                     txn: if is_own { txn } else { SEVERAL },
                     ..new
                 };
@@ -293,22 +293,22 @@ impl<'h> Database<'h> {
         }
     }
 
-    /// How many steps all transactions have.
+    /// Returns the total number of steps in all transactions.
     pub(super) fn step_count(&self) -> usize {
         self.steps.len()
     }
 
-    /// The places of the steps of `txn` among all steps.
+    /// Returns the global indices of the steps of `txn`.
     pub(super) fn range(&self, txn: u32) -> Range<usize> {
         let (start, end) = self.txns[txn as usize].steps;
         start as usize..end as usize
     }
 
-    pub(super) fn steps(&self, txn: u32) -> impl Iterator<Item = Did> {
+    pub(super) fn steps(&self, txn: u32) -> impl Iterator<Item = MicroOp> {
         self.steps[self.range(txn)].iter().map(|step| match step.verb {
-            Verb::Read => Did::Read(step.key, step.value.get()),
-            Verb::Write => Did::Write(step.key, step.value.get()),
-            Verb::Append => Did::Append(step.key),
+            Verb::Read => MicroOp::Read(step.key, step.value.get()),
+            Verb::Write => MicroOp::Write(step.key, step.value.get()),
+            Verb::Append => MicroOp::Append(step.key),
         })
     }
 
@@ -328,13 +328,13 @@ impl<'h> Database<'h> {
             .map(|step| step.key)
     }
 
-    /// Who wrote `value` to `key`. One that failed is named only if nobody else did.
+    /// Returns the writer of `value` to `key`. A failed transaction is returned only if there is no other writer.
     pub(super) fn writer(&self, key: u32, value: Atom) -> Option<Writer> {
-        let is_it = |written: &Written| self.steps[written.step as usize].value.get() == value;
+        let is_it = |written: &WriteSite| self.steps[written.step as usize].value.get() == value;
         match self.written[key as usize].find(hash(value), is_it) {
             None => self.aborted.get(&(key, value)).copied().map(Writer::Failed),
-            Some(Written { txn: SEVERAL, .. }) => Some(Writer::Several),
-            Some(&Written { step, txn }) => Some(Writer::Txn {
+            Some(WriteSite { txn: SEVERAL, .. }) => Some(Writer::Several),
+            Some(&WriteSite { step, txn }) => Some(Writer::Txn {
                 txn,
                 step: step as usize,
                 is_last: self.steps[step as usize].is_last,
@@ -342,7 +342,7 @@ impl<'h> Database<'h> {
         }
     }
 
-    /// Whether `value` is what a register held at the start. Nothing, and the empty list, are the same.
+    /// Returns whether `value` is the register's initial value. Null and the empty list are equivalent.
     pub(super) fn is_initial(&self, key: u32, value: Atom) -> bool {
         let initial = self.initial[key as usize].as_value();
         let is_empty = |value: Value<'_>| match value {
@@ -354,7 +354,7 @@ impl<'h> Database<'h> {
         initial == value || is_empty(initial) && is_empty(value)
     }
 
-    /// The items that a list held at the start.
+    /// Returns the initial length of a list.
     pub(super) fn initial_items(&self, key: u32) -> usize {
         match &self.initial[key as usize] {
             OwnedValue::List(items) => items.len(),
@@ -362,7 +362,7 @@ impl<'h> Database<'h> {
         }
     }
 
-    /// Whether `item` is the one at `place` of what a list held at the start.
+    /// Returns whether the list initially held `item` at index `place`.
     pub(super) fn is_initial_item(&self, key: u32, place: usize, item: Atom) -> bool {
         match &self.initial[key as usize] {
             OwnedValue::List(items) => items
@@ -372,7 +372,7 @@ impl<'h> Database<'h> {
         }
     }
 
-    /// The name of a key in words.
+    /// Formats a key for messages.
     pub(super) fn name(&self, key: u32) -> String {
         let (object, register) = self.keys[key as usize];
         match self.history.value(object) {
@@ -381,7 +381,7 @@ impl<'h> Database<'h> {
         }
     }
 
-    /// One that failed.
+    /// Looks up a failed operation.
     pub(super) fn failed(&self, source: OperationSource) -> Operation {
         match source {
             OperationSource::History(id) => self.history.operation(id),

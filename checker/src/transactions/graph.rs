@@ -1,26 +1,26 @@
-//! Dependencies as a graph: who must come before whom, and why; whether it has cycles.
+//! Dependency graphs, with topological sorting and cycle detection.
 //!
-//! Owns strongly connected components (Tarjan 1972); what the nodes are, it does not know.
+//! Cycles are located with strongly connected components (Tarjan 1972). Nodes are opaque numbers here.
 
 /// Why one node comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Edge {
     /// The second overwrote what the first wrote, or appended after it.
     WriteWrite(u32),
-    /// The second overwrote what the first wrote: no read shows it, the other way round is impossible.
+    /// The second overwrote what the first wrote. No read shows this, but the reverse order is impossible.
     DeducedWrite(u32),
     /// The second read what the first wrote.
     WriteRead(u32),
     /// The second overwrote what the first read.
     ReadWrite(u32),
-    /// Both are of one client, in this order.
+    /// The same client ran both, in this order.
     Session,
     /// The first had returned before the second was called.
     RealTime,
-    /// The second, of which the third transaction (the number) read the key, must be later than the first, which the
-    /// third has seen.
+    /// A third transaction saw the first but read the key from the second, which must therefore be later. Holds the key
+    /// and the third transaction.
     Seen(u32, u32),
-    /// No reason of its own: a step between two nodes that stand for one thing.
+    /// A structural edge between two nodes that represent the same thing.
     Step,
 }
 
@@ -31,14 +31,14 @@ pub(super) struct Graph {
     edges: Vec<(u32, u32, Edge)>,
 }
 
-/// A graph whose edges are sorted by where they begin.
+/// A graph whose edges are sorted by source.
 #[derive(Clone, Debug)]
-pub(super) struct Sorted {
+pub(super) struct SortedGraph {
     starts: Vec<u32>,
     ends: Vec<(u32, Edge)>,
 }
 
-/// What dependencies can be added to.
+/// A graph to which dependencies can be added.
 pub(super) trait Edges {
     fn new(nodes: usize) -> Self;
 
@@ -49,19 +49,19 @@ pub(super) trait Edges {
     fn add(&mut self, from: u32, to: u32, edge: Edge);
 }
 
-/// A graph without its reasons, in a quarter of the memory. That is all it takes to accept a history.
-pub(super) struct Bare {
+/// A graph without edge labels. It takes a quarter of the memory, and is enough to accept a history.
+pub(super) struct UnlabeledGraph {
     /// For each node: the last edge that leaves it, or [`NONE`].
     last: Vec<u32>,
-    /// For each edge: where it leads, and the one before it that leaves the same node.
+    /// For each edge: its target, and the previous edge from the same source.
     edges: Vec<(u32, u32)>,
 }
 
 const NONE: u32 = u32::MAX;
 
-impl Edges for Bare {
+impl Edges for UnlabeledGraph {
     fn new(nodes: usize) -> Self {
-        Bare {
+        UnlabeledGraph {
             last: vec![NONE; nodes],
             edges: Vec::new(),
         }
@@ -80,13 +80,13 @@ impl Edges for Bare {
     }
 }
 
-impl Bare {
+impl UnlabeledGraph {
     pub(super) fn after(&self, node: u32) -> impl Iterator<Item = u32> {
         let edge = |place: u32| self.edges.get(place as usize);
         std::iter::successors(edge(self.last[node as usize]), move |(_, before)| edge(*before)).map(|(to, _)| *to)
     }
 
-    /// All nodes in an order that every edge keeps; `None` if there is a cycle.
+    /// Returns a topological order, or `None` if there is a cycle.
     pub(super) fn order(&self) -> Option<Vec<u32>> {
         topological(self.last.len(), self.edges.iter().map(|(to, _)| *to), |node| {
             self.after(node)
@@ -94,8 +94,8 @@ impl Bare {
     }
 }
 
-/// Kahn's algorithm, given where all edges end and where those of each node do. It goes through the nodes by number,
-/// and so stays near the order of the history, and in the cache.
+/// Kahn's algorithm, given the targets of all edges and the successors of each node. It visits nodes in numeric order,
+/// which stays close to the history's order and is cache-friendly.
 fn topological<After: Iterator<Item = u32>>(
     nodes: usize,
     ends: impl Iterator<Item = u32>,
@@ -142,7 +142,7 @@ impl Edges for Graph {
 }
 
 impl Graph {
-    /// With every edge the other way round.
+    /// Returns a copy with every edge reversed.
     pub(super) fn reversed(&self) -> Self {
         let edges = self.edges.iter();
         Graph {
@@ -151,7 +151,7 @@ impl Graph {
         }
     }
 
-    pub(super) fn sorted(&self) -> Sorted {
+    pub(super) fn sorted(&self) -> SortedGraph {
         let mut starts = vec![0u32; self.nodes + 1];
         for &(from, _, _) in &self.edges {
             starts[from as usize + 1] += 1;
@@ -166,11 +166,11 @@ impl Graph {
             ends[*place as usize] = (to, edge);
             *place += 1;
         }
-        Sorted { starts, ends }
+        SortedGraph { starts, ends }
     }
 }
 
-impl Sorted {
+impl SortedGraph {
     pub(super) fn len(&self) -> usize {
         self.starts.len() - 1
     }
@@ -179,15 +179,15 @@ impl Sorted {
         &self.ends[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize]
     }
 
-    /// All nodes in an order that every edge keeps; else the components of more than one node.
+    /// Returns a topological order or, if there is a cycle, the strongly connected components with more than one node.
     pub(super) fn order(&self) -> Result<Vec<u32>, Vec<Vec<u32>>> {
         let after = |node| self.after(node).iter().map(|(to, _)| *to);
         topological(self.len(), self.ends.iter().map(|(to, _)| *to), after).ok_or_else(|| self.components())
     }
 
-    /// The subgraph of `nodes`, which are ascending and get their places as numbers, and of the edges that it `takes`.
+    /// Returns the subgraph of the sorted `nodes`, renumbered by index, with the edges accepted by `takes`.
     pub(super) fn part(&self, nodes: &[u32], takes: impl Fn(Edge) -> bool) -> Self {
-        let mut part = Sorted {
+        let mut part = SortedGraph {
             starts: vec![0],
             ends: Vec::new(),
         };

@@ -1,30 +1,30 @@
-//! The order of the writes to a register, as far as the database itself has told it.
+//! Derives the order of a register's writes from hints that the database reported.
 //!
-//! A write may name the value that it replaced (`prev`), or its place among the versions of its key (`revision`).
-//! Either orders two writes, and puts the readers of the earlier one before the later one. From snapshot isolation up,
-//! the value that a write replaced is also one that it has read, so no other write comes in between.
+//! A write may report the value it replaced (`prev`) or its position among the key's versions (`revision`). Either hint
+//! orders two writes, and puts the readers of the earlier one before the later one. At snapshot isolation and above,
+//! the replaced value also counts as read, so no other write can come in between.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::database::{Database, Hinted, START, Unfit, Writer};
+use super::database::{Database, START, Unanalyzable, WriteHint, Writer};
 use super::graph::Edge;
 use super::infer::{Dependency, Inferred, View, several};
 use super::level::Level;
-use super::report::{Direct, DirectKind};
+use super::report::{DirectAnomaly, DirectKind};
 use crate::models::Hint;
 
 /// Writes that are known to follow each other: the key, the earlier transaction and the later one.
 type Successions = BTreeSet<(u32, u32, u32)>;
 
-/// Adds the dependencies that hints imply. The views are complete by now.
-pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred) -> Result<(), Unfit> {
+/// Adds the dependencies that hints imply. The views must already be complete.
+pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred) -> Result<(), Unanalyzable> {
     if database.hints.is_empty() {
         return Ok(());
     }
     let (replacements, revisions) = (by_previous(database, inferred)?, by_revision(database)?);
     let mut successions = &replacements | &revisions;
     for &(key, writer, txn) in &replacements {
-        // What came after a version did not come before the write that replaced it.
+        // Any write that follows a version cannot precede the write that replaced it.
         let later = after(&revisions, key, writer).filter(|later| *later != writer);
         successions.extend(later.map(|later| (key, txn, later)));
         if level.has_anti_dependencies() {
@@ -59,16 +59,16 @@ fn after(successions: &Successions, key: u32, writer: u32) -> impl Iterator<Item
         .map(|(.., later)| *later)
 }
 
-fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Successions, Unfit> {
+fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Successions, Unanalyzable> {
     let (mut successions, mut replaced_by) = (Successions::new(), BTreeMap::new());
-    for &Hinted { txn, key, step, hint } in &database.hints {
+    for &WriteHint { txn, key, step, hint } in &database.hints {
         let Hint::Previous(value) = hint else { continue };
         let own = database.writes(txn, key).take_while(|(other, _)| *other < step).last();
         if own.is_some_and(|(_, written)| written == value) {
             continue;
         }
         let mut direct = |kind, other| {
-            inferred.direct.push(Direct {
+            inferred.direct.push(DirectAnomaly {
                 kind,
                 txn,
                 key,
@@ -99,8 +99,8 @@ fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Succe
     Ok(successions)
 }
 
-fn by_revision(database: &Database<'_>) -> Result<Successions, Unfit> {
-    let revision = |&Hinted { txn, key, step, hint }| match hint {
+fn by_revision(database: &Database<'_>) -> Result<Successions, Unanalyzable> {
+    let revision = |&WriteHint { txn, key, step, hint }| match hint {
         Hint::Revision(revision) => Some((key, revision, txn, step)),
         Hint::Previous(_) => None,
     };
@@ -111,7 +111,7 @@ fn by_revision(database: &Database<'_>) -> Result<Successions, Unfit> {
             Some((of, before, other, at))
                 if of == key && (other != txn && before == revision || other == txn && at > step) =>
             {
-                return Err(Unfit(format!(
+                return Err(Unanalyzable(format!(
                     "the revisions of key {} do not order its writes: two transactions have {revision}, or one goes back from it",
                     database.name(key)
                 )));

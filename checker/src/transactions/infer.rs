@@ -1,83 +1,85 @@
-//! What the answers of transactions show: whose versions each has read, and what nothing can excuse.
+//! Infers from the responses which versions each transaction read, and finds anomalies that no order can explain.
 //!
-//! This is the inference of Elle (Kingsbury and Alvaro 2020). The order of versions comes from `lists`, and for
-//! registers from `hints`. Each value must be written only once to a key; where that is not so, nothing is said.
+//! This is Elle's inference (Kingsbury and Alvaro 2020). The version order comes from `lists` and, for registers, from
+//! `hints`. Each value must be written to a key only once; otherwise there is no verdict.
 
-use super::database::{Database, Did, START, Unfit, Writer};
+use super::database::{Database, MicroOp, START, Unanalyzable, Writer};
 use super::graph::Edge;
 use super::hints;
 use super::level::Level;
-use super::lists::{self, Longest, Version};
-use super::report::{Direct, DirectKind};
+use super::lists::{self, LongestRead, Version};
+use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
 
-/// A version that a transaction has read and that it did not write itself.
+/// An external read: a version that a transaction read but did not write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct View {
     pub(super) txn: u32,
     pub(super) key: u32,
-    /// Who wrote it.
+    /// The transaction that wrote the version.
     pub(super) writer: u32,
-    /// Of a list: how many items it had.
+    /// For a list, the length of the version.
     pub(super) length: u32,
 }
 
-/// The position of an item that nobody has read, and of a write to a register.
+/// The position given to items that were never read, and to register writes.
 pub(super) const UNREAD: u32 = u32::MAX;
 
 /// Dependencies that do not follow from views and versions.
 #[derive(Clone, Debug)]
 pub(super) enum Dependency {
     One(u32, u32, Edge),
-    /// One that holds only from snapshot isolation up, where nobody writes a key between a read of it and a commit.
+    /// A dependency that holds only at snapshot isolation and above, where no other write to a key comes between a read
+    /// of it and the commit.
     UnderSnapshots(u32, u32, Edge),
-    /// Each of the first comes before each of the second.
+    /// Every transaction in the first list precedes every one in the second.
     All(Vec<u32>, Vec<u32>, Edge),
 }
 
-/// What is known.
+/// The results of the inference.
 #[derive(Default)]
 pub(super) struct Inferred {
-    pub(super) direct: Vec<Direct>,
+    pub(super) direct: Vec<DirectAnomaly>,
     pub(super) dependencies: Vec<Dependency>,
-    /// By transaction, and behind them those that hints add.
+    /// Sorted by transaction, followed by the views that hints add.
     pub(super) views: Vec<View>,
     /// Whether a transaction took effect.
     pub(super) is_committed: Vec<bool>,
-    /// Of each register the transactions that wrote it; empty for a list.
+    /// The writers of each register. Empty for lists.
     pub(super) writers: Vec<Vec<u32>>,
-    /// For each step that appends: where its item stands in the list, from 1, or [`UNREAD`].
+    /// For each append step, the 1-based position of its item in the list, or [`UNREAD`].
     pub(super) positions: Vec<u32>,
-    /// Of each list the transactions that appended something that nobody has read.
+    /// For each list, the transactions that appended an item that was never read.
     pub(super) unread: Vec<Vec<u32>>,
-    /// The versions of each list by their length; empty for a register.
+    /// The versions of each list, indexed by length. Empty for registers.
     pub(super) versions: Vec<Vec<Version>>,
 }
 
 impl Inferred {
-    /// Whether there are registers of which the order of the writes has to be found.
+    /// Returns whether any register's write order still has to be determined.
     pub(super) fn has_registers(&self, database: &Database<'_>) -> bool {
         let reads_start = |view: &View| view.writer == START && !database.is_list[view.key as usize];
         self.writers.iter().any(|writers| writers.len() > 1) || self.views.iter().any(reads_start)
     }
 
-    /// The position of the last thing that `txn` wrote to `key`, or [`UNREAD`]; `None` if it wrote nothing there.
+    /// Returns the position of the last write of `txn` to `key`, which may be [`UNREAD`], or `None` if there is no such
+    /// write.
     pub(super) fn last_position(&self, database: &Database<'_>, txn: u32, key: u32) -> Option<u32> {
         database.writes(txn, key).map(|(step, _)| self.positions[step]).max()
     }
 }
 
-/// What is at hand of one key within a transaction.
+/// A transaction's local view of one key.
 struct Local<'d> {
     key: u32,
-    /// The last value that it wrote.
+    /// The last value that the transaction wrote.
     own: Option<Atom>,
-    /// The version that it has read.
+    /// The version that the transaction read.
     read: Option<Atom>,
     items: Option<&'d [Atom]>,
 }
 
-pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, Unfit> {
+pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, Unanalyzable> {
     let mut inferred = Inferred {
         is_committed: database.txns.iter().map(|txn| txn.is_certain).collect(),
         writers: vec![Vec::new(); database.keys.len()],
@@ -86,7 +88,7 @@ pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, U
         positions: vec![UNREAD; database.step_count()],
         ..Inferred::default()
     };
-    let (mut longest, mut locals) = (vec![Longest::default(); database.keys.len()], Vec::new());
+    let (mut longest, mut locals) = (vec![LongestRead::default(); database.keys.len()], Vec::new());
     for txn in 1..database.txns.len() as u32 {
         read(database, txn, &mut inferred, &mut longest, &mut locals)?;
     }
@@ -97,7 +99,8 @@ pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, U
     hints::add(database, level, &mut inferred)?;
     list_writers(database, &mut inferred)?;
     lists::order_unread(database, &mut inferred);
-    // One bad read disagrees with all others, and must not crowd out what is wrong with it.
+    // One bad read conflicts with all the others. Sort those conflicts last, so that they do not crowd out the root
+    // cause.
     inferred
         .direct
         .sort_by_key(|direct| direct.kind == DirectKind::Orders && direct.value.is_none());
@@ -105,19 +108,19 @@ pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, U
 }
 
 /// Fills in [`Inferred::writers`] and [`Inferred::unread`], once it is known which transactions took effect.
-fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), Unfit> {
+fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), Unanalyzable> {
     for txn in 1..database.txns.len() as u32 {
-        for (step, did) in database.range(txn).zip(database.steps(txn)) {
-            let writers = match did {
-                Did::Write(key, _) if database.is_list[key as usize] => {
-                    return Err(Unfit(format!(
+        for (step, micro_op) in database.range(txn).zip(database.steps(txn)) {
+            let writers = match micro_op {
+                MicroOp::Write(key, _) if database.is_list[key as usize] => {
+                    return Err(Unanalyzable(format!(
                         "key {} is both written and appended to",
                         database.name(key)
                     )));
                 }
-                Did::Write(key, _) => &mut inferred.writers[key as usize],
-                Did::Append(key) if inferred.positions[step] == UNREAD => &mut inferred.unread[key as usize],
-                Did::Read(..) | Did::Append(..) => continue,
+                MicroOp::Write(key, _) => &mut inferred.writers[key as usize],
+                MicroOp::Append(key) if inferred.positions[step] == UNREAD => &mut inferred.unread[key as usize],
+                MicroOp::Read(..) | MicroOp::Append(..) => continue,
             };
             if inferred.is_committed[txn as usize] && writers.last() != Some(&txn) {
                 writers.push(txn);
@@ -127,17 +130,17 @@ fn list_writers(database: &Database<'_>, inferred: &mut Inferred) -> Result<(), 
     Ok(())
 }
 
-/// Takes in what one transaction has read. `locals` is a buffer.
+/// Processes the reads of one transaction. `locals` is a scratch buffer.
 fn read<'d>(
     database: &'d Database<'_>,
     txn: u32,
     inferred: &mut Inferred,
-    longest: &mut [Longest<'d>],
+    longest: &mut [LongestRead<'d>],
     locals: &mut Vec<Local<'d>>,
-) -> Result<(), Unfit> {
+) -> Result<(), Unanalyzable> {
     locals.clear();
-    for (step, did) in database.range(txn).zip(database.steps(txn)) {
-        let (Did::Read(key, _) | Did::Write(key, _) | Did::Append(key)) = did;
+    for (step, micro_op) in database.range(txn).zip(database.steps(txn)) {
+        let (MicroOp::Read(key, _) | MicroOp::Write(key, _) | MicroOp::Append(key)) = micro_op;
         let place = locals.iter().position(|local| local.key == key).unwrap_or_else(|| {
             locals.push(Local {
                 key,
@@ -148,15 +151,15 @@ fn read<'d>(
             locals.len() - 1
         });
         let local = &mut locals[place];
-        match did {
-            Did::Write(_, value) => local.own = Some(value),
-            Did::Append(..) => {}
-            Did::Read(_, value) if database.is_list[key as usize] => {
+        match micro_op {
+            MicroOp::Write(_, value) => local.own = Some(value),
+            MicroOp::Append(..) => {}
+            MicroOp::Read(_, value) if database.is_list[key as usize] => {
                 let items = match value {
                     Atom::List(list) => database.history.list(list),
                     Atom::Null => &[],
                     _ => {
-                        return Err(Unfit(format!(
+                        return Err(Unanalyzable(format!(
                             "key {} is a list, and was read as {}",
                             database.name(key),
                             database.history.value(value)
@@ -171,7 +174,7 @@ fn read<'d>(
                         && database.writer(key, item) != Some(Writer::Several)
                 };
                 if let Some(&item) = own.iter().find(is_twice) {
-                    inferred.direct.push(Direct {
+                    inferred.direct.push(DirectAnomaly {
                         kind: DirectKind::Duplicate,
                         txn,
                         key,
@@ -182,13 +185,13 @@ fn read<'d>(
                     longest[key as usize].read(txn, key, outside, inferred);
                 }
             }
-            Did::Read(_, value) => read_register(database, txn, step, local, value, inferred)?,
+            MicroOp::Read(_, value) => read_register(database, txn, step, local, value, inferred)?,
         }
     }
     Ok(())
 }
 
-/// The items of a read without the transaction's `own`; `None` if it has read the same before.
+/// Returns the items of a read without the transaction's `own` appends, or `None` if it already read the same items.
 fn read_list<'d>(
     txn: u32,
     local: &mut Local<'d>,
@@ -207,7 +210,7 @@ fn read_list<'d>(
         &items[..rest]
     };
     if !is_own_kept || local.items.is_some_and(|before| before != outside) {
-        inferred.direct.push(Direct {
+        inferred.direct.push(DirectAnomaly {
             kind: DirectKind::Internal,
             txn,
             key: local.key,
@@ -225,10 +228,10 @@ fn read_register(
     local: &mut Local<'_>,
     value: Atom,
     inferred: &mut Inferred,
-) -> Result<(), Unfit> {
+) -> Result<(), Unanalyzable> {
     let key = local.key;
     let mut direct = |kind, other| {
-        inferred.direct.push(Direct {
+        inferred.direct.push(DirectAnomaly {
             kind,
             txn,
             key,
@@ -292,9 +295,9 @@ fn read_register(
     Ok(())
 }
 
-pub(super) fn several(database: &Database<'_>, key: u32, value: Atom) -> Unfit {
-    Unfit(format!(
-        "several transactions may have written {} to key {}; whose was read is not known, so write each value once",
+pub(super) fn several(database: &Database<'_>, key: u32, value: Atom) -> Unanalyzable {
+    Unanalyzable(format!(
+        "several transactions may have written {} to key {}; it is not known which write was read, so write each value once",
         database.history.value(value),
         database.name(key)
     ))

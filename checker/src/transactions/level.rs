@@ -1,4 +1,4 @@
-//! The levels of isolation, what each asks for, and the graph that decides it.
+//! The isolation levels, their requirements, and the dependency graph that decides each.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -10,33 +10,34 @@ use super::graph::{Edge, Edges};
 use super::infer::{Dependency, Inferred, View};
 use super::seen;
 
-/// A level of isolation, from the weakest to the strongest; each forbids what those before it do, but for the order of
-/// a client, which only [`Causal`](Self::Causal) and the `strong-session` ones look at.
+/// An isolation level, ordered from weakest to strongest. Each level forbids everything that the earlier ones do,
+/// except that only [`Causal`](Self::Causal) and the `strong-session` levels consider session order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
-    /// Nobody reads what failed or was not final, and no cycle of writes and reads of what was written (Adya 1999,
-    /// PL-2: no G0, G1).
+    /// No aborted or intermediate reads, and no cycles of write-write and write-read dependencies (Adya 1999, PL-2: no
+    /// G0, G1).
     ReadCommitted,
-    /// And whoever sees one write of a transaction sees all (Bailis et al. 2014; Biswas and Enea 2019).
-    ReadAtomic,
-    /// And whoever sees a transaction sees all that it depended on, by reads and by the order of its client (Biswas and
+    /// Read committed, and a reader that sees one write of a transaction sees them all (Bailis et al. 2014; Biswas and
     /// Enea 2019).
+    ReadAtomic,
+    /// Read atomic, and a reader that sees a transaction also sees everything it depends on through reads or session
+    /// order (Biswas and Enea 2019).
     Causal,
-    /// All reads are of one moment, and of two transactions that write one key one ends before the other begins (Adya
-    /// 1999, PL-SI; Cerone and Gotsman 2018, without the order of clients).
+    /// Each transaction reads from one snapshot, and transactions that write the same key do not overlap (Adya 1999,
+    /// PL-SI; Cerone and Gotsman 2018, without session order).
     SnapshotIsolation,
-    /// And the order of each client is kept.
+    /// Snapshot isolation that respects each client's order.
     StrongSessionSnapshotIsolation,
-    /// There is one order (Papadimitriou 1979; Adya 1999, PL-3).
+    /// The transactions have a serial order (Papadimitriou 1979; Adya 1999, PL-3).
     Serializable,
-    /// And it keeps the order of each client.
+    /// The serial order also respects each client's order.
     StrongSessionSerializable,
-    /// And it keeps real time.
+    /// The serial order also respects real time.
     StrictSerializable,
 }
 
 impl Level {
-    /// All of them.
+    /// All levels, from weakest to strongest.
     pub const ALL: [Level; 8] = [
         Level::ReadCommitted,
         Level::ReadAtomic,
@@ -62,12 +63,12 @@ impl Level {
         }
     }
 
-    /// Whether a transaction has two moments, when it reads and when it writes.
+    /// Returns whether a transaction reads and writes at two separate points in time.
     pub(super) fn is_snapshot(self) -> bool {
         matches!(self, Level::SnapshotIsolation | Level::StrongSessionSnapshotIsolation)
     }
 
-    /// Whether versions that were read must not be overwritten before.
+    /// Returns whether a read must precede the write that overwrites its version.
     pub(super) fn has_anti_dependencies(self) -> bool {
         self >= Level::SnapshotIsolation
     }
@@ -86,21 +87,21 @@ impl fmt::Display for Level {
     }
 }
 
-/// A name that is none of a level.
+/// The error returned for an unknown isolation level name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no level of isolation is called {0:?}")]
-pub struct NoLevel(String);
+#[error("no isolation level is called {0:?}")]
+pub struct UnknownLevel(String);
 
 impl FromStr for Level {
-    type Err = NoLevel;
+    type Err = UnknownLevel;
 
-    fn from_str(text: &str) -> Result<Self, NoLevel> {
+    fn from_str(text: &str) -> Result<Self, UnknownLevel> {
         let level = Level::ALL.into_iter().find(|level| level.name() == text);
-        level.ok_or_else(|| NoLevel(text.to_owned()))
+        level.ok_or_else(|| UnknownLevel(text.to_owned()))
     }
 }
 
-/// How transactions are nodes: one each, or one for when it reads (even) and one for when it writes (odd).
+/// Maps transactions to graph nodes: either one each, or an even node for the reads and an odd node for the writes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Nodes {
     pub(super) is_snapshot: bool,
@@ -121,7 +122,7 @@ impl Nodes {
         if self.is_snapshot { 2 * txn + 1 } else { txn }
     }
 
-    /// Where an edge leaves a transaction and where it comes to another one.
+    /// Returns the source and target nodes of an edge between two transactions.
     pub(super) fn ends(self, from: u32, to: u32, edge: Edge) -> (u32, u32) {
         match edge {
             Edge::ReadWrite(_) => (self.begin(from), self.end(to)),
@@ -133,15 +134,15 @@ impl Nodes {
         if self.is_snapshot { 2 * txns } else { txns }
     }
 
-    /// The transaction of a node, if it is one of a transaction.
+    /// Returns the transaction that `node` belongs to, or `None` for an auxiliary node.
     pub(super) fn txn(self, node: u32, txns: usize) -> Option<u32> {
         let txn = if self.is_snapshot { node / 2 } else { node };
         ((txn as usize) < txns && (node as usize) < self.count(txns)).then_some(txn)
     }
 }
 
-/// The graph of what must come before what at `level`, as far as it is known. `None`: causal consistency has too many
-/// clients.
+/// Builds the graph of known dependencies at `level`. Returns `None` if there are too many clients to check causal
+/// consistency.
 pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, level: Level) -> Option<G> {
     let (nodes, txns) = (Nodes::of(level), database.txns.len());
     let mut graph = G::new(nodes.count(txns));
@@ -203,8 +204,8 @@ pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, leve
     Some(graph)
 }
 
-/// Visits the transactions by call, each with the one before it of the same client, or [`START`]. One of unknown
-/// outcome comes before nothing.
+/// Visits the transactions in invocation order, each with its client's previous one or [`START`]. A transaction of
+/// unknown outcome is never a predecessor.
 pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut visit: impl FnMut(u32, u32)) {
     let mut last = BTreeMap::new();
     for txn in by_call(database, inferred) {

@@ -1,24 +1,24 @@
-//! The order of the versions of each list.
+//! Infers the version order of each list.
 //!
-//! The longest read of a list gives the order of its appends, and every other read must be a prefix of that one. What
-//! nobody has read was appended after all that somebody has (Kingsbury and Alvaro 2020).
+//! The longest read of a list gives the order of its appends, and every other read must be a prefix of it. Items that
+//! were never read come after all items that were (Kingsbury and Alvaro 2020).
 
-use super::database::{Database, Did, START, Unfit, Writer};
+use super::database::{Database, MicroOp, START, Unanalyzable, Writer};
 use super::graph::Edge;
 use super::infer::{Dependency, Inferred, UNREAD, View, several};
-use super::report::{Direct, DirectKind};
+use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
 
-/// The longest read of one list so far, without what the reader had appended itself.
+/// The longest read of one list so far, excluding the reader's own appends.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Longest<'d> {
+pub(super) struct LongestRead<'d> {
     txn: u32,
     items: &'d [Atom],
-    /// Whether two reads disagree. The length of a read then says nothing of its writer.
+    /// Whether two reads disagree, in which case the length of a read does not identify its writer.
     is_disputed: bool,
 }
 
-/// A list after one more append.
+/// The version of a list that one append created.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Version {
     pub(super) writer: u32,
@@ -31,14 +31,14 @@ const INITIAL: Version = Version {
     is_final: true,
 };
 
-impl<'d> Longest<'d> {
-    /// Takes in a read. Its view gets its writer in [`resolve`].
+impl<'d> LongestRead<'d> {
+    /// Records a read. [`resolve`] fills in the writer of its view later.
     pub(super) fn read(&mut self, txn: u32, key: u32, items: &'d [Atom], inferred: &mut Inferred) {
         let common = items.len().min(self.items.len());
-        // A history keeps a list and its prefixes in the same place where it can.
+        // Fast path: a history usually stores a list and its prefixes at the same address.
         if items.as_ptr() != self.items.as_ptr() && items[..common] != self.items[..common] {
             self.is_disputed = true;
-            inferred.direct.push(Direct {
+            inferred.direct.push(DirectAnomaly {
                 kind: DirectKind::Orders,
                 txn,
                 key,
@@ -57,13 +57,13 @@ impl<'d> Longest<'d> {
         });
     }
 
-    /// Finds the writer of each version, by its length, and notes where each append stands.
+    /// Finds the writer of each version, indexed by length, and records the position of each append.
     pub(super) fn versions(
         &self,
         database: &Database<'_>,
         key: u32,
         inferred: &mut Inferred,
-    ) -> Result<Vec<Version>, Unfit> {
+    ) -> Result<Vec<Version>, Unanalyzable> {
         let Inferred {
             direct,
             positions,
@@ -71,7 +71,7 @@ impl<'d> Longest<'d> {
             ..
         } = inferred;
         let mut wrong = |kind, value, other| {
-            direct.push(Direct {
+            direct.push(DirectAnomaly {
                 kind,
                 txn: self.txn,
                 key,
@@ -120,8 +120,8 @@ impl<'d> Longest<'d> {
     }
 }
 
-/// Gives the views of lists their writers.
-pub(super) fn resolve(database: &Database<'_>, longest: &[Longest<'_>], inferred: &mut Inferred) {
+/// Fills in the writer of each list view.
+pub(super) fn resolve(database: &Database<'_>, longest: &[LongestRead<'_>], inferred: &mut Inferred) {
     for view in inferred
         .views
         .iter_mut()
@@ -141,7 +141,7 @@ pub(super) fn resolve(database: &Database<'_>, longest: &[Longest<'_>], inferred
             (DirectKind::Intermediate, Some(writer))
         };
         let value = longest.items[..length].last().copied();
-        inferred.direct.push(Direct {
+        inferred.direct.push(DirectAnomaly {
             kind,
             txn,
             key,
@@ -151,7 +151,7 @@ pub(super) fn resolve(database: &Database<'_>, longest: &[Longest<'_>], inferred
     }
 }
 
-/// Puts what nobody has read after the last version that somebody has, and after its readers.
+/// Orders unread appends after the last version that was read, and after its readers.
 pub(super) fn order_unread(database: &Database<'_>, inferred: &mut Inferred) {
     let mut last_readers: Vec<Vec<u32>> = vec![Vec::new(); database.keys.len()];
     for view in &inferred.views {
@@ -164,7 +164,7 @@ pub(super) fn order_unread(database: &Database<'_>, inferred: &mut Inferred) {
         let Some(&Version { writer, .. }) = inferred.versions[key as usize].last() else {
             continue;
         };
-        // Who has read the last version and appends too is before all others that append.
+        // A transaction that reads the last version and also appends precedes all other appenders.
         let (both, others): (Vec<u32>, Vec<u32>) = unread.iter().partition(|txn| readers.binary_search(txn).is_ok());
         if let [txn] = both[..]
             && reads_own_append(database, txn, key)
@@ -189,7 +189,7 @@ pub(super) fn order_unread(database: &Database<'_>, inferred: &mut Inferred) {
             .collect();
         depend(readers, others, edge);
         depend(only_read, both.clone(), edge);
-        // Two of them exclude each other; of many, it is enough to say so of the first and each other one.
+        // Any two such transactions conflict. It is enough to record that for the first and each of the others.
         for &txn in both.iter().skip(1) {
             depend(vec![both[0]], vec![txn], edge);
             depend(vec![txn], vec![both[0]], edge);
@@ -197,9 +197,9 @@ pub(super) fn order_unread(database: &Database<'_>, inferred: &mut Inferred) {
     }
 }
 
-/// Whether `txn` read the list after it had appended to it, and so saw where its own items stand.
+/// Returns whether `txn` read the list after appending to it, and so saw the position of its own items.
 fn reads_own_append(database: &Database<'_>, txn: u32, key: u32) -> bool {
     let mut steps = database.steps(txn);
-    steps.any(|did| matches!(did, Did::Append(of) if of == key))
-        && steps.any(|did| matches!(did, Did::Read(of, _) if of == key))
+    steps.any(|micro_op| matches!(micro_op, MicroOp::Append(of) if of == key))
+        && steps.any(|micro_op| matches!(micro_op, MicroOp::Read(of, _) if of == key))
 }

@@ -1,21 +1,21 @@
-//! An order of the transactions, mended until each of them reads what it has read.
+//! Searches for a transaction order by repairing a candidate until every read is explained.
 //!
-//! Begins with an order by time that keeps all that is known, and carries the transactions out in it, up to the first
-//! one that finds another version of a register than it has read; of snapshots also the first whose write comes upon
-//! another that was made in between. Then two transactions that wrote one key are in question: one of them comes first,
-//! with all that have read from it. Where that would close a cycle the other one does; else the choice that moves less
-//! is made, and taken back when it turns out wrong.
+//! The search starts from a time-based order that respects all known dependencies, and executes the transactions in it.
+//! It stops at the first one that finds a different register version than it read or, under snapshot isolation, whose
+//! write conflicts with an intervening one. That identifies two writers of one key, one of which must come first along
+//! with all its readers. If one choice would close a cycle, the other is forced. Otherwise the search picks the one
+//! that moves less, and backtracks if that turns out wrong.
 //!
-//! Only what the order gets wrong is ever decided, and that is little, since a database works off most transactions in
-//! the order in which it answers them. The order is kept up as edges are added (Pearce and Kelly 2006). When both
-//! choices are impossible, the latest choice that has to do with it is changed, and those in between that do not are
-//! passed over (Prosser 1993: conflict-directed backjumping). The problem is NP-complete, so there is a budget.
+//! Only pairs that the order gets wrong are ever decided. There are few, since a database executes most transactions in
+//! the order it answers them. The order is maintained incrementally as edges are added (Pearce and Kelly 2006). When
+//! both choices are impossible, the search flips the latest choice involved in the conflict, skipping unrelated ones
+//! (Prosser 1993: conflict-directed backjumping). The problem is NP-complete, so the search has a budget.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::database::{Database, START};
-use super::graph::{Edge, Graph, Sorted};
+use super::graph::{Edge, Graph, SortedGraph};
 use super::infer::Inferred;
 use super::level::{Nodes, committed};
 use crate::budget::Budget;
@@ -26,25 +26,25 @@ const NONE: u32 = u32::MAX;
 #[derive(Clone, Debug, Default)]
 struct Task {
     is_there: bool,
-    /// From whom it has read.
+    /// The (key, writer) of each read.
     reads: Vec<(u32, u32)>,
     writes: Vec<u32>,
-    /// Of a snapshot that was taken: who had written each of `writes` last.
+    /// The last writer of each key in `writes` when the snapshot was taken.
     begun: Vec<u32>,
 }
 
 /// An edge that a choice has added.
-struct Added {
+struct AddedEdge {
     from: u32,
     to: u32,
-    /// The edge added before that leaves the same node, and the one that comes to the same.
+    /// The previously added edges with the same source and the same target, respectively.
     before_from: u32,
     before_to: u32,
-    /// The choice.
+    /// The index of the choice that added the edge.
     by: u32,
 }
 
-/// Of two transactions that wrote `key`, which is first.
+/// An ordering of two transactions that wrote `key`.
 #[derive(Clone, Copy, Debug)]
 struct Pair {
     key: u32,
@@ -64,41 +64,41 @@ impl Pair {
 
 struct Choice {
     pair: Pair,
-    /// The free choices from which it follows, ascending; itself where it is free.
+    /// The free choices that imply this one, in ascending order. A free choice lists itself.
     follows: Vec<u32>,
-    /// How many edges there were before it.
+    /// The number of added edges before this choice.
     edges: usize,
 }
 
-pub(super) struct Mending {
+pub(super) struct OrderRepair {
     nodes: Nodes,
     tasks: Vec<Task>,
-    /// Who has read each version of a register, by key and writer.
+    /// The readers of each register version, sorted by key and writer.
     readers: Vec<((u32, u32), u32)>,
-    after: Sorted,
-    before: Sorted,
-    added: Vec<Added>,
+    after: SortedGraph,
+    before: SortedGraph,
+    added: Vec<AddedEdge>,
     last_from: Vec<u32>,
     last_to: Vec<u32>,
-    /// The nodes in order, and the place of each.
+    /// The nodes in order, and the position of each node.
     order: Vec<u32>,
     place: Vec<u32>,
-    /// Everything before this place has been carried out, and was right.
+    /// The length of the prefix of `order` that has executed successfully.
     right: usize,
-    /// Who has written each key last, and what that was before, by place.
+    /// The last writer of each key, and an undo log of (position, key, previous writer).
     held: Vec<u32>,
     changes: Vec<(usize, u32, u32)>,
     choices: Vec<Choice>,
-    /// Of which neither order is possible, whatever else was chosen.
+    /// A pair for which neither order is possible, regardless of other choices.
     impossible: Option<Pair>,
-    /// The search in which each node was seen last, and the edge that led to it.
+    /// The last search that visited each node, and the edge that led to it.
     seen: Vec<u32>,
     via: Vec<(u32, u32)>,
     searches: u32,
 }
 
-impl Mending {
-    /// `None`: what is known has a cycle.
+impl OrderRepair {
+    /// Returns `None` if the known dependencies already have a cycle.
     pub(super) fn new(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: Nodes) -> Option<Self> {
         let txns = database.txns.len();
         let mut tasks = vec![Task::default(); txns];
@@ -106,7 +106,7 @@ impl Mending {
             tasks[txn as usize].is_there = true;
         }
         for (key, (writers, unread)) in inferred.writers.iter().zip(&inferred.unread).enumerate() {
-            // Of snapshots, what nobody has read of a list has to be ordered too.
+            // Under snapshot isolation, unread appends must be ordered too.
             let unread = Some(unread).filter(|unread| nodes.is_snapshot && unread.len() > 1);
             for &writer in writers.iter().chain(unread.into_iter().flatten()) {
                 tasks[writer as usize].writes.push(key as u32);
@@ -122,7 +122,7 @@ impl Mending {
         readers.sort_unstable();
         readers.dedup();
         let (after, before) = (graph.sorted(), graph.reversed().sorted());
-        // A transaction of one moment was carried out somewhere between its call and its return.
+        // A single-node transaction took effect somewhere between its invocation and its response.
         let time = |node: u32| match nodes.txn(node, txns) {
             None | Some(START) => 0,
             Some(txn) => {
@@ -141,7 +141,7 @@ impl Mending {
             place[node as usize] = at;
         }
         let count = order.len();
-        Some(Mending {
+        Some(OrderRepair {
             nodes,
             tasks,
             readers,
@@ -163,9 +163,9 @@ impl Mending {
         })
     }
 
-    /// The transactions in an order, or `None` within if there is none; `None` if the budget was spent.
+    /// Searches for a valid order. Returns `Some(None)` if there is none, and `None` if the budget runs out.
     pub(super) fn run(&mut self, budget: &mut Budget<'_>) -> Option<Option<Vec<u32>>> {
-        while let Some(pair) = self.carry_out(budget)? {
+        while let Some(pair) = self.execute(budget)? {
             if !self.decide(pair, budget)? {
                 return Some(None);
             }
@@ -178,15 +178,15 @@ impl Mending {
         Some(Some(ends.collect()))
     }
 
-    /// Goes on from what is known to be right. Two transactions whose order is wrong, as they should be, or `None`
-    /// within at the end.
-    fn carry_out(&mut self, budget: &mut Budget<'_>) -> Option<Option<Pair>> {
+    /// Resumes execution after the verified prefix. Returns the first conflicting pair of writers, or `Some(None)` on
+    /// reaching the end.
+    fn execute(&mut self, budget: &mut Budget<'_>) -> Option<Option<Pair>> {
         while self.right < self.order.len() {
             budget.step(1)?;
             let node = self.order[self.right];
             if let Some(txn) = self.nodes.txn(node, self.tasks.len())
                 && self.tasks[txn as usize].is_there
-                && let Some(pair) = self.carry_out_one(node, txn)
+                && let Some(pair) = self.execute_one(node, txn)
             {
                 return Some(Some(pair));
             }
@@ -195,8 +195,8 @@ impl Mending {
         Some(None)
     }
 
-    fn carry_out_one(&mut self, node: u32, txn: u32) -> Option<Pair> {
-        let Mending { tasks, held, .. } = self;
+    fn execute_one(&mut self, node: u32, txn: u32) -> Option<Pair> {
+        let OrderRepair { tasks, held, .. } = self;
         let task = &mut tasks[txn as usize];
         if self.nodes.begin(txn) == node {
             for &(key, writer) in &task.reads {
@@ -234,7 +234,7 @@ impl Mending {
         None
     }
 
-    /// Takes back what was carried out from `place` on.
+    /// Undoes execution from position `place` onward.
     fn rewind(&mut self, place: usize) {
         self.right = self.right.min(place);
         while let Some(&(at, key, before)) = self.changes.last()
@@ -245,7 +245,7 @@ impl Mending {
         }
     }
 
-    /// Puts `pair` or its contrary in order. `false`: everything was tried.
+    /// Commits to `pair` or its reverse. Returns `false` if the search is exhausted.
     fn decide(&mut self, pair: Pair, budget: &mut Budget<'_>) -> Option<bool> {
         if pair.second == START {
             unreachable!("what was there at the start is never found after a write");
@@ -281,11 +281,11 @@ impl Mending {
         if conflict.is_empty() {
             self.impossible = Some(pair);
         }
-        self.turn_back(conflict, budget)
+        self.backjump(conflict, budget)
     }
 
-    /// Changes the latest of the choices that exclude each other.
-    fn turn_back(&mut self, mut conflict: Vec<u32>, budget: &mut Budget<'_>) -> Option<bool> {
+    /// Backjumps by flipping the latest of the conflicting choices.
+    fn backjump(&mut self, mut conflict: Vec<u32>, budget: &mut Budget<'_>) -> Option<bool> {
         while let Some(latest) = conflict.pop() {
             let undone = self.choices.drain(latest as usize..).next().expect("it was made");
             while self.added.len() > undone.edges {
@@ -305,7 +305,7 @@ impl Mending {
         Some(false)
     }
 
-    /// Who comes before the second of `pair` if the first does, with the node of the second before which it comes.
+    /// Returns the edges that `pair` implies: from the first transaction and its readers to the second.
     fn sources(&self, pair: Pair) -> impl Iterator<Item = (u32, u32)> + use<> {
         let Pair { key, first, second } = pair;
         let nodes = self.nodes;
@@ -323,8 +323,8 @@ impl Mending {
         writer.into_iter().chain(readers)
     }
 
-    /// Where two transactions exclude each other whatever else is chosen: what follows from that without a choice, and
-    /// one of their orders. With these edges there is a cycle.
+    /// If some pair is impossible in both orders regardless of other choices, returns edges that form a cycle: those of
+    /// all forced choices, plus one order of that pair.
     pub(super) fn contradiction(&self) -> Option<Vec<(u32, u32, Edge)>> {
         let impossible = self.impossible?;
         let forced = self.choices.iter().filter(|choice| choice.follows.is_empty());
@@ -344,13 +344,13 @@ impl Mending {
         Some(edges.collect())
     }
 
-    /// How far `pair` would move what is in order.
+    /// Returns how far choosing `pair` would move nodes in the current order.
     fn moved(&self, pair: Pair) -> u32 {
         let far = |(from, to): (u32, u32)| self.place[from as usize].saturating_sub(self.place[to as usize]);
         self.sources(pair).map(far).max().unwrap_or(0)
     }
 
-    /// Why `pair` is impossible, if it is: the free choices that close a cycle with it.
+    /// If `pair` would close a cycle, returns the free choices responsible.
     fn obstacle(&mut self, pair: Pair, budget: &mut Budget<'_>) -> Option<Option<Vec<u32>>> {
         for (from, to) in self.sources(pair).collect::<Vec<_>>() {
             if self.place[from as usize] > self.place[to as usize] && self.reaches(to, from, budget)? {
@@ -369,7 +369,7 @@ impl Mending {
         Some(None)
     }
 
-    /// Whether a path leads from one node to another. All that was seen on the way has `seen` of this search.
+    /// Returns whether there is a path from `from` to `to`, marking each visited node in `seen`.
     fn reaches(&mut self, from: u32, to: u32, budget: &mut Budget<'_>) -> Option<bool> {
         self.searches += 1;
         let last = self.place[to as usize];
@@ -405,7 +405,7 @@ impl Mending {
                 self.reorder(from, to, budget)?;
             }
             let edge = self.added.len() as u32;
-            self.added.push(Added {
+            self.added.push(AddedEdge {
                 from,
                 to,
                 before_from: std::mem::replace(&mut self.last_from[from as usize], edge),
@@ -416,13 +416,13 @@ impl Mending {
         Some(())
     }
 
-    /// Moves `from`, and what leads to it, before `to` and what follows from that.
+    /// Moves `from` and its predecessors before `to` and its successors.
     fn reorder(&mut self, from: u32, to: u32, budget: &mut Budget<'_>) -> Option<()> {
         let (first, last) = (self.place[to as usize], self.place[from as usize]);
         let is_reached = self.reaches(to, from, budget)?;
         assert!(!is_reached, "a choice that closes a cycle is not made");
         let mut later: Vec<u32> = Vec::new();
-        // All that the search has seen, by a search of its own for the other side.
+        // Collect the nodes that the forward search visited. A separate search then covers the other side.
         let ahead = self.searches;
         let mut open = vec![to];
         while let Some(node) = open.pop() {
@@ -472,12 +472,12 @@ impl Mending {
     }
 }
 
-/// The edges of a node that were added, the last first.
-fn chain(added: &[Added], last: u32, before: impl Fn(&Added) -> u32) -> impl Iterator<Item = &Added> {
+/// Iterates over the edges added to a node, newest first.
+fn chain(added: &[AddedEdge], last: u32, before: impl Fn(&AddedEdge) -> u32) -> impl Iterator<Item = &AddedEdge> {
     std::iter::successors(added.get(last as usize), move |edge| added.get(before(edge) as usize))
 }
 
-/// Both, ascending.
+/// Returns the sorted union of two sorted lists.
 fn union(mut one: Vec<u32>, other: &[u32]) -> Vec<u32> {
     if !other.is_empty() {
         one.extend(other);
@@ -487,8 +487,8 @@ fn union(mut one: Vec<u32>, other: &[u32]) -> Vec<u32> {
     one
 }
 
-/// The nodes in an order that every edge keeps, and else by time; `None`: there is none.
-fn by_time(after: &Sorted, time: impl Fn(u32) -> u64) -> Option<Vec<u32>> {
+/// Returns a topological order that breaks ties by time, or `None` if there is a cycle.
+fn by_time(after: &SortedGraph, time: impl Fn(u32) -> u64) -> Option<Vec<u32>> {
     let count = after.len() as u32;
     let mut waits = vec![0u32; count as usize];
     for node in 0..count {

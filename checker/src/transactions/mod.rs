@@ -1,28 +1,28 @@
-//! Transactions at every level of isolation, from read committed to strict serialisability.
+//! Checks transactions at every isolation level, from read committed to strict serializability.
 //!
-//! Owns the way from a history of transactions to a [`Report`]. `database` brings the transactions into a form, `infer`
-//! says what their answers show, with the order of versions from `lists` and `hints`; `level` makes a graph of that,
-//! `seen` adds what follows below snapshots and `polygraph` with `mending` what follows for registers, whose versions
-//! nobody knows the order of; `graph` and `cycles` find the shortest cycle, `report` has the words and `picture` the
-//! drawing.
+//! A history becomes a [`IsolationReport`] in stages. `database` indexes the transactions, and `infer` derives what
+//! their responses show, with version orders from `lists` and `hints`. `level` builds the dependency graph. `seen` adds
+//! the edges for levels below snapshot isolation, and `polygraph` and `mending` add those for registers, whose version
+//! order is unknown. `graph` and `cycles` find the shortest cycle, which `report` describes and `picture` draws.
 //!
-//! What a level asks for is in [`Level`]. The verdict is exact where every value is written once to a key: for lists it
-//! takes linear time at all levels (but a number for each client at *causal*); for registers it does below snapshots,
-//! and from there on the problem is NP-complete, with a budget whose end says *unknown*. A refusal names the anomaly as
-//! the literature does, and shows the transactions of the shortest cycle. A transaction that failed did not happen; one
-//! of unknown outcome did if somebody has read from it.
+//! [`Level`] defines each level. The verdict is exact if no value is written to the same key twice. Lists take linear
+//! time at all levels, with a factor of the number of clients at *causal*. So do registers below snapshot isolation.
+//! From that level up the problem is NP-complete, and the verdict is *unknown* if the budget runs out.
+//!
+//! A refusal gives the anomaly's name from the literature, and shows the transactions of the shortest cycle. A failed
+//! transaction did not happen. One of unknown outcome did if any transaction read from it.
 //!
 //! ```
 //! use checker::history::History;
-//! use checker::transactions::{Level, Verdict, check};
+//! use checker::transactions::{Level, IsolationVerdict, check};
 //!
 //! let skew = br#"{"client":1,"op":"txn","key":null,"value":[["r","x"],["append","y",1]],"output":[[]],"call":1,"return":8}
 //! {"client":2,"op":"txn","key":null,"value":[["r","y"],["append","x",2]],"output":[[]],"call":2,"return":9}
 //! "#;
 //! let history = History::read(&skew[..])?;
-//! assert!(matches!(check(&history, &[], Level::SnapshotIsolation, 1_000)?.verdict, Verdict::Consistent));
+//! assert!(matches!(check(&history, &[], Level::SnapshotIsolation, 1_000)?.verdict, IsolationVerdict::Consistent));
 //! let report = check(&history, &[], Level::Serializable, 1_000)?;
-//! let Verdict::Inconsistent(anomalies) = report.verdict else { panic!("it is write skew") };
+//! let IsolationVerdict::Inconsistent(anomalies) = report.verdict else { panic!("it is write skew") };
 //! assert_eq!((anomalies[0].name, anomalies[0].about), ("G2-item", "write skew"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -42,92 +42,92 @@ mod seen;
 
 use crate::budget::Budget;
 use crate::history::{History, Operation, OperationId, OwnedValue};
-use crate::models::{Misfit, Sequential, Transactions};
+use crate::models::{ModelMismatch, Sequential, Transactions};
 
-pub use level::{Level, NoLevel};
+pub use level::{Level, UnknownLevel};
 pub use picture::picture;
 pub use report::{Anomaly, Link};
 
-use database::{Database, START, Unfit};
-use graph::{Bare, Edge, Edges, Graph};
+use database::{Database, START, Unanalyzable};
+use graph::{Edge, Edges, Graph, UnlabeledGraph};
 use infer::Inferred;
 use level::Nodes;
-use polygraph::Outcome;
+use polygraph::OrderOutcome;
 
-/// Most anomalies of one report.
+/// The maximum number of anomalies in a report.
 const ANOMALIES_MAX: usize = 8;
 
-/// The answer.
+/// Whether a history satisfies an isolation level.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum IsolationVerdict {
     /// The level holds.
     Consistent,
-    /// It does not: at most eight anomalies, the worst first.
+    /// The level is violated. Holds at most eight anomalies, worst first.
     Inconsistent(Vec<Anomaly>),
-    /// Why nothing can be said.
+    /// The check was inconclusive, for the given reason.
     Unknown(String),
 }
 
-/// What [`check`] found.
+/// The result of [`check`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Report {
-    /// What was asked for.
+pub struct IsolationReport {
+    /// The level that was checked.
     pub level: Level,
-    /// Transactions in the history.
+    /// The number of transactions in the history.
     pub transactions: usize,
-    /// Of those, how many have an unknown outcome.
+    /// The number of transactions with an unknown outcome.
     pub unknown_outcomes: usize,
-    /// How many took effect and returned.
+    /// The number of transactions that took effect and returned.
     pub succeeded: usize,
-    /// Keys of the database.
+    /// The number of distinct keys.
     pub keys: usize,
-    /// The answer.
-    pub verdict: Verdict,
+    /// Whether the level holds.
+    pub verdict: IsolationVerdict,
 }
 
-/// Checks the transactions of `history`, whose registers hold what `initial` says at the start, with at most `steps`
-/// steps of search.
+/// Checks `history` against `level`, searching for at most `steps` steps. `initial` gives the registers' initial
+/// values.
 ///
 /// # Errors
 ///
-/// When an operation is no transaction.
+/// When an operation is not a valid transaction.
 pub fn check(
     history: &History,
     initial: &[(OwnedValue, OwnedValue)],
     level: Level,
     steps: u64,
-) -> Result<Report, Misfit> {
+) -> Result<IsolationReport, ModelMismatch> {
     check_until(history, initial, level, steps, None)
 }
 
-/// As [`check`], and `should_stop` is asked every few thousand steps; once it says yes, the verdict is unknown.
+/// Like [`check`], but polls `should_stop` every few thousand steps. If it returns `true`, the verdict is unknown.
 ///
 /// # Errors
 ///
-/// As [`check`].
+/// See [`check`].
 pub fn check_until(
     history: &History,
     initial: &[(OwnedValue, OwnedValue)],
     level: Level,
     steps: u64,
     should_stop: Option<&dyn Fn() -> bool>,
-) -> Result<Report, Misfit> {
+) -> Result<IsolationReport, ModelMismatch> {
     let model = Transactions::default();
     for id in history.ids() {
         let operation = history.operation(id);
-        if let Some(what) = model.misfit(history, operation.op, operation.output) {
-            return Err(Misfit::new(history, id, Sequential::name(&model), what));
+        if let Some(what) = model.mismatch(history, operation.op, operation.output) {
+            return Err(ModelMismatch::new(history, id, Sequential::name(&model), what));
         }
     }
     let all = history.ids().map(|id| (id, history.operation(id)));
     let database = Database::new(history, initial, all);
     let verdict = match decide(&database, level, &mut Budget::new(steps, u64::MAX, should_stop)) {
-        Decision::Order(_) => Verdict::Consistent,
-        Decision::Impossible(anomalies) => Verdict::Inconsistent(anomalies),
-        Decision::Unknown(why) => Verdict::Unknown(why),
+        Resolution::Order(_) => IsolationVerdict::Consistent,
+        Resolution::Impossible(anomalies) => IsolationVerdict::Inconsistent(anomalies),
+        Resolution::Unknown(why) => IsolationVerdict::Unknown(why),
     };
     let (unknown_outcomes, succeeded) = history.outcomes();
-    Ok(Report {
+    Ok(IsolationReport {
         level,
         transactions: history.len(),
         unknown_outcomes,
@@ -137,8 +137,8 @@ pub fn check_until(
     })
 }
 
-/// An order in which the operations, of which `known` tells all that is known, may have taken effect one after another
-/// in real time, or those that contradict each other; `None`: nobody can tell within `budget`.
+/// Returns a serial order of the operations in `known` that respects real time, or else the operations that contradict
+/// each other. Returns `None` if this cannot be decided within `budget`.
 pub(crate) fn strict_order(
     history: &History,
     initial: &[(OwnedValue, OwnedValue)],
@@ -146,29 +146,29 @@ pub(crate) fn strict_order(
     budget: &mut Budget<'_>,
 ) -> Option<Result<Vec<OperationId>, Vec<OperationId>>> {
     let mut database = Database::new(history, initial, known);
-    // Linearizability is about what clients saw: the model does not know hints.
+    // Linearizability concerns only what clients saw, so the model ignores hints.
     database.hints.clear();
     match decide(&database, Level::StrictSerializable, budget) {
-        Decision::Order(order) => {
+        Resolution::Order(order) => {
             let ids = order.into_iter().filter_map(|txn| database.txns[txn as usize].id);
             Some(Ok(ids.collect()))
         }
-        Decision::Impossible(anomalies) => Some(Err(anomalies.into_iter().next()?.transactions)),
-        Decision::Unknown(_) => None,
+        Resolution::Impossible(anomalies) => Some(Err(anomalies.into_iter().next()?.transactions)),
+        Resolution::Unknown(_) => None,
     }
 }
 
-enum Decision {
-    /// The transactions in an order that keeps all that is known.
+enum Resolution {
+    /// An order of the transactions that respects all known dependencies.
     Order(Vec<u32>),
     Impossible(Vec<Anomaly>),
     Unknown(String),
 }
 
-fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Decision {
+fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Resolution {
     let inferred = match infer::infer(database, level) {
         Ok(inferred) => inferred,
-        Err(Unfit(why)) => return Decision::Unknown(why),
+        Err(Unanalyzable(why)) => return Resolution::Unknown(why),
     };
     let direct: Vec<Anomaly> = inferred
         .direct
@@ -178,11 +178,11 @@ fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Dec
         .map(|direct| direct.anomaly(database))
         .collect();
     if !direct.is_empty() {
-        return Decision::Impossible(direct);
+        return Resolution::Impossible(direct);
     }
     let nodes = Nodes::of(level);
     let has_registers = level.has_anti_dependencies() && inferred.has_registers(database);
-    if !has_registers && let Some(mut graph) = level::graph::<Bare>(database, &inferred, level) {
+    if !has_registers && let Some(mut graph) = level::graph::<UnlabeledGraph>(database, &inferred, level) {
         if nodes.is_snapshot {
             guess_unread(database, &inferred, &mut graph, nodes);
         }
@@ -192,7 +192,7 @@ fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Dec
     }
     let Some(graph) = level::graph::<Graph>(database, &inferred, level) else {
         let too_many = "there are too many clients for the clocks of causal consistency; check a part of the history";
-        return Decision::Unknown(too_many.to_owned());
+        return Resolution::Unknown(too_many.to_owned());
     };
     if has_registers || nodes.is_snapshot && inferred.unread.iter().any(|unread| unread.len() > 1) {
         return registers(database, &inferred, graph, nodes, budget);
@@ -200,18 +200,18 @@ fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Dec
     acyclic(database, &inferred, &graph, nodes)
 }
 
-/// The transactions that took effect, by where their ends stand in an `order` of nodes.
-fn ordered(inferred: &Inferred, order: Vec<u32>, nodes: Nodes) -> Decision {
+/// Orders the transactions that took effect by the position of their end nodes in `order`.
+fn ordered(inferred: &Inferred, order: Vec<u32>, nodes: Nodes) -> Resolution {
     let ends = order.into_iter().filter_map(|node| {
         let txn = nodes.txn(node, inferred.is_committed.len())?;
         let counts = nodes.end(txn) == node && txn != START && inferred.is_committed[txn as usize];
         counts.then_some(txn)
     });
-    Decision::Order(ends.collect())
+    Resolution::Order(ends.collect())
 }
 
-/// Whether all that is known has an order.
-fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: Nodes) -> Decision {
+/// Returns an order if `graph` is acyclic, and its anomalies otherwise.
+fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: Nodes) -> Resolution {
     let sorted = graph.sorted();
     let components = match sorted.order() {
         Ok(order) => return ordered(inferred, order, nodes),
@@ -223,11 +223,11 @@ fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: N
     };
     let mut anomalies: Vec<Anomaly> = components.iter().take(ANOMALIES_MAX).map(anomaly).collect();
     anomalies.sort_by_key(|anomaly| (anomaly.name, anomaly.cycle.len()));
-    Decision::Impossible(anomalies)
+    Resolution::Impossible(anomalies)
 }
 
-/// Under snapshots even the appends that nobody has read need an order. Tries the one in which they returned.
-fn guess_unread(database: &Database<'_>, inferred: &Inferred, graph: &mut Bare, nodes: Nodes) {
+/// Under snapshot isolation, even unread appends need an order. Tries the order in which they returned.
+fn guess_unread(database: &Database<'_>, inferred: &Inferred, graph: &mut UnlabeledGraph, nodes: Nodes) {
     for (key, unread) in (0..).zip(&inferred.unread) {
         let mut order = unread.clone();
         order.sort_by_key(|&txn| {
@@ -246,11 +246,11 @@ fn registers(
     mut graph: Graph,
     nodes: Nodes,
     budget: &mut Budget<'_>,
-) -> Decision {
+) -> Resolution {
     match polygraph::decide(database, inferred, &mut graph, nodes, budget) {
-        Outcome::Order(order) => Decision::Order(order.into_iter().filter(|&txn| txn != START).collect()),
-        Outcome::Cycle => acyclic(database, inferred, &graph, nodes),
-        Outcome::None => Decision::Impossible(vec![report::no_order()]),
-        Outcome::Unknown(why) => Decision::Unknown(why.to_owned()),
+        OrderOutcome::Order(order) => Resolution::Order(order.into_iter().filter(|&txn| txn != START).collect()),
+        OrderOutcome::Cycle => acyclic(database, inferred, &graph, nodes),
+        OrderOutcome::None => Resolution::Impossible(vec![report::no_order()]),
+        OrderOutcome::Unknown(why) => Resolution::Unknown(why.to_owned()),
     }
 }

@@ -1,16 +1,17 @@
-//! Anomalies as a drawing: the transactions of each cycle as boxes below each other, and its dependencies as arrows.
+//! Draws anomalies, with the transactions of each cycle as a column of boxes and its dependencies as arrows.
 
 use std::fmt::Write;
 
 use super::report::{Anomaly, Link};
 use crate::text::{escaped, wrapped};
 
-/// The most transactions that are drawn of one cycle, and the most lines of one text.
+/// The maximum number of transactions drawn per cycle, and of lines per label.
 const LINKS_MAX: usize = 40;
 const LINES_MAX: usize = 8;
-/// The characters in a line.
+/// The number of characters per line.
 const COLUMNS: usize = 92;
-/// Measures in pixels: the picture's width, a line of text, the left edge of the boxes, and where arrows run down.
+/// Dimensions in pixels: the picture's width, the line height, the left edge of the boxes, and the x position of the
+/// arrows.
 const WIDTH: usize = 820;
 const LINE: usize = 17;
 const BOX: usize = 48;

@@ -1,28 +1,27 @@
-//! Registers, of which nobody knows in which order they were written: of any two transactions that wrote one key,
-//! either is first.
+//! Handles registers, whose write order is unknown: of any two writers of a key, either may be first.
 //!
-//! A choice that would close a cycle forces the other one (Papadimitriou's polygraphs; pruned as in Cobra, Tan et al.
-//! 2020); when both would, there is no order. [`mending`](super::mending) finds an order, if there is one; what is here
-//! shows why there is none.
+//! A choice that would close a cycle forces the opposite one, and if both would, no order exists (Papadimitriou's
+//! polygraphs, pruned as in Cobra, Tan et al. 2020). [`mending`](super::mending) finds an order if there is one. If
+//! not, this module finds a cycle that shows why.
 
 use super::database::{Database, START};
 use super::graph::{Edge, Edges, Graph};
 use super::infer::Inferred;
 use super::level::Nodes;
-use super::mending::Mending;
+use super::mending::OrderRepair;
 use crate::budget::Budget;
 
-/// Most nodes of which it is kept who is after whom.
+/// The maximum number of nodes for which the transitive closure is stored.
 const NODES_MAX: usize = 1 << 12;
 
-/// Who is after whom.
-struct After {
+/// The transitive closure of a graph, as a bit matrix.
+struct Reachability {
     words: usize,
     bits: Vec<u64>,
 }
 
-impl After {
-    /// `None`: there are cycles, or too many nodes.
+impl Reachability {
+    /// Returns `None` if the graph has a cycle or too many nodes.
     fn new(graph: &Graph) -> Option<Self> {
         let sorted = graph.sorted();
         if sorted.len() > NODES_MAX {
@@ -30,7 +29,7 @@ impl After {
         }
         let order = sorted.order().ok()?;
         let words = sorted.len().div_ceil(64);
-        let mut after = After {
+        let mut after = Reachability {
             words,
             bits: vec![0; words * sorted.len()],
         };
@@ -65,22 +64,22 @@ impl After {
     }
 }
 
-/// Of one key: the transactions that wrote it, and who has read from each.
-struct Key {
+/// The writers of one key, each with its readers.
+struct KeyWriters {
     key: u32,
     writers: Vec<(u32, Vec<u32>)>,
 }
 
-/// Of snapshots, what nobody has read has to be ordered too: of two transactions that write one key, one ends before
-/// the other begins.
-fn keys(database: &Database<'_>, inferred: &Inferred, is_snapshot: bool) -> Vec<Key> {
-    let mut keys: Vec<Key> = Vec::new();
+/// Collects the writers of each key. Under snapshot isolation this includes unread appends, because writers of the same
+/// key must not overlap.
+fn keys(database: &Database<'_>, inferred: &Inferred, is_snapshot: bool) -> Vec<KeyWriters> {
+    let mut keys: Vec<KeyWriters> = Vec::new();
     let mut places = vec![usize::MAX; database.keys.len()];
     for (key, writers) in inferred.writers.iter().enumerate() {
         if !writers.is_empty() {
             places[key] = keys.len();
             let all = std::iter::once(START).chain(writers.iter().copied());
-            keys.push(Key {
+            keys.push(KeyWriters {
                 key: key as u32,
                 writers: all.map(|writer| (writer, Vec::new())).collect(),
             });
@@ -89,7 +88,7 @@ fn keys(database: &Database<'_>, inferred: &Inferred, is_snapshot: bool) -> Vec<
     for (key, writers) in inferred.unread.iter().enumerate() {
         if is_snapshot && writers.len() > 1 {
             let all = std::iter::once(START).chain(writers.iter().copied());
-            keys.push(Key {
+            keys.push(KeyWriters {
                 key: key as u32,
                 writers: all.map(|writer| (writer, Vec::new())).collect(),
             });
@@ -105,13 +104,13 @@ fn keys(database: &Database<'_>, inferred: &Inferred, is_snapshot: bool) -> Vec<
     keys
 }
 
-/// What came of it.
-pub(super) enum Outcome {
-    /// The transactions in an order; of snapshots in that of their ends.
+/// The result of searching for a write order.
+pub(super) enum OrderOutcome {
+    /// A valid order of the transactions. Under snapshot isolation, it is the order of their ends.
     Order(Vec<u32>),
-    /// A cycle is in the graph now.
+    /// The graph now contains a cycle.
     Cycle,
-    /// Every order was tried.
+    /// Every order was tried, and none is valid.
     None,
     Unknown(&'static str),
 }
@@ -122,25 +121,25 @@ pub(super) fn decide(
     graph: &mut Graph,
     nodes: Nodes,
     budget: &mut Budget<'_>,
-) -> Outcome {
-    let Some(mut mending) = Mending::new(database, inferred, graph, nodes) else {
-        return Outcome::Cycle;
+) -> OrderOutcome {
+    let Some(mut mending) = OrderRepair::new(database, inferred, graph, nodes) else {
+        return OrderOutcome::Cycle;
     };
     match mending.run(budget) {
-        Some(Some(order)) => return Outcome::Order(order),
+        Some(Some(order)) => return OrderOutcome::Order(order),
         Some(None) => {}
-        None => return Outcome::Unknown("the budget was spent before an order was found"),
+        None => return OrderOutcome::Unknown("the budget was spent before an order was found"),
     }
-    // There is none. Which cycle shows it best?
+    // No order exists. Look for a cycle that shows why.
     if graph.sorted().len() > NODES_MAX {
         let Some(edges) = mending.contradiction() else {
-            return Outcome::None;
+            return OrderOutcome::None;
         };
         edges.into_iter().for_each(|(from, to, edge)| graph.add(from, to, edge));
-        return Outcome::Cycle;
+        return OrderOutcome::Cycle;
     }
     let keys = keys(database, inferred, nodes.is_snapshot);
-    // What was there at the start comes before all else.
+    // The initial version precedes all others.
     for key in &keys {
         let first = &key.writers[0].1;
         for &(writer, _) in &key.writers[1..] {
@@ -153,18 +152,24 @@ pub(super) fn decide(
         }
     }
     if graph.sorted().order().is_err() {
-        return Outcome::Cycle;
+        return OrderOutcome::Cycle;
     }
-    if let Some(mut after) = After::new(graph)
+    if let Some(mut after) = Reachability::new(graph)
         && prune(&keys, graph, nodes, &mut after, budget) == Some(false)
     {
-        return Outcome::Cycle;
+        return OrderOutcome::Cycle;
     }
-    Outcome::None
+    OrderOutcome::None
 }
 
-/// Takes every choice of which one side is impossible, until there is none. `false`: both sides of one are.
-fn prune(keys: &[Key], graph: &mut Graph, nodes: Nodes, after: &mut After, budget: &mut Budget<'_>) -> Option<bool> {
+/// Applies forced choices until none remain. Returns `false` if both sides of some choice are impossible.
+fn prune(
+    keys: &[KeyWriters],
+    graph: &mut Graph,
+    nodes: Nodes,
+    after: &mut Reachability,
+    budget: &mut Budget<'_>,
+) -> Option<bool> {
     let mut open: Vec<(usize, usize, usize)> = Vec::new();
     for (index, key) in keys.iter().enumerate() {
         for one in 1..key.writers.len() {
@@ -208,15 +213,14 @@ fn prune(keys: &[Key], graph: &mut Graph, nodes: Nodes, after: &mut After, budge
     }
 }
 
-/// Writes down that the first writer comes before the second, and so do those who have read from it; how much of that
-/// is new.
+/// Orders the first writer and its readers before the second writer. Returns the number of new edges.
 fn choose(
-    key: &Key,
+    key: &KeyWriters,
     first: usize,
     second: usize,
     graph: &mut Graph,
     nodes: Nodes,
-    mut after: Option<&mut After>,
+    mut after: Option<&mut Reachability>,
 ) -> u64 {
     let mut added = 0;
     let ((writer, readers), later) = (&key.writers[first], key.writers[second].0);

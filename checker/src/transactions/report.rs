@@ -1,13 +1,13 @@
-//! What a check of transactions says: the verdict, and each anomaly by its name with the reason in a sentence or two.
+//! Names each anomaly that a transaction check finds, and explains it in a sentence or two.
 
-use super::database::{Database, Did, OperationSource, START, Writer};
+use super::database::{Database, MicroOp, OperationSource, START, Writer};
 use super::graph::Edge;
 use super::level::Level;
 use crate::history::{Atom, OperationId};
 
-/// What one transaction alone shows to be wrong.
+/// An anomaly that a single transaction reveals, without a cycle.
 #[derive(Clone, Debug)]
-pub(super) struct Direct {
+pub(super) struct DirectAnomaly {
     pub(super) kind: DirectKind,
     pub(super) txn: u32,
     pub(super) key: u32,
@@ -25,7 +25,8 @@ pub(super) enum DirectKind {
     Missing,
     Orders,
     Internal,
-    /// A read of its own write that it had overwritten: [`Internal`](Self::Internal) too, and never a committed value.
+    /// A transaction read its own overwritten write. This is also [`Internal`](Self::Internal), but the value was never
+    /// committed.
     OwnOverwritten,
     InitialMissing,
     ReplacedTwice,
@@ -33,11 +34,11 @@ pub(super) enum DirectKind {
 }
 
 impl DirectKind {
-    /// Whether a level forbids it.
+    /// Returns whether `level` forbids this anomaly.
     pub(super) fn is_forbidden(self, level: Level) -> bool {
         match self {
             DirectKind::Internal => level > Level::ReadCommitted,
-            // Above that it is told as the other.
+            // Stronger levels report it as `Internal`.
             DirectKind::OwnOverwritten => level == Level::ReadCommitted,
             _ => true,
         }
@@ -74,53 +75,56 @@ impl DirectKind {
     }
 }
 
-/// Something that a level forbids.
+/// A violation of an isolation level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anomaly {
-    /// The name in the literature: `G0`, `G1a`, `G1b`, `G1c`, `G-single`, `G2-item`, with `-process` or `-realtime`
-    /// where the order of a client or real time is part of it; `internal`, `incompatible-order` and the like for what
-    /// Elle calls so.
+    /// The name in the literature: `G0`, `G1a`, `G1b`, `G1c`, `G-single` or `G2-item`, with `-process` or `-realtime`
+    /// if session order or real time is involved. Other names, such as `internal` and `incompatible-order`, follow
+    /// Elle.
     pub name: &'static str,
-    /// The same in words: `dirty write`, `lost update`, `write skew`.
+    /// A descriptive name, such as `dirty write`, `lost update` or `write skew`.
     pub about: &'static str,
     /// The transactions, in the order of the cycle.
     pub transactions: Vec<OperationId>,
-    /// Why each comes before the next, and the last before the first; empty where there is no cycle.
+    /// Why each transaction precedes the next, and the last precedes the first. Empty if the anomaly is not a cycle.
     pub cycle: Vec<Link>,
-    /// Whether the cycle is known to be the shortest of its kind among the transactions that it is entangled with.
+    /// Whether the cycle is known to be the shortest of its kind in its strongly connected component.
     pub is_shortest: bool,
-    /// The reason.
+    /// A human-readable explanation.
     pub sentence: String,
 }
 
 /// A transaction of a cycle, and why it comes before the next. The first of a cycle is called T1, and so on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// Its accesses, answers, client and times, in words.
+    /// A description of the transaction's accesses, results, client and times.
     pub transaction: String,
     /// The kind of dependency: `ww`, `wr`, `rw`, `process`, `realtime`, `seen`, or `start` from the initial state.
     pub edge: &'static str,
-    /// The key that the dependency is about, if it is about one.
+    /// The key involved in the dependency, if any.
     pub key: Option<String>,
     /// The reason, as a clause.
     pub because: String,
 }
 
-impl Direct {
+impl DirectAnomaly {
     pub(super) fn anomaly(&self, database: &Database<'_>) -> Anomaly {
         let history = database.history;
-        let txn = said(database, self.txn);
+        let txn = describe_txn(database, self.txn);
         let key = database.name(self.key);
         let value = self
             .value
             .map_or_else(String::new, |value| history.value(value).to_string());
-        let other = self.other.map(|other| said(database, other)).unwrap_or_default();
+        let other = self
+            .other
+            .map(|other| describe_txn(database, other))
+            .unwrap_or_default();
         let sentence = match self.kind {
             DirectKind::Aborted(source) => {
                 let failed = database.failed(source);
                 let interval = history.clock().interval(failed.call, failed.returned);
                 format!(
-                    "{txn} read {value} at key {key}, which only a transaction of client {} {interval} wrote that failed.",
+                    "{txn} read {value} at key {key}, which was written only by a failed transaction of client {} {interval}.",
                     failed.client
                 )
             }
@@ -141,7 +145,7 @@ impl Direct {
             }
             DirectKind::Orders if self.value.is_some() => {
                 format!(
-                    "{txn} read the items that {other} appended to key {key} in another order than it appended them."
+                    "{txn} read the items that {other} appended to key {key} in a different order than it appended them."
                 )
             }
             DirectKind::Orders => format!(
@@ -173,8 +177,8 @@ impl Direct {
     }
 }
 
-/// `` `txn …` by client 3 [1, 4] ``
-fn said(database: &Database<'_>, txn: u32) -> String {
+/// Describes a transaction, as in `` `txn …` by client 3 [1, 4] ``.
+fn describe_txn(database: &Database<'_>, txn: u32) -> String {
     let history = database.history;
     match database.txns[txn as usize].id {
         None => "the start".to_owned(),
@@ -189,13 +193,15 @@ fn said(database: &Database<'_>, txn: u32) -> String {
     }
 }
 
-/// A cycle of transactions: each with why it comes before the next.
+/// A cycle of transactions, each with the edge to the next.
 pub(super) type Cycle = Vec<(u32, Edge)>;
 
 /// Whether `reader` has read something that `writer` wrote.
 fn has_read_from(database: &Database<'_>, reader: u32, writer: u32) -> bool {
-    database.steps(reader).any(|did| {
-        let Did::Read(key, value) = did else { return false };
+    database.steps(reader).any(|micro_op| {
+        let MicroOp::Read(key, value) = micro_op else {
+            return false;
+        };
         let items = match value {
             Atom::List(items) if database.is_list[key as usize] => database.history.list(items),
             _ => &[value],
@@ -206,8 +212,8 @@ fn has_read_from(database: &Database<'_>, reader: u32, writer: u32) -> bool {
     })
 }
 
-/// Whether two anti-dependencies follow each other: only such cycles does snapshot isolation allow (Fekete et al.
-/// 2005).
+/// Returns whether the cycle has two consecutive anti-dependencies. Snapshot isolation allows only such cycles (Fekete
+/// et al. 2005).
 fn has_adjacent_reads(cycle: &Cycle) -> bool {
     let is_anti = |place: usize| matches!(cycle[place % cycle.len()].1, Edge::ReadWrite(_));
     (0..cycle.len()).any(|place| is_anti(place) && is_anti(place + 1))
@@ -228,7 +234,7 @@ fn name_of(database: &Database<'_>, cycle: &Cycle) -> (&'static str, &'static st
         (false, false) => plain,
     };
     if is_seen {
-        // Who has read nothing else of the transaction knew it through others, or is the client that made it.
+        // A reader that read nothing else from the transaction saw it through other transactions or its own session.
         let is_part = |&(txn, edge): &(u32, Edge)| match edge {
             Edge::Seen(_, reader) => has_read_from(database, reader, txn),
             _ => true,
@@ -260,7 +266,7 @@ fn name_of(database: &Database<'_>, cycle: &Cycle) -> (&'static str, &'static st
             (of("G-single", "G-single-process", "G-single-realtime"), about)
         }
         _ if !has_adjacent_reads(cycle) => {
-            // Two readers saw two writes in two orders.
+            // Two readers saw two writes in opposite orders.
             let is_fork = (cycle.len(), rw, wr) == (4, 2, 2);
             let about = if is_fork {
                 "long fork"
@@ -290,13 +296,13 @@ fn name_of(database: &Database<'_>, cycle: &Cycle) -> (&'static str, &'static st
     }
 }
 
-/// The anomaly that a cycle is.
+/// Classifies and explains a cycle.
 pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle, is_shortest: bool) -> Anomaly {
     let (name, about) = name_of(database, cycle);
     let label = |place: usize| format!("T{}", place + 1);
     let mut sentence = String::new();
     for (place, &(txn, _)) in cycle.iter().enumerate() {
-        sentence += &format!("{} is {}. ", label(place), said(database, txn));
+        sentence += &format!("{} is {}. ", label(place), describe_txn(database, txn));
     }
     let (mut whys, mut links) = (Vec::new(), Vec::new());
     for (place, &(txn, edge)) in cycle.iter().enumerate() {
@@ -313,7 +319,7 @@ pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle, is_shortest: bo
             Edge::RealTime => format!("it had returned before {to} began"),
             Edge::Seen(key, reader) => format!(
                 "{} had seen {from} and still read key {} as {to} left it",
-                said(database, reader),
+                describe_txn(database, reader),
                 database.name(key)
             ),
             Edge::Step => "it is the start".to_owned(),
@@ -329,7 +335,7 @@ pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle, is_shortest: bo
             Edge::Step => ("start", None),
         };
         links.push(Link {
-            transaction: said(database, txn),
+            transaction: describe_txn(database, txn),
             edge,
             key: key.map(|key| database.name(key)),
             because: why,
@@ -348,7 +354,7 @@ pub(super) fn anomaly_of(database: &Database<'_>, cycle: &Cycle, is_shortest: bo
     }
 }
 
-/// Every order of the writes was tried.
+/// Returns the anomaly for a search that tried every write order without success.
 pub(super) fn no_order() -> Anomaly {
     Anomaly {
         name: "no-order",

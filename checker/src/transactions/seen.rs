@@ -1,17 +1,17 @@
-//! Read atomic and causal consistency: who has seen a transaction has seen all of it, and, for the second, all that it
-//! depended on.
+//! Read atomic and causal consistency. A reader that sees a transaction sees all of it and, under causal consistency,
+//! everything it depends on.
 //!
-//! After Biswas and Enea 2019: if a transaction reads a key from one that wrote it, every other one that wrote the key
-//! and that it has seen comes before that. Both levels hold if that, and all that is known, has no cycle. As in AWDIT
-//! (Møldrup and Pavlogiannis 2025), of each client only the last transaction that wrote the key and was seen has to be
-//! looked at.
+//! Following Biswas and Enea 2019: if a transaction reads a key from some writer, every other writer of that key that
+//! it has seen must precede that writer. Each level holds if these edges and the known dependencies are acyclic. As in
+//! AWDIT (Møldrup and Pavlogiannis 2025), only the last visible writer of the key from each client needs to be
+//! considered.
 
 use super::database::{Database, START};
-use super::graph::{Bare, Edge, Edges};
+use super::graph::{Edge, Edges, UnlabeledGraph};
 use super::infer::{Inferred, View};
 use super::level::sessions;
 
-/// Most numbers that the clocks of causal consistency take: a number for each transaction and client.
+/// The maximum total size of the vector clocks for causal consistency, at one entry per transaction and client.
 const CLOCKS_MAX: usize = 1 << 27;
 
 /// Puts `earlier`, which the reader of `view` has seen and which wrote its key up to `position`, before the writer of
@@ -26,7 +26,7 @@ fn add(graph: &mut impl Edges, view: &View, earlier: u32, position: u32) {
     }
 }
 
-/// Adds what follows for read atomic.
+/// Adds the edges that read atomic implies.
 pub(super) fn add_atomic(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) {
     for views in inferred.views.chunk_by(|one, other| one.txn == other.txn) {
         for view in views {
@@ -39,8 +39,7 @@ pub(super) fn add_atomic(database: &Database<'_>, inferred: &Inferred, graph: &m
     }
 }
 
-/// Where a transaction stands in its session. One of unknown outcome is a session of its own, as nothing comes after
-/// it.
+/// A transaction's position in its session. One of unknown outcome gets its own session, since nothing follows it.
 #[derive(Clone, Copy, Default)]
 struct Turn {
     session: u32,
@@ -52,18 +51,18 @@ struct Turn {
 struct Write {
     turn: Turn,
     txn: u32,
-    /// As [`Inferred::last_position`].
+    /// See [`Inferred::last_position`].
     position: u32,
-    /// How many writes of its session to the key there are from this one on.
+    /// The number of this session's writes to the key from this one onward.
     rest: u32,
 }
 
-/// Adds what follows for causal consistency. `None`: there are too many clients. What was read in a circle is left to
-/// the graph.
+/// Adds the edges that causal consistency implies. Returns `None` if there are too many clients. Circular reads are
+/// left to the graph's cycle check.
 pub(super) fn add_causal(database: &Database<'_>, inferred: &Inferred, graph: &mut impl Edges) -> Option<()> {
     let txns = database.txns.len();
     let (mut turns, mut width) = (vec![Turn::default(); txns], 0);
-    let mut happened = Bare::new(txns);
+    let mut happened = UnlabeledGraph::new(txns);
     sessions(database, inferred, |earlier, txn| {
         happened.add(earlier, txn, Edge::Session);
         let mut turn = turns[earlier as usize];
@@ -108,7 +107,7 @@ pub(super) fn add_causal(database: &Database<'_>, inferred: &Inferred, graph: &m
     Some(())
 }
 
-/// The writes to each key, session after session.
+/// Returns the writes to each key, grouped by session.
 fn writes_by_session(database: &Database<'_>, inferred: &Inferred, turns: &[Turn]) -> Vec<Vec<Write>> {
     let mut writes: Vec<Vec<Write>> = inferred
         .versions

@@ -1,16 +1,16 @@
-//! Transactions over lists as Elle's generator draws them: few keys at a time, each of which is given up for a new one
-//! after some appends.
+//! List-append transactions in the style of Elle's generator: a few keys are active at a time, and each is retired
+//! after a number of appends.
 
 use checker::history::{History, Op, OperationId, Output, OwnedValue};
 
 use super::draws::Draws;
 
-/// Keys at a time, appends after which one is given up, and most accesses of a transaction.
+/// The number of active keys, the appends after which a key is retired, and the maximum accesses per transaction.
 const KEYS: usize = 10;
 const APPENDS_MAX: usize = 32;
 const ACCESSES_MAX: u64 = 4;
 
-/// An access: which list, and what is appended to it if it is not read.
+/// A list's index, and the value appended or `None` for a read.
 type Access = (usize, Option<i64>);
 
 enum Flight {
@@ -18,7 +18,8 @@ enum Flight {
     Done(OperationId, OwnedValue),
 }
 
-/// So many transactions of `clients`, each of which took effect at one moment between its call and its return.
+/// Generates `transactions` transactions by `clients` clients, each of which takes effect atomically between its call
+/// and its return.
 pub fn history(clients: u32, transactions: usize, seed: u64) -> History {
     let mut draws = Draws::new(seed);
     let mut history = History::new();

@@ -1,26 +1,26 @@
-//! What the sentence of a refusal claims, read back out of its words and held against the history.
+//! Parses the claims out of a refusal's sentence and checks them against the history.
 //!
-//! Each sentence must be one that is known here, word for word: what is not in [`Claims::hold`] was never held, and
-//! counts as broken. The operations that it speaks of are found again by client, times and description.
+//! Every sentence must match a known pattern word for word; one that [`Claims::hold`] does not know is unverified and
+//! counts as a failure. The operations that it mentions are identified by client, times and description.
 
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
 use checker::linearizability::{Options, Refusal, check_history};
 
 use super::oracle;
 
-/// Stands for an operation in a sentence whose operations were found.
+/// The placeholder for an operation that was identified in a sentence.
 const OPERATION: &str = "§";
 
-/// A sentence, and what is known of the history at the return of the operation that is stuck.
+/// A sentence, and the history as known at the return of the stuck operation.
 pub struct Claims<'a> {
     history: &'a History,
     refusal: &'a Refusal,
     model: &'a str,
     /// The sentence with `§` for each operation.
     words: String,
-    /// The operations in the order in which it speaks of them.
+    /// The operations, in the order in which the sentence mentions them.
     spoken: Vec<OperationId>,
-    /// What had been called, without the operation that is stuck, as far as it was known.
+    /// All called operations except the stuck one, as known at its return.
     others: Vec<(OperationId, Operation)>,
 }
 
@@ -70,7 +70,7 @@ impl<'a> Claims<'a> {
         }
     }
 
-    /// The kind of the sentence, in its words; each thing that is claimed, and whether it is so.
+    /// Returns the sentence's pattern, and each claim with whether it is true.
     pub fn hold(&self) -> (Option<&'static str>, Vec<(String, bool)>) {
         let (words, even_if) = match self.words.split_once(" That is so even if ") {
             Some((words, even_if)) => (words, Some(even_if)),
@@ -97,7 +97,7 @@ impl<'a> Claims<'a> {
             .time(self.stuck().returned.expect("it has returned"))
     }
 
-    /// Whether the sentence begins with what is stuck.
+    /// Returns whether the sentence begins with the stuck operation.
     fn is_about_stuck(&self) -> bool {
         self.spoken
             .first()
@@ -112,7 +112,7 @@ impl<'a> Claims<'a> {
         earlier.returned.is_some_and(|returned| returned < later.call)
     }
 
-    /// Whether what is stuck would be right if the object had begun as `initial` says, and nothing else had happened.
+    /// Returns whether the stuck operation alone would be correct with the initial state `initial`.
     fn may_begin_so(&self, initial: &str) -> bool {
         let (stuck, mut alone) = (self.stuck(), History::new());
         let value = |atom| self.history.value(atom);
@@ -134,13 +134,13 @@ impl<'a> Claims<'a> {
         }
     }
 
-    /// Whether two values may be the same one: null and the empty text are, to a map of texts.
+    /// Returns whether two values may be equal. A string map treats null as the empty string.
     fn same(&self, one: Atom, other: Atom) -> bool {
         let is_empty = |atom: Atom| matches!(self.history.value(atom), Value::Null | Value::Text(""));
         one == other || is_empty(one) && is_empty(other)
     }
 
-    /// The others that may have brought what was found.
+    /// Returns the other operations that may have written the observed value.
     fn bringers(&self) -> Vec<Operation> {
         let Some(found) = self.found() else {
             return Vec::new();
@@ -157,7 +157,7 @@ impl<'a> Claims<'a> {
             .collect()
     }
 
-    /// Whether `parts` ends with the value that was found and the time of the end.
+    /// Returns whether `parts` names the observed value and the time of the stuck return.
     fn tells_found(&self, parts: &[&str]) -> bool {
         self.is_about_stuck()
             && self
@@ -177,14 +177,14 @@ impl<'a> Claims<'a> {
         matches!(operation.op, Op::Dequeue { .. } | Op::Pop { .. } | Op::PopMin { .. })
     }
 
-    /// Whether another may have taken `value`.
+    /// Returns whether another operation may have removed `value`.
     fn may_be_taken(&self, value: Atom) -> bool {
         self.others.iter().any(|(_, operation)| {
             Self::is_take(operation) && operation.output.is_none_or(|output| output == Output::Value(value))
         })
     }
 
-    /// Whether what is stuck says that `element` is in a set, or that it is not.
+    /// Returns whether the stuck operation reports the membership of `element` as `is_in`.
     fn shows_element(&self, element: &str, is_in: bool) -> bool {
         let stuck = self.stuck();
         let (value, says) = match (stuck.op, stuck.output) {
@@ -195,7 +195,7 @@ impl<'a> Claims<'a> {
         self.is_about_stuck() && says == is_in && self.history.value(value).to_string() == element
     }
 
-    /// What may have added `element` to a set, or removed it.
+    /// Returns the operations that may have added `element` to a set, or removed it.
     fn changes(&self, element: &str, adds: bool) -> Vec<Operation> {
         let changes = |other: &Operation| {
             let value = match other.op {
@@ -208,14 +208,15 @@ impl<'a> Claims<'a> {
         self.others.iter().map(|(_, other)| *other).filter(changes).collect()
     }
 
-    /// Whether one of `these` had returned before what is stuck began, and began after all of `those` had returned.
+    /// Returns whether one of `these` began after all of `those` returned, and returned before the stuck operation
+    /// began.
     fn one_is_last(&self, these: &[Operation], those: &[Operation]) -> bool {
         let is_last =
             |one: &Operation| self.precedes(one, &self.stuck()) && those.iter().all(|other| self.precedes(other, one));
         these.iter().any(is_last)
     }
 
-    /// The accounts that what is stuck shows, each with its balance.
+    /// Returns the accounts and balances that the stuck operation read.
     fn balances_shown(&self) -> Vec<(String, OwnedValue)> {
         let pair = |atom: Atom| match atom {
             Atom::List(pair) => match self.history.list(pair) {
@@ -235,7 +236,7 @@ impl<'a> Claims<'a> {
         shown.iter().filter(|(name, _)| name == account).count()
     }
 
-    /// Whether a bank begins with this account.
+    /// Returns whether the bank's initial state has this account.
     fn is_account(&self, account: &str) -> bool {
         let Some(OwnedValue::List(accounts)) = oracle::initial(self.model) else {
             return false;
@@ -272,13 +273,13 @@ impl<'a> Claims<'a> {
     }
 }
 
-/// What is said, with `{}` for a value or a time, and whether it is so.
+/// A sentence pattern, with `{}` for a value or a time, and the function that verifies it.
 pub type Kind = (&'static str, fn(&Claims<'_>, &[&str]) -> bool);
 
-/// Every sentence.
+/// All known sentence patterns.
 pub const KINDS: &[Kind] = &[
     (
-        "§ found {}, which nobody had written by {}, unless it began so: --initial {}.",
+        "§ found {}, which nobody had written by {}, unless that was the initial state: --initial {}.",
         |it, parts| it.tells_found(parts) && it.bringers().is_empty() && it.may_begin_so(parts[2]),
     ),
     ("§ found {}, which nobody had written by {}.", |it, parts| {
@@ -316,7 +317,7 @@ pub const KINDS: &[Kind] = &[
             let Op::Cas { from, .. } = it.stuck().op else {
                 return false;
             };
-            // A value that may have been there since.
+            // Another value that the register may have held since then.
             let may_be_another = |(_, other): &(OperationId, Operation)| {
                 !matches!(other.op, Op::Read { .. })
                     && other.output != Some(Output::Done(false))
@@ -527,7 +528,7 @@ pub const KINDS: &[Kind] = &[
         },
     ),
     (
-        "§ began after § had returned, which began after § had returned; {} was written again only by what failed, as by client {} {} (an \
+        "§ began after § had returned, which began after § had returned; {} was written again only by failed writes, such as that of client {} {} (an \
          aborted read).",
         |it, parts| {
             let (between, writer) = (it.spoken(1), it.spoken(2));
@@ -574,7 +575,7 @@ pub const KINDS: &[Kind] = &[
         |it, parts| it.is_about_stuck() && it.times_shown(parts[0]) > 0 && !it.is_account(parts[0]),
     ),
     (
-        "§ cannot be right: it shows {} for account {}, which is no balance.",
+        "§ cannot be right: it shows {} for account {}, which is not a balance.",
         |it, parts| {
             let is_it =
                 |(account, balance): &(String, OwnedValue)| *account == parts[1] && balance.to_string() == parts[0];
@@ -645,7 +646,7 @@ pub const KINDS: &[Kind] = &[
             })
     }),
     (
-        "§ has {} from an operation that failed: client {} {} and was told that it failed {}; nobody else had brought {} by {} (an \
+        "§ has {} from an operation that failed: client {} {} and was told that it failed {}; nobody else had supplied {} by {} (an \
          aborted read).",
         |it, parts| {
             let (value, client, interval, end) = (parts[0], parts[1], parts[3], parts[5]);
@@ -668,7 +669,7 @@ pub const KINDS: &[Kind] = &[
     ),
     (
         "No order of what was called by {} makes the answer of § true{}. Nothing could have made it true, whichever of the other operations \
-         happened, unless it began so: --initial {}.",
+         happened, unless that was the initial state: --initial {}.",
         |it, parts| it.is_plain(parts) && it.refusal.core.len() == 1 && it.may_begin_so(parts[2]),
     ),
     (
@@ -693,18 +694,21 @@ pub const KINDS: &[Kind] = &[
 ];
 
 impl Claims<'_> {
-    /// The states that it names are those of the nearest orders; whether there are such orders is held by the laws.
+    /// Checks that the named states are those of the nearest orders. The laws check that such orders exist.
     fn is_plain(&self, parts: &[&str]) -> bool {
         let held = match &self.refusal.states[..] {
             [] => String::new(),
-            [only] => format!("; the nearest leave the key holding {only}"),
-            [first @ .., last] => format!("; the nearest leave the key holding {} or {last}", first.join(", ")),
+            [only] => format!("; the nearest orders leave the key holding {only}"),
+            [first @ .., last] => format!(
+                "; the nearest orders leave the key holding {} or {last}",
+                first.join(", ")
+            ),
         };
         self.is_about_stuck() && parts[0] == self.end() && parts[1] == held
     }
 }
 
-/// Whether `between` shows that the value was another than the one found.
+/// Returns whether `between` shows a value different from the observed one.
 fn changes_or_sees_another(it: &Claims<'_>, between: &Operation) -> bool {
     let Some(found) = it.found() else {
         return false;
@@ -717,7 +721,7 @@ fn changes_or_sees_another(it: &Claims<'_>, between: &Operation) -> bool {
     }
 }
 
-/// What an operation brings if it was done.
+/// Returns the value that `operation` stores if it succeeds.
 fn brings(operation: &Operation) -> Option<Atom> {
     match operation.op {
         Op::Write { value, .. }
@@ -740,8 +744,8 @@ fn said(history: &History, id: OperationId) -> String {
     format!("`{}` by client {} {interval}", history.describe(id), operation.client)
 }
 
-/// What stands at each `{}` of `pattern`, if `words` are as it says. A `§` of the pattern is one of the words, with the
-/// blank after it.
+/// Returns the text at each `{}` if `words` match `pattern`. A `§` in the pattern matches one in the words, with the
+/// space after it.
 fn matched<'w>(pattern: &str, words: &'w str) -> Option<Vec<&'w str>> {
     let mut pieces = pattern.split("{}");
     let mut rest = words.strip_prefix(pieces.next()?)?;

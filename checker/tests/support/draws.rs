@@ -17,7 +17,7 @@ impl Draws {
         ((u128::from(self.0.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// True with this many chances in a thousand.
+    /// Returns `true` with probability `chances` / 1000.
     pub fn per_mille(&mut self, chances: u64) -> bool {
         self.below(1000) < chances
     }

@@ -1,11 +1,11 @@
-//! What a refusal says, held against the history by somebody who does not trust the checker: every order is tried on
-//! the plain specification (`orders`), and nothing is used of what makes the checker quick.
+//! Verifies a refusal without trusting the checker: every order is tried on the plain specification (`orders`), with
+//! none of the checker's optimizations.
 //!
-//! The laws: cut at the named return, with what had not returned of unknown outcome, the history is refused; what had
-//! returned before is explained by the longest legal prefix; the core is impossible with all others set free, and holds
-//! the operation that is stuck; where it is said to be minimal, setting any of it free makes the rest possible, and
-//! then the context is enough; each state that is named is left by an order of what had returned before; the sentence
-//! is so (`claims`). Where only the proof of a method is known, there is no core.
+//! The laws are as follows. The history is impossible when cut at the named return, with in-flight operations of
+//! unknown outcome. The longest legal prefix explains all earlier returns. The core contains the stuck operation and is
+//! impossible with all others set free. If the core is claimed to be minimal, freeing any of its operations makes the
+//! rest possible, using only the context. Each named state is reached by an order of the earlier returns. The sentence
+//! is true (`claims`). A refusal that relies only on a method's proof has no core.
 
 use std::collections::BTreeSet;
 
@@ -16,9 +16,9 @@ use checker::models::Model;
 use super::claims::Claims;
 use super::orders::{Orders, Placed};
 
-/// What came of holding a refusal to the laws.
+/// The result of checking a refusal against the laws.
 #[derive(Clone, Debug, Default)]
-pub struct Held {
+pub struct LawReport {
     /// Laws that were found broken.
     pub broken: Vec<String>,
     /// Questions that took more steps than allowed.
@@ -34,7 +34,7 @@ pub struct Laws<'a, M> {
     pub model: &'a M,
     pub history: &'a History,
     pub refusal: &'a Refusal,
-    /// Most steps of one question.
+    /// The step limit of one query.
     pub steps_max: u64,
 }
 
@@ -67,7 +67,7 @@ impl<M: Model> Laws<'_, M> {
         operation
     }
 
-    /// Whether `kept` of the operations `present` can be explained, all others free.
+    /// Returns whether `kept` can be explained when the rest of `present` is free.
     fn is_possible(&self, present: &[OperationId], kept: &[OperationId]) -> Option<bool> {
         let last = self.last();
         let mut placed = Vec::new();
@@ -88,7 +88,7 @@ impl<M: Model> Laws<'_, M> {
         Orders::new(self.model, self.history, placed, None, self.steps_max).is_possible()
     }
 
-    /// Whether something explains all that had returned before what is stuck, and leaves `state`.
+    /// Returns whether some order explains all returns before the stuck one and ends in `state`.
     fn is_reachable(&self, state: &str) -> Option<bool> {
         let placed = |&id: &OperationId| {
             let operation = self.known(id, |returned| (returned, id) < self.last());
@@ -101,9 +101,9 @@ impl<M: Model> Laws<'_, M> {
         Orders::new(self.model, self.history, placed, Some(state), self.steps_max).is_possible()
     }
 
-    /// Holds the refusal to all of them.
-    pub fn hold(&self) -> Held {
-        let mut held = Held::default();
+    /// Checks the refusal against all laws.
+    pub fn hold(&self) -> LawReport {
+        let mut held = LawReport::default();
         let mut ask = |law: &str, answer: Option<bool>, expected: bool| match answer {
             None => held.open += 1,
             Some(answer) => {

@@ -1,22 +1,22 @@
-//! One large history: clients take turns at random, and an operation takes effect when its client's turn comes in
-//! between.
+//! Generates one large history. Clients take turns at random, and an operation takes effect on a turn between its call
+//! and its return.
 
 use checker::history::{History, Op, OperationId, Output, OwnedValue};
 
 use super::draws::Draws;
 use super::oracle::{Oracle, Values};
 
-/// What a history is like.
+/// The parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
 pub struct Shape {
     pub model: &'static str,
     pub clients: u32,
     pub keys: u64,
     pub values: Values,
-    /// Operations of unknown outcome in a thousand; half of them took effect.
+    /// Operations of unknown outcome per thousand. Half of them take effect.
     pub unknown: u64,
     pub operations: usize,
-    /// Whether one answer is stale: that of a server which has missed the latest operation.
+    /// Whether one response is stale, as if from a server that missed the latest operation.
     pub is_broken: bool,
 }
 
@@ -25,7 +25,7 @@ enum Flight {
     Done(OperationId, Output<OwnedValue>),
 }
 
-struct Maker {
+struct Generator {
     shape: Shape,
     draws: Draws,
     history: History,
@@ -33,7 +33,7 @@ struct Maker {
     objects: Vec<Oracle>,
     flights: Vec<Option<Flight>>,
     time: u64,
-    /// Answers in a thousand that an earlier state gives, and that state.
+    /// The responses per thousand that come from an earlier state, and that state.
     stale: u64,
     earlier: Vec<Oracle>,
 }
@@ -46,7 +46,7 @@ pub struct Long {
 
 /// The history of `shape` and `seed`.
 pub fn history(shape: Shape, seed: u64) -> Long {
-    let mut maker = Maker::new(shape, seed);
+    let mut maker = Generator::new(shape, seed);
     // With few values an operation of unknown outcome may excuse any later answer, so the stale one comes early.
     let few_and_unknown = shape.values != Values::Distinct && shape.unknown > 0;
     let stale_at = if few_and_unknown { 40 } else { shape.operations * 9 / 10 };
@@ -61,10 +61,10 @@ pub fn history(shape: Shape, seed: u64) -> Long {
     }
 }
 
-/// As [`history`], but broken anywhere: so many answers in a thousand are those that an earlier state would have given,
-/// and the shape's own stale answer comes at any time. It may happen to be linearizable.
+/// Like [`history`], but `stale` responses per thousand come from an earlier state, and the shape's own stale response
+/// occurs at any time. The result may happen to be linearizable.
 pub fn broken(shape: Shape, seed: u64, stale: u64) -> History {
-    let mut maker = Maker::new(shape, seed);
+    let mut maker = Generator::new(shape, seed);
     let stale_at = maker.draws.below(shape.operations as u64) as usize;
     maker.stale = stale;
     maker.run(stale_at);
@@ -73,9 +73,9 @@ pub fn broken(shape: Shape, seed: u64, stale: u64) -> History {
     maker.history
 }
 
-impl Maker {
+impl Generator {
     fn new(shape: Shape, seed: u64) -> Self {
-        Maker {
+        Generator {
             shape,
             draws: Draws::new(seed),
             history: History::new(),
@@ -88,9 +88,9 @@ impl Maker {
         }
     }
 
-    /// Goes on until there are `operations` and none is in flight.
+    /// Runs until the history has `operations` operations and none is in flight.
     fn run(&mut self, operations: usize) {
-        let calls = |maker: &Maker| maker.history.operations().len() < operations;
+        let calls = |maker: &Generator| maker.history.operations().len() < operations;
         while calls(self) || self.flights.iter().any(Option::is_some) {
             self.time += 1;
             let client = self.draws.below(u64::from(self.shape.clients)) as usize;
@@ -143,7 +143,7 @@ impl Maker {
         Some(Flight::Done(id, self.objects[object].execute(op, true)))
     }
 
-    /// One operation alone, and then one alone that is answered as if the first had not been.
+    /// Runs two operations in isolation, answering the second as if the first had not happened.
     fn answer_stale(&mut self) {
         assert!(
             self.try_answer_stale(),
@@ -151,7 +151,7 @@ impl Maker {
         );
     }
 
-    /// `false`: nothing that was drawn tells one from the other.
+    /// Returns `false` if no generated operation distinguishes the stale state from the fresh one.
     fn try_answer_stale(&mut self) -> bool {
         let object = self.draws.below(self.shape.keys) as usize;
         for _ in 0..1000 {

@@ -1,12 +1,12 @@
 //! Random histories for tests and benchmarks, the same for the same seed on every machine.
 //!
-//! `draws` is the chance, `oracle` answers operations as each data type does (a third implementation, beside the models
-//! and their compact forms), `small` makes many tiny histories of any kind, `long` makes one large history that is
-//! linearizable by construction or broken by one stale answer, `appends` one of transactions over lists; `same` is a
-//! model that only the general search can check; `laws` holds what a refusal says against every order (`orders`), and
-//! its sentence word for word (`claims`).
+//! `draws` provides randomness. `oracle` executes operations for each data type (a third implementation, besides the
+//! models and their compact forms). `small` generates many tiny histories, `long` one large history that is
+//! linearizable by construction or has one stale response, and `appends` a history of list-append transactions. `same`
+//! wraps a model so that only the general search can check it. `laws` checks a refusal against every order (`orders`)
+//! and its sentence word for word (`claims`).
 
-// Each test and benchmark uses a part.
+// Each test and benchmark uses only part of this module.
 #![allow(dead_code)]
 
 pub mod appends;

@@ -1,4 +1,4 @@
-//! One object of each data type that answers operations as it should, and draws operations for it.
+//! A reference implementation of each data type, which generates operations and executes them correctly.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -32,9 +32,9 @@ pub const MODELS: &[&str] = &[
 /// Which values are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Values {
-    /// One of so many.
+    /// Values are drawn from a set of this size.
     Few(u64),
-    /// Every value once.
+    /// Every value is written once.
     Distinct,
 }
 
@@ -68,7 +68,7 @@ fn list(items: impl IntoIterator<Item = OwnedValue>) -> OwnedValue {
     OwnedValue::List(items.into_iter().collect())
 }
 
-/// One object.
+/// The state of one reference object.
 #[derive(Clone, Debug)]
 pub enum Oracle {
     Register {
@@ -95,7 +95,7 @@ pub enum Oracle {
         held: bool,
         used: i64,
     },
-    /// How many permits are free, of how many.
+    /// The numbers of free and total permits.
     Permits(i64, i64),
     Ids(i64),
     Versioned(i64, OwnedValue),
@@ -148,7 +148,7 @@ impl Oracle {
         }
     }
 
-    /// An operation on the object called `key`. `serial` is a number of its own, for distinct values.
+    /// Generates an operation on `key`. `serial` is a unique number, used for distinct values.
     pub fn draw(&self, draws: &mut Draws, key: OwnedValue, values: Values, serial: i64) -> Op<OwnedValue> {
         let value = match values {
             Values::Few(count) => draws.below(count) as i64,
@@ -161,7 +161,7 @@ impl Oracle {
                     key,
                     value: integer(value),
                 },
-                // Half of them find what they ask for, if nothing comes in between.
+                // Half of the compare-and-sets succeed, unless another operation intervenes.
                 1 if *cas => Op::Cas {
                     key,
                     from: if draws.below(2) == 0 {
@@ -267,8 +267,7 @@ impl Oracle {
                         value: list([saga, from, to, amount]),
                     },
                     ending @ (3 | 4) => {
-                        // Where sagas are not few, most that end are open: or all that there is would soon be held for
-                        // ever.
+                        // With many sagas, mostly end open ones; otherwise all the money would soon be held forever.
                         let open = held.iter().find(|(_, taken)| taken.is_some()).map(|(saga, _)| *saga);
                         let open = open.filter(|_| values == Values::Distinct && draws.below(4) > 0);
                         let value = open.map_or(saga, integer);
@@ -302,7 +301,7 @@ impl Oracle {
                 _ => Op::Read { key },
             },
             Oracle::Permits(free, _) => {
-                // Mostly what can be done.
+                // Mostly generate operations that can succeed.
                 if draws.below(4) > 0 && *free > 0 {
                     Op::Acquire { key }
                 } else {
@@ -344,7 +343,7 @@ impl Oracle {
         }
     }
 
-    /// Carries `op` out. `terse`: answers that need not tell anything tell nothing.
+    /// Executes `op`. If `terse`, optional results are omitted from the response.
     pub fn execute(&mut self, op: &Op<OwnedValue>, terse: bool) -> Output<OwnedValue> {
         let taken = |value: Option<OwnedValue>| Output::Value(value.unwrap_or(OwnedValue::Null));
         let told = |done| if terse { Output::Ok } else { Output::Done(done) };
@@ -523,11 +522,11 @@ fn map(held: &mut String, op: &Op<OwnedValue>, terse: bool) -> Output<OwnedValue
     Output::Ok
 }
 
-type Held = BTreeMap<i64, Option<(String, String, i64)>>;
+type LawReport = BTreeMap<i64, Option<(String, String, i64)>>;
 
 fn bank(
     balances: &mut BTreeMap<String, i64>,
-    held: &mut Held,
+    held: &mut LawReport,
     may_overdraw: bool,
     op: &Op<OwnedValue>,
 ) -> Output<OwnedValue> {

@@ -1,19 +1,19 @@
-//! Every order of some operations, tried one after another on the plain specification with a memory for what has
-//! failed: brute force that shares nothing with what makes the checker quick.
+//! A brute-force search that tries every order on the plain specification and memoizes failures. It shares none of the
+//! checker's optimizations.
 
 use checker::history::{History, Operation};
 use checker::models::Model;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-/// An operation that must have a place in the order, or may.
+/// A required or optional operation of an order.
 #[derive(Clone, Copy)]
 pub struct Placed {
     pub operation: Operation,
     pub is_required: bool,
 }
 
-/// A set of places.
+/// A bit set of indices.
 type Set = Box<[u64]>;
 
 fn holds(set: &Set, place: usize) -> bool {
@@ -30,7 +30,7 @@ pub struct Orders<'a, M: Model> {
     history: &'a History,
     /// In the order of the calls.
     placed: Vec<Placed>,
-    /// The state that an order has to end in, as the model shows it; any if none is given.
+    /// The required final state, as the model displays it, or `None` for any.
     end: Option<&'a str>,
     failed: HashMap<Set, Vec<M::State>, FxBuildHasher>,
     steps: u64,
@@ -61,7 +61,7 @@ impl<'a, M: Model> Orders<'a, M> {
         self.go_on(0, &done, &self.model.initial())
     }
 
-    /// Whether what is not done can follow on `state`; everything before the place `first` is done.
+    /// Returns whether the remaining operations can follow `state`. Everything before index `first` is done.
     fn go_on(&mut self, mut first: usize, done: &Set, state: &M::State) -> Option<bool> {
         while first < self.placed.len() && holds(done, first) {
             first += 1;
@@ -70,7 +70,7 @@ impl<'a, M: Model> Orders<'a, M> {
         let mut is_anything_due = false;
         for place in first..self.placed.len() {
             let Placed { operation, is_required } = self.placed[place];
-            // Whoever is called later returns later.
+            // An operation that is called later also returns later.
             if operation.call > first_return {
                 break;
             }
@@ -103,7 +103,7 @@ impl<'a, M: Model> Orders<'a, M> {
             }
             let mut done = done.clone();
             put(&mut done, place);
-            // What had to take effect before this was called, and did not, never will.
+            // An unplaced operation that returned before this call can never take effect.
             for other in first..place {
                 if self.placed[other]
                     .operation

@@ -1,12 +1,12 @@
-//! A model by reference, without its data type: only the general search knows what to do with it.
+//! A model wrapper that hides the data type, so that only the general search can check it.
 
 use checker::history::{History, Operation, OperationId};
-use checker::models::{Compiled, Misfit, Model};
+use checker::models::{Compiled, Model, ModelMismatch};
 
 /// A borrowed model that does not say what data type it is.
-pub struct Same<'m, M>(pub &'m M);
+pub struct Opaque<'m, M>(pub &'m M);
 
-impl<M: Model> Model for Same<'_, M> {
+impl<M: Model> Model for Opaque<'_, M> {
     type State = M::State;
     type Compact<'h> = M::Compact<'h>;
 
@@ -31,7 +31,7 @@ impl<M: Model> Model for Same<'_, M> {
         history: &'h History,
         partition: &[OperationId],
         counts: &dyn Fn(OperationId) -> bool,
-    ) -> Result<Compiled<M::Compact<'h>>, Misfit> {
+    ) -> Result<Compiled<M::Compact<'h>>, ModelMismatch> {
         self.0.compile(history, partition, counts)
     }
 }

@@ -1,18 +1,18 @@
-//! Tiny histories of any kind: overlapping, of unknown outcome, with equal operations, answered rightly and wrongly.
+//! Generates tiny histories with overlapping, lost and equal operations, and with both correct and wrong responses.
 
 use checker::history::{History, Op, Output, OwnedValue};
 
 use super::draws::Draws;
 use super::oracle::{Oracle, Values};
 
-/// What becomes of an operation.
+/// The outcome of a generated operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fate {
     /// No answer, and no effect.
     Lost,
     /// No answer, but an effect.
     Unanswered,
-    /// An answer that an earlier state would give, or that is bent.
+    /// A stale or corrupted response.
     Wrong,
     Right,
 }
@@ -36,7 +36,7 @@ pub fn history(model: &str, seed: u64, operations_max: u64) -> History {
         _ => Values::Few(3),
     };
     let terse = draws.below(2) == 0;
-    // From one after another to all at once.
+    // Ranges from sequential to fully concurrent.
     let shape = (1 + draws.below(32), 1 << draws.below(4));
     // A third of the histories have only right answers.
     let wrong = if draws.below(3) == 0 { 0 } else { 2 + draws.below(4) };
@@ -55,7 +55,7 @@ pub fn history(model: &str, seed: u64, operations_max: u64) -> History {
     history
 }
 
-/// `shape`: how long the calls go on, and how long an operation lasts.
+/// `span` bounds the call time, and `lasts` the duration.
 fn draft(draws: &mut Draws, (span, lasts): (u64, u64), wrong: u64) -> Draft {
     let (call, lasts) = (draws.below(span), draws.below(lasts));
     let fate = match draws.below(12) {
@@ -92,7 +92,7 @@ fn execute(drafts: &mut [Draft], model: &str, draws: &mut Draws, values: Values,
                 draft.output = Some(if draws.below(2) == 0 {
                     stale.execute(&op, terse)
                 } else {
-                    bent(right, draws)
+                    corrupt(right, draws)
                 });
             }
         }
@@ -103,8 +103,8 @@ fn execute(drafts: &mut [Draft], model: &str, draws: &mut Draws, values: Values,
     }
 }
 
-/// An answer of the same form that is hardly the right one.
-fn bent(output: Output<OwnedValue>, draws: &mut Draws) -> Output<OwnedValue> {
+/// Returns a response of the same form that is probably wrong.
+fn corrupt(output: Output<OwnedValue>, draws: &mut Draws) -> Output<OwnedValue> {
     match output {
         Output::Ok => Output::Ok,
         Output::Done(done) => Output::Done(!done),

@@ -1,37 +1,36 @@
-//! A store that copies each write to the other nodes before it answers, and asks nobody when it reads. It is wrong: two
-//! nodes that take writes of one key at the same time end with two values. `cargo run -- sweep --seeds 0..20` finds
-//! that out, and makes it small.
+//! A store that replicates each write before it responds, and serves reads locally. It is wrong: concurrent writes to
+//! one key on two nodes leave two values. `cargo run -- sweep --seeds 0..20` finds the bug and shrinks it.
 
 use serde::Serialize;
 use squall::prelude::*;
 use std::collections::BTreeMap;
 
-/// What nodes send each other.
+/// A message between nodes.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// Keep this.
+    /// Asks the receiver to store a value.
     Copy(u64, Key, Value),
-    /// Kept.
+    /// Acknowledges the copy with this number.
     Kept(u64),
 }
 
-/// What clients ask: the number of their operation, the key, and what to write.
+/// A client request: the sequence number, the key, and the value to write, if any.
 #[derive(Clone, Debug, Serialize)]
-pub struct Ask(u64, Key, Option<Value>);
+pub struct Request(u64, Key, Option<Value>);
 
-/// What they are told: the number, and what was read.
+/// A response: the sequence number and the value read, if any.
 #[derive(Clone, Debug, Serialize)]
-pub struct Told(u64, Option<Value>);
+pub struct Response(u64, Option<Value>);
 
 impl Payload for Message {}
-impl Payload for Ask {}
-impl Payload for Told {}
+impl Payload for Request {}
+impl Payload for Response {}
 
-/// One node.
+/// One replica of the store.
 pub struct Node {
     values: BTreeMap<Key, Value>,
-    /// Who waits for how many copies.
+    /// Pending writes: the client, its sequence number, and the number of missing acknowledgements.
     waiting: BTreeMap<u64, (ClientId, u64, usize)>,
     copies: u64,
 }
@@ -39,8 +38,8 @@ pub struct Node {
 impl Process for Node {
     type Config = ();
     type Message = Message;
-    type Request = Ask;
-    type Response = Told;
+    type Request = Request;
+    type Response = Response;
 
     fn boot(_: &(), _: &DiskImage<'_>, _: &mut Context<'_, Self>) -> Self {
         Self {
@@ -50,15 +49,15 @@ impl Process for Node {
         }
     }
 
-    fn on_request(&mut self, client: ClientId, Ask(number, key, write): Ask, ctx: &mut Context<'_, Self>) {
+    fn on_request(&mut self, client: ClientId, Request(number, key, write): Request, ctx: &mut Context<'_, Self>) {
         let Some(value) = write else {
             let read = self.values.get(&key).cloned().unwrap_or_default();
-            return ctx.respond(client, Told(number, Some(read)));
+            return ctx.respond(client, Response(number, Some(read)));
         };
         self.values.insert(key, value.clone());
         let others: Vec<NodeId> = ctx.nodes().filter(|node| *node != ctx.id()).collect();
         if others.is_empty() {
-            return ctx.respond(client, Told(number, None));
+            return ctx.respond(client, Response(number, None));
         }
         self.copies += 1;
         self.waiting.insert(self.copies, (client, number, others.len()));
@@ -74,10 +73,12 @@ impl Process for Node {
                 ctx.send(from, Message::Kept(copy));
             }
             Message::Kept(copy) => {
-                let Some((client, number, missing)) = self.waiting.get_mut(&copy) else { return };
+                let Some((client, number, missing)) = self.waiting.get_mut(&copy) else {
+                    return;
+                };
                 *missing -= 1;
                 if *missing == 0 {
-                    ctx.respond(*client, Told(*number, None));
+                    ctx.respond(*client, Response(*number, None));
                     self.waiting.remove(&copy);
                 }
             }
@@ -85,7 +86,7 @@ impl Process for Node {
     }
 }
 
-/// What Squall is told of it.
+/// The adapter that describes the store to Squall.
 pub struct CopyingStore;
 
 impl System for CopyingStore {
@@ -101,10 +102,10 @@ impl System for CopyingStore {
 
     fn boot(&self, _: &Cluster<'_>, _: NodeId) {}
 
-    fn request(&self, operation: Operation, attempt: Attempt) -> Option<Ask> {
+    fn request(&self, operation: Operation, attempt: Attempt) -> Option<Request> {
         match operation {
-            Operation::Read { key } => Some(Ask(attempt.sequence, key, None)),
-            Operation::Write { key, value } => Some(Ask(attempt.sequence, key, Some(value))),
+            Operation::Read { key } => Some(Request(attempt.sequence, key, None)),
+            Operation::Write { key, value } => Some(Request(attempt.sequence, key, Some(value))),
             _ => None,
         }
     }
@@ -113,7 +114,7 @@ impl System for CopyingStore {
         matches!(operation, Operation::Read { .. })
     }
 
-    fn answer(&self, Told(number, read): Told) -> Answer {
+    fn answer(&self, Response(number, read): Response) -> Answer {
         Answer::new(number, read.map_or(Reply::Done, |value| Reply::Value { value }))
     }
 }

@@ -1,2 +1,1 @@
-//! A crate that tests a replicated store with Squall: what it takes is in `tests/store.rs` and
-//! `tests/rolling-isolation.toml`.
+//! A crate that tests a replicated store with Squall. See `tests/store.rs` and `tests/rolling-isolation.toml`.

@@ -1,15 +1,15 @@
-//! Property tests of a replicated store: every seed is another run of the scenario, and every run is held against all
-//! properties.
+//! Property tests of a replicated store. Each seed is a different run of the scenario, and each run is checked against
+//! all properties.
 
 use raft_kv::RaftKv;
 
 squall::check! {
-    /// Nothing is lost and nobody reads the past, whoever leads.
+    /// No write is lost and no read is stale, whichever node leads.
     the_store_survives_rolling_isolation(RaftKv, "tests/rolling-isolation.toml", cases = 16)
 }
 
-/// What a failure looks like: the core with a planted bug, found by a seed, shrunk, kept, and found again from the
-/// capsule alone.
+/// An example failure: a seed finds a planted bug in the core, and the failure is shrunk, saved, and reproduced from
+/// the capsule alone.
 #[test]
 fn a_failure_is_shrunk_and_kept_and_tried_first_from_then_on() {
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("capsules");

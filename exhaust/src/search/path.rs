@@ -1,46 +1,46 @@
-//! The run that has broken something: found again from where each state came, made shorter, and told step by step.
+//! Reconstructs the violating run from each state's predecessor, shortens it, and reports it step by step.
 
 use super::{Cause, Change, Search};
 use crate::system::System;
 
 /// One step of a path.
-pub struct Moment<'p, S: System> {
-    /// The node to which something happened.
+pub struct PathStep<'p, S: System> {
+    /// The node that took the step.
     pub node: usize,
-    /// What it was.
-    pub happened: Happened<'p, S>,
-    /// The node before it.
+    /// The action or message that caused the step.
+    pub cause: StepCause<'p, S>,
+    /// The node's state before the step.
     pub before: &'p S::Node,
-    /// The node after it.
+    /// The node's state after the step.
     pub after: &'p S::Node,
-    /// What the node has sent, and to whom.
+    /// The messages sent, each with its recipient.
     pub sent: Vec<&'p (usize, S::Message)>,
-    /// What it let be seen.
+    /// The observations passed to the judge.
     pub notes: Option<&'p S::Notes>,
 }
 
-/// What happened to a node.
-pub enum Happened<'p, S: System> {
-    /// Something that is no message.
+/// The cause of a step.
+pub enum StepCause<'p, S: System> {
+    /// An action other than a message delivery.
     Act(S::Act),
-    /// This message reached it.
+    /// The delivery of a message.
     Arrival(&'p S::Message),
 }
 
 impl<S: System> Search<'_, S> {
-    /// The run that has broken something, step by step; empty if none has.
-    pub fn path(&self) -> Vec<Moment<'_, S>> {
+    /// Returns the steps of the violating run, or an empty list if there is none.
+    pub fn path(&self) -> Vec<PathStep<'_, S>> {
         let mut nodes = self.initial.nodes;
-        let moment = |cause: &u32| {
+        let path_step = |cause: &u32| {
             let node = self.receivers[*cause as usize];
             let before = nodes[node];
             let change = self.changes[&(before, *cause)];
             nodes[node] = change.node;
-            Moment {
+            PathStep {
                 node,
-                happened: match self.causes.get(*cause) {
-                    Cause::Act(_, act) => Happened::Act(*act),
-                    Cause::Arrival(message) => Happened::Arrival(&self.messages.get(*message).1),
+                cause: match self.causes.get(*cause) {
+                    Cause::Act(_, act) => StepCause::Act(*act),
+                    Cause::Arrival(message) => StepCause::Arrival(&self.messages.get(*message).1),
                 },
                 before: self.nodes.get(before),
                 after: self.nodes.get(change.node),
@@ -48,7 +48,7 @@ impl<S: System> Search<'_, S> {
                 notes: change.notes.map(|notes| &self.notes.get(notes).1),
             }
         };
-        self.path.iter().map(moment).collect()
+        self.path.iter().map(path_step).collect()
     }
 
     fn sent_in(&self, change: Change) -> Vec<&(usize, S::Message)> {
@@ -60,8 +60,7 @@ impl<S: System> Search<'_, S> {
         messages.filter_map(message).collect()
     }
 
-    /// Keeps the way to the state `origin` and the step from there that has broken something, without the steps that it
-    /// can do without.
+    /// Records the path to state `origin` and the violating step from there, dropping unnecessary steps.
     pub(super) fn find_path(&mut self, mut origin: u32, cause: u32) {
         let mut path = vec![cause];
         while origin != 0 {
@@ -81,14 +80,14 @@ impl<S: System> Search<'_, S> {
         self.path = path;
     }
 
-    /// After how many steps this run breaks something; `None` if it does not, or cannot be.
+    /// Returns the number of steps after which `path` violates a property, or `None` if it does not or is infeasible.
     fn breaks(&mut self, path: &[u32]) -> Option<usize> {
         let (mut state, mut judge) = (self.initial, self.system.judge());
-        self.tell_start(&mut judge).ok()?;
+        self.observe_boot(&mut judge).ok()?;
         for (step, cause) in (1..).zip(path) {
             let node = self.receivers[*cause as usize];
             let may_be = match self.causes.get(*cause) {
-                Cause::Arrival(_) => self.network.messages(state.under_way).contains(cause),
+                Cause::Arrival(_) => self.network.messages(state.in_flight).contains(cause),
                 Cause::Act(..) => self.acts[state.nodes[node] as usize]
                     .iter()
                     .any(|(act, _)| act == cause),
@@ -99,33 +98,32 @@ impl<S: System> Search<'_, S> {
             let change = self.change(state.nodes[node], *cause);
             let gone = (!self.network.keeps()).then_some(*cause);
             state.nodes[node] = change.node;
-            state.under_way = self.network.after(state.under_way, gone, change.sent);
+            state.in_flight = self.network.after(state.in_flight, gone, change.sent);
             let notes = change.notes.map(|notes| &self.notes.get(notes).1);
-            if notes.is_some_and(|notes| self.system.hear(&mut judge, step as u64, node, notes).is_err()) {
+            if notes.is_some_and(|notes| self.system.observe(&mut judge, step as u64, node, notes).is_err()) {
                 return Some(step);
             }
         }
         None
     }
 
-    fn tell_start(&self, judge: &mut S::Judge) -> Result<(), S::Violation> {
+    fn observe_boot(&self, judge: &mut S::Judge) -> Result<(), S::Violation> {
         self.started
             .iter()
             .filter_map(|change| change.notes)
             .try_for_each(|notes| {
                 let (node, notes) = self.notes.get(notes);
-                self.system.hear(judge, 0, *node, notes)
+                self.system.observe(judge, 0, *node, notes)
             })
     }
 
-    /// What a judge says who is told of the path and of nothing else: with the numbers of its steps for those of
-    /// events.
-    pub(super) fn retold(&self) -> Result<(), S::Violation> {
+    /// Replays the path through a fresh judge, so that the violation uses step numbers as event numbers.
+    pub(super) fn recheck_path(&self) -> Result<(), S::Violation> {
         let mut judge = self.system.judge();
-        self.tell_start(&mut judge)?;
-        for (step, moment) in (1..).zip(self.path()) {
-            if let Some(notes) = moment.notes {
-                self.system.hear(&mut judge, step, moment.node, notes)?;
+        self.observe_boot(&mut judge)?;
+        for (step, path_step) in (1..).zip(self.path()) {
+            if let Some(notes) = path_step.notes {
+                self.system.observe(&mut judge, step, path_step.node, notes)?;
             }
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Where a queue is, the connection to it, and the version of its tables.
+//! Queue addresses, database connections and schema versions.
 
 use apalis_postgres::PostgresStorage;
 use apalis_sqlite::SqliteStorage;
@@ -14,16 +14,17 @@ use tokio::runtime::Runtime;
 
 /// The version of `schema.sql`.
 const VERSION: i64 = 1;
-/// How long connecting may take, and waiting for the lock on an SQLite file.
+/// The timeout for connecting, and for acquiring the lock on an SQLite file.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long any call may take: a connection to a host that has vanished gives no error of its own.
+/// The timeout for any call. A connection to a host that has vanished would otherwise never fail.
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// One connection carries heartbeats while the other carries a result.
 const CONNECTIONS: u32 = 2;
-/// Processes that set the same database up at the same time collide; the losers try again this often.
+/// The maximum number of setup attempts. Processes that set up the same database concurrently collide and retry.
 const SETUP_ATTEMPTS: u32 = 8;
 
-/// Where a queue is: `postgres://USER@HOST/NAME`, or the path of an SQLite file. It is shown without its password.
+/// The address of a queue: `postgres://USER@HOST/NAME`, or the path of an SQLite file. It is displayed without its
+/// password.
 #[derive(Clone)]
 pub struct Address(Location);
 
@@ -50,7 +51,7 @@ impl FromStr for Address {
         let bad = |why: &str| Error::BadAddress(why.to_owned());
         let path = match text.split_once(':') {
             Some(("postgres" | "postgresql", rest)) if rest.starts_with("//") => {
-                // Otherwise a part of the password would be taken for the host or the name, which errors show.
+                // Otherwise part of the password would be parsed as the host or database name, which errors display.
                 let (place, query) = rest[2..].split_once('?').unwrap_or((&rest[2..], ""));
                 let name = place.split_once(['/', '#']).map_or("", |(_, name)| name);
                 if name.contains(['@', '=']) || query.contains('@') {
@@ -74,7 +75,8 @@ impl FromStr for Address {
     }
 }
 
-/// Whether a text without a scheme was meant for a server, and must not be shown or become the name of a file.
+/// Returns whether a string without a scheme was meant for a server, and so must not be displayed or used as a file
+/// name.
 fn looks_like_a_server(text: &str) -> bool {
     let has_login = text.split_once('@').is_some_and(|(login, _)| login.contains(':'));
     has_login || ["host=", "dbname=", "password="].iter().any(|key| text.contains(key))
@@ -99,7 +101,7 @@ impl fmt::Debug for Address {
     }
 }
 
-/// Why the queue could not do something.
+/// An error from a queue operation.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The text is not an address.
@@ -111,7 +113,7 @@ pub enum Error {
     /// Nothing was ever submitted here.
     #[error("there is no queue here; check the address, or submit a sweep first")]
     NoQueue,
-    /// The tables belong to another version of this crate. They have not been touched.
+    /// The tables belong to a different version of this crate. They have not been touched.
     #[error(
         "its tables have version {0}, and this program needs version {VERSION}; use the program that created them, or another database"
     )]
@@ -125,7 +127,7 @@ pub enum Error {
     /// The job queue on SQLite failed.
     #[error(transparent)]
     SqliteJobs(#[from] apalis_sqlite::Error),
-    /// The operating system refused a thread or a folder, or the database did not answer.
+    /// A thread or directory could not be created, or the database timed out.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -157,10 +159,10 @@ pub struct Queue {
 }
 
 impl Queue {
-    /// Opens a queue that exists.
+    /// Opens an existing queue.
     ///
     /// # Errors
-    /// When the database cannot be reached, has no queue, or has one of another version.
+    /// If the database cannot be reached, has no queue, or has a queue of a different version.
     pub fn open(address: &Address) -> Result<Self, Error> {
         if matches!(address.file().map(Path::try_exists), Some(Ok(false))) {
             return Err(Error::NoQueue);
@@ -169,10 +171,10 @@ impl Queue {
         queue.is_set_up()?.then_some(queue).ok_or(Error::NoQueue)
     }
 
-    /// Opens a queue, and creates its tables, and its file, if they are missing.
+    /// Opens a queue, creating its tables and file if they are missing.
     ///
     /// # Errors
-    /// When the database cannot be reached or written, or has a queue of another version.
+    /// If the database cannot be reached or written, or has a queue of a different version.
     pub fn create(address: &Address) -> Result<Self, Error> {
         if let Some(folder) = address.file().and_then(Path::parent) {
             std::fs::create_dir_all(folder).map_err(|error| Error::Unreachable(error.into()))?;
@@ -190,7 +192,7 @@ impl Queue {
         Ok(queue)
     }
 
-    /// Waits, as a caller does before it tries again.
+    /// Blocks for `time`, for example before a retry.
     pub fn sleep(&self, time: Duration) {
         self.runtime.block_on(async { tokio::time::sleep(time).await });
     }
@@ -270,7 +272,7 @@ impl Drop for Queue {
 async fn pool(location: &Location) -> Result<Pool, sqlx::Error> {
     match location {
         Location::Postgres(options) => {
-            // A pool would try until its time is up, and then report the time and not the reason.
+            // A pool would retry until it times out, and then report the timeout instead of the cause.
             options.connect().await?.close().await?;
             let pool = PgPoolOptions::new()
                 .max_connections(CONNECTIONS)
@@ -297,7 +299,7 @@ async fn within<T, E: From<io::Error>>(limit: Duration, call: impl Future<Output
     tokio::time::timeout(limit, call).await.map_err(silent)?
 }
 
-/// A count as SQL holds it.
+/// Converts a count to SQL's signed type, saturating.
 pub(crate) fn signed(count: u64) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }

@@ -9,7 +9,7 @@ use apalis::prelude::{Task, TaskBuilder};
 use serde::{Deserialize, Serialize};
 use sqlx::{AssertSqlSafe, PgConnection, SqliteConnection};
 
-/// A shard that was started this often without a result becomes a dead letter.
+/// A shard that was started this many times without a result becomes a dead letter.
 pub const ATTEMPTS_MAX: usize = 10;
 /// The start time of a job that is held back: the year 9999, in seconds since 1970.
 const NEVER: u64 = 253_370_764_800;
@@ -26,7 +26,7 @@ const LACKS_RESULT: &str =
 pub struct Job {
     /// The [`Sweep::id`].
     pub sweep: String,
-    /// From 1 to `shards`.
+    /// The shard number, from 1 to `shards`.
     pub shard: u64,
     /// The [`Sweep::shards`].
     pub shards: u64,
@@ -35,13 +35,13 @@ pub struct Job {
 /// The shards of a sweep that have no complete result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, sqlx::FromRow)]
 pub struct Backlog {
-    /// Those that wait for a worker.
+    /// Shards waiting for a worker.
     #[sqlx(try_from = "i64")]
     pub waiting: u64,
-    /// Those that a worker has taken. It may have died since.
+    /// Shards leased to a worker, which may have died since.
     #[sqlx(try_from = "i64")]
     pub leased: u64,
-    /// Those that were given up after [`ATTEMPTS_MAX`] attempts.
+    /// Shards abandoned after [`ATTEMPTS_MAX`] attempts.
     #[sqlx(try_from = "i64")]
     pub dead: u64,
 }
@@ -74,7 +74,7 @@ fn tasks(sweep: &Sweep) -> Vec<Task<Vec<u8>>> {
             .idempotency_key(format!("{}/{shard}", sweep.id))
             .max_attempts(ATTEMPTS_MAX)
             .priority(sweep.priority.into())
-            // A time long past depends on no host's clock. It puts shards in order, and lets sweeps take turns.
+            // A time far in the past is independent of host clocks. It orders the shards and lets sweeps take turns.
             .run_at_timestamp(if sweep.state == State::Active { shard } else { NEVER })
             .build()
     };
@@ -89,7 +89,7 @@ impl Pool {
         }
     }
 
-    /// The statement that makes the jobs of the sweep `$1` follow its row: its priority, and whether it is active.
+    /// Returns the statement that applies the priority and state of sweep `$1` to its jobs.
     pub(crate) fn reschedule(&self) -> AssertSqlSafe<String> {
         let time = match self {
             Self::Postgres(_) => "to_timestamp",
@@ -105,7 +105,7 @@ impl Pool {
 }
 
 impl Queue {
-    /// Counts what is left of a sweep.
+    /// Counts the unfinished shards of a sweep.
     pub fn backlog(&self, sweep: &str) -> Result<Backlog, Error> {
         let count = AssertSqlSafe(format!(
             "SELECT COUNT(*) FILTER (WHERE status IN ('Pending', 'Failed') AND NOT {DEAD}) AS waiting,
@@ -117,7 +117,7 @@ impl Queue {
         with_pool!(self, |pool| sqlx::query_as(count).bind(sweep).fetch_one(pool).await?)
     }
 
-    /// Queues the dead letters of a sweep again, and shards whose results were deleted. Returns how many there were.
+    /// Requeues a sweep's dead letters and any shards whose results were deleted. Returns how many were requeued.
     pub fn revive(&self, sweep: &str) -> Result<u64, Error> {
         let revive = AssertSqlSafe(format!(
             "UPDATE {} SET status = 'Pending', attempts = 0, lock_by = NULL, lock_at = NULL, done_at = NULL

@@ -1,4 +1,4 @@
-//! The shards of sweeps as jobs in a database, and their results as tables beside them.
+//! A database-backed job queue for the shards of sweeps, with tables for their results.
 //!
 //! There is no server: every process opens the database, which is PostgreSQL for many hosts or an SQLite file for one.
 //! Leases, heartbeats and retries belong to [`apalis`]. A job is delivered at least once, and a result is keyed by its
@@ -12,7 +12,7 @@
 //! | `jobs` | everything that touches the job table of `apalis` |
 //! | `worker` | taking leases, also across outages of the database |
 //!
-//! All calls block. The asynchronous runtime stays inside.
+//! All calls block. The async runtime is internal.
 //!
 //! ```
 //! use squall_queue::{Address, Queue};

@@ -1,4 +1,4 @@
-//! What workers hand in: the journals of shards, and failures. Handing the same thing in twice changes nothing.
+//! Results from workers: shard journals and failures. Storing them is idempotent.
 
 use crate::database::{Error, Queue, signed, with_pool};
 use crate::jobs::Job;
@@ -20,25 +20,25 @@ pub struct ShardResult {
     /// How many of them failed.
     #[sqlx(try_from = "i64")]
     pub failed: u64,
-    /// What a report is made from, in the caller's format.
+    /// The data that reports are built from, in the caller's format.
     pub journal: Vec<u8>,
 }
 
 /// A run that failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, sqlx::FromRow)]
 pub struct Finding {
-    /// What failures of one kind have in common.
+    /// The key that groups failures of the same kind.
     pub signature: String,
-    /// What was violated.
+    /// A description of the violation.
     pub message: String,
-    /// The command that runs it again.
+    /// The command that reproduces the run.
     pub replay: String,
-    /// The whole failure in the caller's format, for a report whose shards do not show it any more.
+    /// The whole failure in the caller's format, for reports whose shards no longer contain it.
     #[serde(skip)]
     pub record: String,
 }
 
-/// What one machine has contributed to a sweep.
+/// One machine's contribution to a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, sqlx::FromRow)]
 pub struct Host {
     /// The [`ShardResult::host`].
@@ -82,7 +82,7 @@ impl Queue {
         })
     }
 
-    /// Reads up to 256 results of the shards after `after`, in their order.
+    /// Reads up to 256 results of the shards after `after`, in shard order.
     pub fn results(&self, sweep: &str, after: u64) -> Result<Vec<ShardResult>, Error> {
         const SELECT: &str = "SELECT * FROM squall_shards WHERE sweep = $1 AND shard > $2 ORDER BY shard LIMIT 256";
         with_pool!(self, |pool| {
@@ -91,7 +91,7 @@ impl Queue {
         })
     }
 
-    /// Adds the results of a sweep up by machine.
+    /// Sums the results of a sweep by machine.
     pub fn hosts(&self, sweep: &str) -> Result<Vec<Host>, Error> {
         const SELECT: &str = "SELECT host AS name, COUNT(*) FILTER (WHERE is_complete) AS shards,
                 CAST(SUM(runs) AS BIGINT) AS runs, CAST(SUM(failed) AS BIGINT) AS failed
@@ -99,12 +99,12 @@ impl Queue {
         with_pool!(self, |pool| sqlx::query_as(SELECT).bind(sweep).fetch_all(pool).await?)
     }
 
-    /// Stores a failure unless the sweep has shown its signature, and stops the sweep if that reaches its limit.
+    /// Stores a failure unless the sweep already has its signature, and stops the sweep if that reaches its limit.
     pub fn add_finding(&self, sweep: &str, finding: &Finding) -> Result<(), Error> {
         const FINDING: &str = "INSERT INTO squall_findings VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
         const FAILURE: &str = "INSERT INTO squall_failures SELECT $2, revision, id FROM squall_sweeps WHERE id = $1
             ON CONFLICT DO NOTHING";
-        // The code under test writes these texts, and PostgreSQL refuses a NUL in one.
+        // These strings come from the code under test, and PostgreSQL rejects NUL in text.
         let texts = [&finding.signature, &finding.message, &finding.replay];
         let [signature, message, replay] = &texts.map(|text| text.replace('\0', "\u{fffd}"));
         with_pool!(self, |pool| {
@@ -119,7 +119,7 @@ impl Queue {
             insert(FAILURE).execute(&mut *transaction).await?;
             transaction.commit().await?;
         })?;
-        // After the commit, so that of two workers who find something at once, at least one counts both.
+        // Runs after the commit, so that when two workers find something at once, at least one counts both.
         self.stop_at_limit(sweep)
     }
 

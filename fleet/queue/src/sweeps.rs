@@ -7,18 +7,18 @@ use serde::Serialize;
 /// A sweep in the queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, sqlx::FromRow)]
 pub struct Sweep {
-    /// Letters and digits. Equal sweeps have equal ids, so that submitting twice adds nothing.
+    /// An alphanumeric id. Equal sweeps have equal ids, so submitting twice adds nothing.
     pub id: String,
     /// The hash of the program. Only workers of the same build get its shards.
     pub build: String,
     /// The commit of the code under test. Failures are unique on this and their signature.
     pub revision: String,
-    /// What is swept, in a line for people.
+    /// A one-line, human-readable description.
     pub title: String,
-    /// How many jobs it has.
+    /// The number of shards, each of which is one job.
     #[sqlx(try_from = "i64")]
     pub shards: u64,
-    /// It is stopped once it has shown this many signatures; 0 for never.
+    /// The number of distinct signatures at which the sweep stops; 0 for no limit.
     #[sqlx(try_from = "i64")]
     pub max_fail: u64,
     /// Shards of a higher priority are handed out first.
@@ -27,24 +27,24 @@ pub struct Sweep {
     /// Whether its shards are handed out.
     #[sqlx(try_from = "String")]
     pub state: State,
-    /// When it was submitted, as RFC 3339 writes it.
+    /// The submission time, in RFC 3339 format.
     pub submitted: String,
 }
 
-/// Whether the shards of a sweep are handed out. Those under way are finished in any case.
+/// Whether the shards of a sweep are handed out. Running shards are always finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
     /// Workers get its shards.
     Active,
-    /// Somebody has paused it.
+    /// A user has paused it.
     Paused,
     /// It has reached [`Sweep::max_fail`].
     Stopped,
 }
 
 impl State {
-    /// The word in the table.
+    /// Returns the name stored in the database.
     pub fn name(self) -> &'static str {
         match self {
             Self::Active => "active",
@@ -66,8 +66,8 @@ impl TryFrom<String> for State {
 }
 
 impl Queue {
-    /// Adds a sweep with all its jobs, or nothing. Workers read `plan`. Returns `false` if its id is there already; it
-    /// then only becomes the last one submitted.
+    /// Atomically adds a sweep and all its jobs. Workers read `plan`. If the id already exists, only marks that sweep
+    /// as the most recently submitted and returns `false`.
     pub fn submit(&self, sweep: &Sweep, plan: &str) -> Result<bool, Error> {
         const INSERT: &str = "INSERT INTO squall_sweeps
             VALUES ($1, 0, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING";
@@ -96,7 +96,7 @@ impl Queue {
         })
     }
 
-    /// Lists all sweeps, the last one submitted last.
+    /// Lists all sweeps in order of submission.
     pub fn sweeps(&self) -> Result<Vec<Sweep>, Error> {
         const SELECT: &str = "SELECT id, build, revision, title, shards, max_fail, priority, state, submitted
             FROM squall_sweeps ORDER BY position, id";
@@ -121,7 +121,7 @@ impl Queue {
         )
     }
 
-    /// Lets a sweep go on. If it was stopped, it goes on without a limit on signatures.
+    /// Resumes a sweep. If it was stopped, its limit on signatures is removed.
     pub fn resume(&self, sweep: &str) -> Result<(), Error> {
         const UPDATE: &str = "UPDATE squall_sweeps
             SET state = 'active', max_fail = CASE state WHEN 'stopped' THEN 0 ELSE max_fail END WHERE id = $1";

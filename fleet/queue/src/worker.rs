@@ -1,7 +1,7 @@
-//! Takes jobs one at a time, and hands them to a caller that blocks.
+//! Takes jobs one at a time and hands them to a blocking caller.
 //!
-//! The worker of `apalis` runs on the queue's own thread, so heartbeats go on while the caller computes. It ends at the
-//! first error of the database. Another then takes its place under a new name, and the old one's lease runs out.
+//! The `apalis` worker runs on the queue's own thread, so heartbeats continue while the caller computes. It exits on
+//! the first database error. A new worker then replaces it under a new name, and the old lease expires.
 
 use crate::database::{Pool, Queue};
 use crate::jobs::{ATTEMPTS_MAX, Job};
@@ -14,33 +14,33 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// A lease runs out after this many heartbeats are missed.
+/// A lease expires after this many missed heartbeats.
 const HEARTBEATS_PER_LEASE: u32 = 4;
 /// How often an idle worker asks for a job, and a disconnected one tries to connect.
 const POLL: Duration = Duration::from_secs(1);
-/// How long a worker that ends waits for its last acknowledgement to be stored.
+/// How long a stopping worker waits for its last acknowledgement to be stored.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// Takes the jobs of one build until it is dropped.
 #[derive(Debug)]
 pub struct Worker<'q> {
     queue: &'q Queue,
-    /// `None` only while it is dropped.
+    /// `None` only during `drop`.
     events: Option<Receiver<Event>>,
     stop: watch::Sender<bool>,
     task: JoinHandle<()>,
 }
 
-/// What a worker has to tell.
+/// An event reported by a worker.
 #[derive(Debug)]
 pub enum Event {
-    /// It has taken a job.
+    /// The worker has taken a job.
     Leased(Lease),
     /// The database failed. The worker keeps trying.
     Disconnected {
-        /// The error.
+        /// The database's error message.
         why: String,
-        /// Whether this begins an outage: the attempt before it lasted a minute, or there was none.
+        /// Whether this starts an outage: the failed attempt was the first, or had lasted at least a minute.
         is_first: bool,
     },
 }
@@ -48,7 +48,7 @@ pub enum Event {
 /// The right to run a job. Dropping it gives the job back, which counts as an attempt.
 #[derive(Debug)]
 pub struct Lease {
-    /// What to run.
+    /// The shard to run.
     pub job: Job,
     done: oneshot::Sender<()>,
 }
@@ -56,15 +56,15 @@ pub struct Lease {
 impl Lease {
     /// Acknowledges the job. Store its result first.
     pub fn complete(self) {
-        // After an outage nobody listens. The job then comes again, and its result is found.
+        // After an outage the receiver is gone. The job is then redelivered, and its stored result is found.
         let _ = self.done.send(());
     }
 }
 
 impl Queue {
-    /// Starts to take the jobs of `build`. No other worker, alive or dead, may have the same `name`. The jobs of a
-    /// worker that is silent for `lease` are handed out again; it is counted in whole seconds, and all must use the
-    /// same.
+    /// Starts taking the jobs of `build`. No other worker, alive or dead, may have the same `name`. The jobs of a
+    /// worker that is silent for `lease` are handed out again. `lease` is counted in whole seconds and must be the same
+    /// for all workers.
     pub fn worker(&self, build: &str, name: &str, lease: Duration) -> Worker<'_> {
         let (sender, events) = channel();
         let (stop, stopped) = watch::channel(false);
@@ -104,7 +104,7 @@ impl Worker<'_> {
 impl Drop for Worker<'_> {
     fn drop(&mut self) {
         self.stop();
-        // This gives back a job that nobody has looked at.
+        // This releases any job that the caller has not received yet.
         self.events = None;
         let ended = async { tokio::time::timeout(GRACE, &mut self.task).await };
         if self.queue.runtime.block_on(ended).is_err() {
@@ -113,7 +113,7 @@ impl Drop for Worker<'_> {
     }
 }
 
-/// What the workers of `apalis` that follow each other have in common.
+/// The state shared by successive `apalis` workers.
 struct Session {
     pool: Pool,
     build: String,
@@ -167,7 +167,7 @@ impl Session {
 }
 
 async fn hand_over(job: Job, attempt: Attempt, events: Data<Sender<Event>>) -> Result<(), BoxDynError> {
-    // `apalis` counts a lease that ran out as an attempt, but hands such a job out again whatever the count.
+    // `apalis` counts an expired lease as an attempt, but redelivers the job regardless of the count.
     if attempt.current() > ATTEMPTS_MAX {
         return Err(AbortError::new("every worker that took this shard died").into());
     }

@@ -5,7 +5,7 @@ use squall_queue::{ATTEMPTS_MAX, Address, Error, Event, Finding, Lease, Queue, S
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// No lease of this length runs out in a test.
+/// A lease long enough never to expire in a test.
 const LONG: Duration = Duration::from_secs(120);
 
 fn address(folder: &TempDir) -> Address {
@@ -43,7 +43,7 @@ fn lease(worker: &Worker<'_>) -> Lease {
     }
 }
 
-/// Completes this many jobs, and names them.
+/// Completes `jobs` jobs and returns their names.
 fn take(worker: &Worker<'_>, jobs: usize) -> Vec<String> {
     let one = |_| {
         let lease = lease(worker);
@@ -85,7 +85,7 @@ fn shards_come_by_priority_and_in_order_and_only_to_their_own_build() {
     assert_eq!(take(&worker, 1), ["p1"]);
 }
 
-/// Takes a job, and vanishes with the thread that sends its heartbeats.
+/// Takes a job, then vanishes along with its heartbeat thread.
 fn die_with_a_lease(folder: &TempDir) {
     let queue = Queue::open(&address(folder)).unwrap();
     let worker = queue.worker("build", "doomed", LONG);

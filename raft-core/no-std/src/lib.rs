@@ -1,4 +1,4 @@
-//! Compiles only while `raft-core` does without the standard library.
+//! Compiles only if `raft-core` does not depend on the standard library.
 #![no_std]
 
 use raft_core::{Input, Output, Raft, Time};

@@ -1,6 +1,6 @@
-//! Compressed bodies: the plain length in four bytes, little endian, and then the compressed bytes. Decompression
-//! writes into one allocation of exactly the plain length, which is checked against the limit first. So a body that
-//! would grow beyond the limit is refused before it does.
+//! Compressed bodies: the uncompressed length in four little-endian bytes, followed by the compressed bytes.
+//! Decompression checks that length against the limit, and then writes into one allocation of exactly that size. An
+//! oversized body is therefore rejected before it is expanded.
 
 use super::error::WireError;
 use alloc::vec;
@@ -25,7 +25,7 @@ pub enum Compression {
     },
 }
 
-/// A compression method as the header of a frame names it. Builds without the method know its name.
+/// A compression method as encoded in a frame header. Builds without a method still know its name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Method {
@@ -55,10 +55,10 @@ impl Method {
     }
 }
 
-/// The size of the plain length before a compressed body, in bytes.
+/// The size of the length prefix of a compressed body, in bytes.
 const PREFIX_BYTES: usize = 4;
 
-/// Compresses bodies one after the other, with one buffer.
+/// Compresses bodies, reusing one buffer.
 #[derive(Default)]
 pub struct Compressor {
     compressed: Vec<u8>,
@@ -67,8 +67,8 @@ pub struct Compressor {
 }
 
 impl Compressor {
-    /// Replaces what is in `out` from `start` on, less than 4 GiB, by its compressed form if that is shorter. Returns
-    /// the method that was used.
+    /// Replaces `out[start..]`, which must be under 4 GiB, with its compressed form if that is shorter. Returns the
+    /// method used.
     pub fn compress(&mut self, how: Compression, out: &mut Vec<u8>, start: usize) -> Result<Method, WireError> {
         let plain = &out[start..];
         let Some((method, length)) = self.shrink(how, plain)? else {

@@ -1,6 +1,6 @@
-//! Converts the core's types to those of the schema and back. Values that are the default of their type (entry id 0, no
-//! stamp, no members) are left out, and read as the default. More voters in one set than [`Configuration::MAX_VOTERS`]
-//! are refused here, because the core relies on that limit; whether a message makes sense is decided by the core.
+//! Converts between the core's types and the schema's. Default values (entry id 0, no stamp, no members) are omitted,
+//! and read back as the default. A set of more than [`Configuration::MAX_VOTERS`] voters is rejected here, because the
+//! core relies on that limit. The core decides whether a message otherwise makes sense.
 
 use super::error::WireError;
 use super::frame::Kind;
@@ -13,21 +13,21 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-// What the module's documentation promises for each item: a list of them grows by doubling, so it may exist three times
-// over while it grows, and once more as the core's own type.
+// The per-item bound promised in the module documentation. A list grows by doubling, so an item may take three times
+// its size during growth, and exists once more as the core's own type.
 const _: () = assert!(3 * size_of::<schema::Entry>() + 2 * size_of::<Entry>() < 1024);
 
 /// How a type is encoded. The trait is private, so that no other crate can implement [`super::Wire`].
 pub trait Coded: Sized {
     /// The kind in the header of its frames.
     const KIND: Kind;
-    /// The message of the schema that stands for it.
+    /// The corresponding message type of the schema.
     type Schema: prost::Message + Default;
     /// The shape of that message, for the check before it is decoded.
     fn shape() -> &'static Shape;
     /// Converts without copying the bytes of commands and snapshots.
     fn to_schema(&self) -> Self::Schema;
-    /// Copies the bytes of commands and snapshots into allocations of their own, so that they do not hold the buffer.
+    /// Copies commands and snapshots into their own allocations, so that they do not keep the buffer alive.
     fn from_schema(schema: Self::Schema) -> Result<Self, WireError>;
     /// The number of entries and node ids, as [`scan::check`] counts them.
     fn items(&self) -> usize;
@@ -170,24 +170,23 @@ impl Coded for HardState {
 }
 
 fn body_to_schema(body: &Body) -> schema::Body {
-    use schema::Body as To;
     match body {
-        Body::PreVote { last } => To::PreVote(schema::PreVote {
+        Body::PreVote { last } => schema::Body::PreVote(schema::PreVote {
             last: entry_id_to_schema(*last),
         }),
-        Body::PreVoteReply { granted } => To::PreVoteReply(schema::VoteReply { granted: *granted }),
-        Body::RequestVote { last, transfer } => To::RequestVote(schema::RequestVote {
+        Body::PreVoteReply { granted } => schema::Body::PreVoteReply(schema::VoteReply { granted: *granted }),
+        Body::RequestVote { last, transfer } => schema::Body::RequestVote(schema::RequestVote {
             last: entry_id_to_schema(*last),
             transfer: *transfer,
         }),
-        Body::VoteReply { granted } => To::VoteReply(schema::VoteReply { granted: *granted }),
+        Body::VoteReply { granted } => schema::Body::VoteReply(schema::VoteReply { granted: *granted }),
         Body::AppendEntries {
             prev,
             entries,
             commit,
             quiesce,
             stamp,
-        } => To::AppendEntries(schema::AppendEntries {
+        } => schema::Body::AppendEntries(schema::AppendEntries {
             prev: entry_id_to_schema(*prev),
             entries: entries.iter().map(Coded::to_schema).collect(),
             commit: *commit,
@@ -198,7 +197,7 @@ fn body_to_schema(body: &Body) -> schema::Body {
             match_index,
             amnesia,
             stamp,
-        } => To::AppendAccepted(schema::AppendAccepted {
+        } => schema::Body::AppendAccepted(schema::AppendAccepted {
             match_index: *match_index,
             amnesia: *amnesia,
             stamp: stamp_to_schema(*stamp),
@@ -208,7 +207,7 @@ fn body_to_schema(body: &Body) -> schema::Body {
             hint,
             lost,
             stamp,
-        } => To::AppendRejected(schema::AppendRejected {
+        } => schema::Body::AppendRejected(schema::AppendRejected {
             prev_index: *prev_index,
             hint: entry_id_to_schema(*hint),
             lost: *lost,
@@ -221,7 +220,7 @@ fn body_to_schema(body: &Body) -> schema::Body {
             total,
             chunk,
             stamp,
-        } => To::InstallSnapshot(schema::InstallSnapshot {
+        } => schema::Body::InstallSnapshot(schema::InstallSnapshot {
             last: entry_id_to_schema(*last),
             configuration: some_configuration(configuration),
             offset: *offset,
@@ -229,14 +228,14 @@ fn body_to_schema(body: &Body) -> schema::Body {
             chunk: share(chunk),
             stamp: stamp_to_schema(*stamp),
         }),
-        Body::SnapshotProgress { last, received, stamp } => To::SnapshotProgress(schema::SnapshotProgress {
+        Body::SnapshotProgress { last, received, stamp } => schema::Body::SnapshotProgress(schema::SnapshotProgress {
             last: entry_id_to_schema(*last),
             received: *received,
             stamp: stamp_to_schema(*stamp),
         }),
-        Body::TimeoutNow => To::TimeoutNow(schema::Nothing {}),
-        Body::ReadIndex { read } => To::ReadIndex(schema::ReadIndex { read: *read }),
-        Body::ReadIndexReply { read, index } => To::ReadIndexReply(schema::ReadIndexReply {
+        Body::TimeoutNow => schema::Body::TimeoutNow(schema::Nothing {}),
+        Body::ReadIndex { read } => schema::Body::ReadIndex(schema::ReadIndex { read: *read }),
+        Body::ReadIndexReply { read, index } => schema::Body::ReadIndexReply(schema::ReadIndexReply {
             read: *read,
             index: *index,
         }),
@@ -244,18 +243,17 @@ fn body_to_schema(body: &Body) -> schema::Body {
 }
 
 fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
-    use schema::Body as From;
     Ok(match body {
-        From::PreVote(body) => Body::PreVote {
+        schema::Body::PreVote(body) => Body::PreVote {
             last: entry_id_from_schema(body.last),
         },
-        From::PreVoteReply(body) => Body::PreVoteReply { granted: body.granted },
-        From::RequestVote(body) => Body::RequestVote {
+        schema::Body::PreVoteReply(body) => Body::PreVoteReply { granted: body.granted },
+        schema::Body::RequestVote(body) => Body::RequestVote {
             last: entry_id_from_schema(body.last),
             transfer: body.transfer,
         },
-        From::VoteReply(body) => Body::VoteReply { granted: body.granted },
-        From::AppendEntries(body) => Body::AppendEntries {
+        schema::Body::VoteReply(body) => Body::VoteReply { granted: body.granted },
+        schema::Body::AppendEntries(body) => Body::AppendEntries {
             prev: entry_id_from_schema(body.prev),
             entries: body
                 .entries
@@ -266,18 +264,18 @@ fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
             quiesce: body.quiesce,
             stamp: stamp_from_schema(body.stamp),
         },
-        From::AppendAccepted(body) => Body::AppendAccepted {
+        schema::Body::AppendAccepted(body) => Body::AppendAccepted {
             match_index: body.match_index,
             amnesia: body.amnesia,
             stamp: stamp_from_schema(body.stamp),
         },
-        From::AppendRejected(body) => Body::AppendRejected {
+        schema::Body::AppendRejected(body) => Body::AppendRejected {
             prev_index: body.prev_index,
             hint: entry_id_from_schema(body.hint),
             lost: body.lost,
             stamp: stamp_from_schema(body.stamp),
         },
-        From::InstallSnapshot(body) => Body::InstallSnapshot {
+        schema::Body::InstallSnapshot(body) => Body::InstallSnapshot {
             last: entry_id_from_schema(body.last),
             configuration: Box::new(configuration_from_schema(body.configuration)?),
             offset: body.offset,
@@ -285,14 +283,14 @@ fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
             chunk: Payload::from(&body.chunk[..]),
             stamp: stamp_from_schema(body.stamp),
         },
-        From::SnapshotProgress(body) => Body::SnapshotProgress {
+        schema::Body::SnapshotProgress(body) => Body::SnapshotProgress {
             last: entry_id_from_schema(body.last),
             received: body.received,
             stamp: stamp_from_schema(body.stamp),
         },
-        From::TimeoutNow(_) => Body::TimeoutNow,
-        From::ReadIndex(body) => Body::ReadIndex { read: body.read },
-        From::ReadIndexReply(body) => Body::ReadIndexReply {
+        schema::Body::TimeoutNow(_) => Body::TimeoutNow,
+        schema::Body::ReadIndex(body) => Body::ReadIndex { read: body.read },
+        schema::Body::ReadIndexReply(body) => Body::ReadIndexReply {
             read: body.read,
             index: body.index,
         },

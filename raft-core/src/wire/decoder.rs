@@ -6,12 +6,12 @@ use super::frame::{Frame, HEADER_BYTES};
 use crate::message::Message;
 use bytes::BytesMut;
 
-/// Reads the frames of one stream. [`Decoder::push`] what has arrived, and then take messages until there are none
+/// Reads the frames of one stream. [`Decoder::push`] bytes as they arrive, then take messages until there are none
 /// left.
 ///
-/// The decoder buffers what was pushed and not taken yet. If everything is taken after each push, that is at most one
-/// frame and one piece. After a [fatal](WireError::is_fatal) error the decoder is [broken](Decoder::is_broken) and
-/// ignores everything else; after any other error, the next message may well be intact.
+/// The decoder buffers bytes that were pushed but not yet taken. If it is drained after each push, that is at most one
+/// frame plus one push. After a [fatal](WireError::is_fatal) error the decoder is [broken](Decoder::is_broken) and
+/// ignores further input; after any other error, the next message may well be intact.
 #[derive(Debug)]
 pub struct Decoder {
     limits: Limits,
@@ -22,7 +22,7 @@ pub struct Decoder {
 }
 
 impl Decoder {
-    /// A decoder for a stream that begins now.
+    /// Creates a decoder for a new stream.
     #[must_use]
     pub fn new(limits: Limits) -> Self {
         Self {
@@ -40,7 +40,7 @@ impl Decoder {
         }
     }
 
-    /// The next frame of any kind, without its body being decoded. `None` until more is pushed.
+    /// Returns the next frame of any kind without decoding its body, or `None` if more bytes are needed.
     pub fn next_frame(&mut self) -> Option<Result<Frame, WireError>> {
         if self.broken {
             return None;
@@ -62,16 +62,16 @@ impl Decoder {
         self.at
     }
 
-    /// Whether the rest of the stream is lost. Then close the connection.
+    /// Returns whether the rest of the stream is lost. If so, close the connection.
     #[must_use]
     pub fn is_broken(&self) -> bool {
         self.broken
     }
 
-    /// Checks that the stream has not ended inside a frame. Call this at its end.
+    /// Checks that no partial frame is left. Call this at the end of the stream.
     ///
     /// # Errors
-    /// When it has.
+    /// If the stream ended inside a frame.
     pub fn finish(&self) -> Result<(), WireError> {
         match self.buffer.len() {
             0 => Ok(()),
@@ -84,7 +84,7 @@ impl Decoder {
     }
 }
 
-/// The messages of the stream. After `None`, there may be another one when more is pushed.
+/// Yields the messages of the stream. After `None`, pushing more bytes may yield further messages.
 impl Iterator for Decoder {
     type Item = Result<Message, WireError>;
 

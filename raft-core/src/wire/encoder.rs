@@ -17,10 +17,10 @@ pub struct Encoder {
 }
 
 impl Encoder {
-    /// The usual size in bytes from which on bodies are compressed.
+    /// The default minimum size of a body to compress, in bytes.
     pub const COMPRESS_FROM: usize = 512;
 
-    /// An encoder that compresses nothing.
+    /// Creates an encoder without compression.
     #[must_use]
     pub fn new(limits: Limits) -> Self {
         Self {
@@ -31,7 +31,7 @@ impl Encoder {
         }
     }
 
-    /// The same encoder, but it compresses bodies of at least `from` bytes.
+    /// Enables compression for bodies of at least `from` bytes.
     #[must_use]
     pub fn compress(self, compression: Compression, from: usize) -> Self {
         Self {
@@ -44,7 +44,7 @@ impl Encoder {
     /// Appends the frame of `value` to `out`.
     ///
     /// # Errors
-    /// When the value exceeds a limit or cannot be compressed. Then `out` is unchanged.
+    /// If the value exceeds a limit or cannot be compressed. `out` is then unchanged.
     pub fn encode<T: Wire>(&mut self, value: &T, out: &mut Vec<u8>) -> Result<(), WireError> {
         let (start, max) = (out.len(), self.limits.body_bytes_bound());
         if value.items() > self.limits.max_items {

@@ -2,7 +2,7 @@
 
 use super::frame::Kind;
 
-/// Why bytes could not be decoded, or a value not encoded.
+/// An encoding or decoding error.
 ///
 /// `at` is the position of the frame: bytes since the start of the stream that a [`super::Decoder`] reads, or of the
 /// slice. `body_at` is a position inside the frame's body, after decompression.
@@ -10,20 +10,18 @@ use super::frame::Kind;
 #[non_exhaustive]
 pub enum WireError {
     /// The bytes end inside a frame.
-    #[error(
-        "frame at byte {at}: {have} of at least {needed} bytes are there; wait for the rest, or give the stream up"
-    )]
+    #[error("frame at byte {at}: got {have} of at least {needed} bytes; wait for the rest, or close the stream")]
     Truncated {
         /// The position of the frame.
         at: u64,
-        /// The least number of bytes that the frame needs, as far as is known.
+        /// The minimum number of bytes that the frame is known to need.
         needed: usize,
-        /// The number of bytes that are there.
+        /// The number of bytes available.
         have: usize,
     },
-    /// The frame is of another version of this format, or the bytes are something else.
+    /// The frame has a different format version, or the bytes are not a frame at all.
     #[error(
-        "frame at byte {at}: version {found}, and this codec reads version {}; is the peer of another release?",
+        "frame at byte {at}: version {found}, but this codec reads version {}; is the peer on a different release?",
         super::VERSION
     )]
     Version {
@@ -32,15 +30,15 @@ pub enum WireError {
         /// The version byte of the header.
         found: u8,
     },
-    /// The header was damaged on its way, so the position of the next frame is not known.
-    #[error("frame at byte {at}: the header does not match its checksum; close the connection and open it anew")]
+    /// The header was corrupted in transit, so the position of the next frame is unknown.
+    #[error("frame at byte {at}: the header does not match its checksum; close the connection and reconnect")]
     HeaderChecksum {
         /// The position of the frame.
         at: u64,
     },
     /// The header is intact, but holds a value that this version does not know.
     #[error(
-        "frame at byte {at}: unknown flags {flags:#04x}, kind {kind} or reserved byte {reserved}; is the peer of a later release?"
+        "frame at byte {at}: unknown flags {flags:#04x}, kind {kind} or reserved byte {reserved}; is the peer on a later release?"
     )]
     UnknownHeader {
         /// The position of the frame.
@@ -64,7 +62,7 @@ pub enum WireError {
         /// The limit in bytes.
         max: usize,
     },
-    /// The body was damaged on its way. The next frame can still be found.
+    /// The body was corrupted in transit. The next frame can still be found.
     #[error("frame at byte {at}: the body does not match its checksum; the frame is lost, the next ones are not")]
     BodyChecksum {
         /// The position of the frame.
@@ -78,16 +76,16 @@ pub enum WireError {
         /// The cargo feature that adds it.
         feature: &'static str,
     },
-    /// The body does not decompress to what its length field says, or compressing it failed.
+    /// The body does not decompress to its declared length, or compression failed.
     #[error("{method}: {reason}")]
     Compression {
         /// The name of the method.
         method: &'static str,
-        /// The reason in words.
+        /// A description of the problem.
         reason: &'static str,
     },
-    /// The frame holds another kind of value than the caller asked for.
-    #[error("the frame holds a {found:?} and a {wanted:?} was asked for")]
+    /// The frame holds a different kind of value than the caller asked for.
+    #[error("the frame holds a {found:?}, but a {wanted:?} was expected")]
     WrongKind {
         /// The kind that the caller asked for.
         wanted: Kind,
@@ -99,15 +97,15 @@ pub enum WireError {
     Malformed {
         /// The position of the error in the body.
         body_at: usize,
-        /// The reason in words.
+        /// A description of the problem.
         reason: &'static str,
     },
     /// The body has more entries and node ids than [`super::Limits::max_items`].
     #[error("body byte {body_at}: more than {max} entries and node ids; raise max_items on both sides")]
     TooManyItems {
-        /// The position of the first one that is too many; 0 when encoding.
+        /// The position of the first item over the limit; 0 when encoding.
         body_at: usize,
-        /// The limit on their number.
+        /// The maximum number of items.
         max: usize,
     },
     /// A field that the value needs is absent, or is of a kind that only a later release knows.
@@ -118,7 +116,7 @@ pub enum WireError {
     },
     /// A set of voters is larger than [`crate::Configuration::MAX_VOTERS`].
     #[error(
-        "a configuration with {found} voters in one set; at most {} make one",
+        "a configuration with {found} voters in one set; the maximum is {}",
         crate::Configuration::MAX_VOTERS
     )]
     TooManyVoters {

@@ -55,7 +55,7 @@ impl Header {
         bytes
     }
 
-    /// Reads the header of the frame at `at`, of which `bytes` are the first ones.
+    /// Parses the header from `bytes`, the start of the frame at stream position `at`.
     fn parse(bytes: &[u8], at: u64, limits: &Limits) -> Result<Self, WireError> {
         let found = bytes.first().copied().unwrap_or(VERSION);
         if found != VERSION {
@@ -99,8 +99,8 @@ impl Header {
     }
 }
 
-/// A frame whose checksums are right, and whose body is not decoded. It keeps the bytes as they arrived, so that it can
-/// be forwarded or stored with everything in it, including what only a later release understands.
+/// A frame with valid checksums and an undecoded body. It keeps the bytes as they arrived, so that it can be forwarded
+/// or stored intact, including fields that only a later release understands.
 #[derive(Clone, Debug)]
 pub struct Frame {
     header: Header,
@@ -127,7 +127,7 @@ impl Frame {
     /// Reads the frame at the front of `bytes` without copying it.
     ///
     /// # Errors
-    /// When the frame is not complete or not intact, or its body is longer than the limit.
+    /// If the frame is incomplete or corrupt, or its body is longer than the limit.
     pub fn read(bytes: &Bytes, limits: &Limits) -> Result<Self, WireError> {
         let header = Header::parse(bytes, 0, limits)?;
         let needed = HEADER_BYTES + header.body_bytes;
@@ -160,7 +160,7 @@ impl Frame {
     /// Decodes the value in the frame. Fields that this release does not know are skipped.
     ///
     /// # Errors
-    /// When the frame holds another kind of value, or its body cannot be decoded within the limits.
+    /// If the frame holds a different kind of value, or its body cannot be decoded within the limits.
     pub fn decode<T: Wire>(&self, limits: &Limits) -> Result<T, WireError> {
         let (wanted, found) = (<T as Coded>::KIND, self.header.kind);
         if wanted != found {

@@ -20,7 +20,7 @@
 //!
 //! # A frame
 //!
-//! | bytes | what |
+//! | bytes | content |
 //! |---|---|
 //! | 0 | version of the format: 1 |
 //! | 1 | compression of the body: 0 none, 1 LZ4 (block format), 2 Zstandard |
@@ -31,22 +31,22 @@
 //! | 12..16 | CRC-32C of bytes 0..12, little endian |
 //! | 16.. | the body: a message of `raft.proto`; when compressed, its plain length (4 bytes, little endian) and the compressed bytes |
 //!
-//! The header has a checksum of its own, so that a damaged length is noticed at once and not after waiting for
-//! gigabytes that never come. CRC-32C tells every change of up to three bits apart in bodies up to
-//! [`Limits::BODY_BYTES_CEILING`], and every burst of up to 32 bits; of other damage, it misses one case in 2^32. It
-//! protects from accidents, not from an adversary.
+//! The header has its own checksum, so that a corrupt length is noticed immediately, not after waiting for gigabytes
+//! that never come. CRC-32C detects every error of up to three bits in bodies up to [`Limits::BODY_BYTES_CEILING`], and
+//! every burst of up to 32 bits. It misses one in 2^32 other errors. It protects against accidents, not against an
+//! adversary.
 //! # Unknown fields
 //!
-//! A decoder skips fields that its schema does not have, and they are gone when the value is encoded again. A [`Frame`]
-//! keeps them: it can be forwarded byte by byte ([`Frame::bytes`]) with or without having been decoded. A message whose
-//! *kind* is not known is refused ([`WireError::Missing`]) and the stream goes on.
+//! A decoder skips fields that are not in its schema, so they are lost when the value is re-encoded. A [`Frame`] keeps
+//! them: it can be forwarded verbatim ([`Frame::bytes`]), whether or not it has been decoded. A message of unknown
+//! *kind* is rejected ([`WireError::Missing`]) and the stream continues.
 //!
 //! # Bounds
 //!
-//! Any bytes at all give a value or a [`WireError`]. Decoding a frame allocates at most its body as it came, the plain
-//! body and the bytes of its commands (each at most [`Limits::max_body_bytes`]), and less than 1 KiB for each of at
-//! most [`Limits::max_items`] entries and node ids: both are counted before anything is allocated. Zstandard has a
-//! working area of its own beside that, whose size does not depend on the frame.
+//! Every input yields either a value or a [`WireError`]. Decoding a frame allocates at most the received body, the
+//! uncompressed body and the bytes of its commands (each at most [`Limits::max_body_bytes`]), plus less than 1 KiB for
+//! each of at most [`Limits::max_items`] entries and node ids. Both limits are checked before allocating. Zstandard
+//! also has its own working memory, whose size does not depend on the frame.
 //! # Measurements
 //!
 #![doc = include_str!("measured.md")]
@@ -72,19 +72,17 @@ use crate::types::{Entry, HardState, Snapshot};
 /// The version of the frame format.
 pub const VERSION: u8 = 1;
 
-/// How much a frame may hold. Both sides of a connection should use the same limits.
+/// The size limits of a frame. Both sides of a connection should use the same limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// The most bytes of a body, both compressed and decompressed. More than [`Limits::BODY_BYTES_CEILING`] has no
-    /// effect.
+    /// The maximum size of a body in bytes, both compressed and decompressed. Capped at [`Limits::BODY_BYTES_CEILING`].
     pub max_body_bytes: usize,
-    /// The most entries and node ids in one body.
+    /// The maximum number of entries and node ids in one body.
     pub max_items: usize,
 }
 
 impl Limits {
-    /// The largest `max_body_bytes` that has an effect, 256 MiB less 1 KiB. In longer bodies, CRC-32C may miss a change
-    /// of three bits.
+    /// The cap on `max_body_bytes`: 256 MiB minus 1 KiB. In longer bodies, CRC-32C may miss a three-bit error.
     pub const BODY_BYTES_CEILING: usize = (256 << 20) - 1024;
 
     pub(crate) fn body_bytes_bound(&self) -> usize {
@@ -92,7 +90,7 @@ impl Limits {
     }
 }
 
-/// 32 MiB, twice [`crate::Config::max_entry_bytes`] as it usually is, and 65,536 items.
+/// 32 MiB, which is twice the default [`crate::Config::max_entry_bytes`], and 65,536 items.
 impl Default for Limits {
     fn default() -> Self {
         Self {

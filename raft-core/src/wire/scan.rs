@@ -1,8 +1,7 @@
-//! Checks a body before it is decoded, without allocating. This makes decoding safe and its errors useful: `prost` says
-//! neither where a body is wrong nor how much memory it needs, and two bytes on the wire can become an entry of a
-//! hundred bytes in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Fields
-//! that the schema does not have are skipped, however many there are. Groups, which the third version of Protocol
-//! Buffers has abolished, are refused.
+//! Checks a body before it is decoded, without allocating. This makes decoding safe and its errors useful: `prost`
+//! reports neither where a body is malformed nor how much memory it needs, and two bytes on the wire can become a
+//! hundred-byte entry in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Any
+//! number of unknown fields is skipped. Groups, which proto3 removed, are rejected.
 
 use super::error::WireError;
 

@@ -1,6 +1,6 @@
-//! The Protocol Buffers schema, as `prost` derives it; `raft.proto` beside this file is the same for other languages.
-//! Field numbers are never reused. `message.rs` and `types.rs` say what the fields mean, and `convert.rs` which types
-//! belong together.
+//! The Protocol Buffers schema as `prost` types; `raft.proto` next to this file is the equivalent for other languages.
+//! Field numbers are never reused. `message.rs` and `types.rs` document the fields, and `convert.rs` maps between the
+//! types.
 
 use alloc::vec::Vec;
 use bytes::Bytes;

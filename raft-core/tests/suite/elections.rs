@@ -1,5 +1,5 @@
-//! Elections: one test for each claim of the paper's sections 5.1, 5.2 and 5.4.1, of the thesis' section 9.6, and of a
-//! start.
+//! Elections: one test for each claim in sections 5.1, 5.2 and 5.4.1 of the paper and section 9.6 of the thesis, plus
+//! startup.
 
 use crate::common::alone::{append, core, from_2, replies};
 use crate::common::orders::{defaults, plain_cluster, without_pre_vote};
@@ -281,7 +281,7 @@ fn a_configuration_that_makes_no_sense_is_refused() {
         .to_string();
     assert_eq!(
         text,
-        "invalid Raft configuration: members must name 1 to 32 voters and no node twice, or nobody on a node that joins a cluster"
+        "invalid Raft configuration: members must name 1 to 32 voters and no node twice, or be empty on a node that joins a cluster"
     );
 
     config.members.voters = vec![NodeId(1)];

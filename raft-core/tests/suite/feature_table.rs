@@ -37,13 +37,13 @@ fn transcripts() -> impl Iterator<Item = String> {
     })
 }
 
-/// The functions that follow on `#[test]`.
+/// Returns the names of the functions marked `#[test]`.
 fn tests_in(source: &str) -> impl Iterator<Item = &str> {
     let after = source.split("#[test]").skip(1);
     after.filter_map(|text| text.split_once("fn ")?.1.split(['(', '<']).next())
 }
 
-/// The rows of the section "What it does": the feature, and the tests that are to show it.
+/// Returns the rows of the section "What it does": each feature, and the tests that demonstrate it.
 fn rows() -> Vec<(&'static str, Vec<&'static str>)> {
     let readme = include_str!("../../README.md");
     let (_, section) = readme

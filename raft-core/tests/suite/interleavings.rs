@@ -1,5 +1,5 @@
-//! Three and five cores under arbitrary interleavings of deliveries, losses, repetitions, writes, crashes, timeouts and
-//! requests. `common` holds the safety properties against every step.
+//! Three and five cores under arbitrary interleavings of deliveries, losses, duplicates, writes, crashes, timeouts and
+//! requests. `common` checks the safety properties after every step.
 
 use crate::common::Cluster;
 use proptest::prelude::*;
@@ -23,12 +23,12 @@ fn run_founded_by(
     for (step, (kind, a, b)) in moves.iter().enumerate() {
         let id = 1 + u64::from(*a) % size;
         let request = step as u64;
-        let under_way = cluster.wire.len();
+        let in_flight = cluster.wire.len();
         match kind % 32 {
-            0..=8 if under_way > 0 => cluster.deliver(0)?,
-            9..=13 if under_way > 0 => cluster.deliver(usize::from(*b) % under_way)?,
-            14 if under_way > 0 => drop(cluster.wire.remove(usize::from(*b) % under_way)),
-            15 if under_way > 0 => cluster.wire.push(cluster.wire[usize::from(*b) % under_way].clone()),
+            0..=8 if in_flight > 0 => cluster.deliver(0)?,
+            9..=13 if in_flight > 0 => cluster.deliver(usize::from(*b) % in_flight)?,
+            14 if in_flight > 0 => drop(cluster.wire.remove(usize::from(*b) % in_flight)),
+            15 if in_flight > 0 => cluster.wire.push(cluster.wire[usize::from(*b) % in_flight].clone()),
             16..=22 => cluster.persist(id)?,
             23 | 24 => cluster.timeout(id)?,
             25 => cluster.pass(id, u64::from(*b) * 5_000)?,
@@ -38,13 +38,13 @@ fn run_founded_by(
             // One node after the other: a whole round, so that something is committed now and then.
             31 => {
                 (1..=size).try_for_each(|id| cluster.persist(id))?;
-                for _ in 0..under_way {
+                for _ in 0..in_flight {
                     cluster.deliver(0)?;
                 }
             }
             _ => {}
         }
-        // Operators are at work now and then, where the configuration asks for it.
+        // Issue an occasional operator command, if the configuration calls for it.
         if founders < size && kind % 64 == 40 {
             operate(&mut cluster, size, request, *a, *b)?;
         }
@@ -52,7 +52,7 @@ fn run_founded_by(
     Ok(cluster)
 }
 
-/// A change of members, a transfer, an election by order.
+/// Issues a membership change, a transfer or a command to campaign.
 fn operate(cluster: &mut Cluster, size: u64, request: u64, a: u16, b: u16) -> Result<(), String> {
     let ids = |mask: u16| (1..=size).filter(move |id| mask >> id & 1 == 1).map(NodeId);
     let at = cluster.leader().unwrap_or(1);
@@ -138,8 +138,8 @@ proptest! {
         run_founded_by(4, 7, seed, &moves, no_check_quorum).map_err(TestCaseError::fail)?;
     }
 
-    /// Whatever happened, once messages arrive and writes succeed, a leader comes and all that was asked is answered by
-    /// the nodes that did not crash meanwhile; and every log becomes the leader's.
+    /// Whatever happened before, once messages arrive and writes succeed, a leader is elected, nodes that did not crash
+    /// meanwhile answer all their requests, and every log converges to the leader's.
     #[test]
     fn three_cores_recover(seed: u64, moves in moves()) {
         let mut cluster = run(3, seed, &moves, |_| {}).map_err(TestCaseError::fail)?;
@@ -181,13 +181,13 @@ mod planted {
     use super::*;
     use crate::common::BUG;
     use proptest::strategy::ValueTree;
-    use proptest::test_runner::{Config as RunnerConfig, RngAlgorithm, TestRng, TestRunner};
+    use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
     use raft_core::Bug;
 
-    /// The first complaint within `cases` runs.
+    /// Returns the first violation within `cases` runs.
     fn complaint(size: u64, cases: u32, configure: fn(&mut Config)) -> Option<String> {
         let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
-        let mut runner = TestRunner::new_with_rng(RunnerConfig::default(), rng);
+        let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
         let moves = prop::collection::vec(any::<Move>(), 500..900);
         (0..u64::from(cases)).find_map(|seed| {
             let drawn = moves.new_tree(&mut runner).expect("moves can be drawn").current();

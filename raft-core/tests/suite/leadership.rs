@@ -1,4 +1,4 @@
-//! What a leader does beside replicating: transfer, leases, check-quorum, heartbeats, quiescence, priorities and
+//! Leader behaviour other than replication: transfer, leases, check-quorum, heartbeats, quiescence, priorities and
 //! limits. One test for each claim.
 
 use crate::common::orders::{defaults, follower, outputs, refused, three_of_five};
@@ -36,23 +36,23 @@ fn thesis_3_10_leadership_is_not_offered_to_a_learner() {
 #[test]
 fn thesis_3_10_the_target_is_told_once() {
     let mut cluster = three_of_five();
-    // Of the four that are to vote, one and two are no majority.
+    // Nodes 1 and 2 are not a majority of the four new voters.
     cluster.change(1, 1, &[1, 2, 4, 5], &[]);
     cluster.settle_between(|from, to| from.max(to) <= 2);
     assert!(cluster.raft(1).status().joint);
     cluster.transfer(1, 2, 2);
-    assert_eq!(orders_to_stand(&cluster), 1);
+    assert_eq!(timeout_now_count(&cluster), 1);
     // The joint configuration is committed and left meanwhile, and the target gets one more entry.
     for _ in 0..8 {
         cluster.pass(1, 25 * MILLISECOND).unwrap();
-        while deliver_all_but_orders_to_stand(&mut cluster) {}
+        while deliver_all_but_timeout_now(&mut cluster) {}
     }
     assert!(!cluster.raft(1).status().joint && cluster.terms(2) == cluster.terms(1));
-    assert_eq!(orders_to_stand(&cluster), 1);
+    assert_eq!(timeout_now_count(&cluster), 1);
 }
 
 /// Whether there was anything to deliver or to persist.
-fn deliver_all_but_orders_to_stand(cluster: &mut Cluster) -> bool {
+fn deliver_all_but_timeout_now(cluster: &mut Cluster) -> bool {
     let busy = (1..=5).find(|id| !cluster.node(*id).writes.is_empty());
     let at = cluster.wire.iter().position(|message| message.body != Body::TimeoutNow);
     match (busy, at) {
@@ -63,8 +63,8 @@ fn deliver_all_but_orders_to_stand(cluster: &mut Cluster) -> bool {
     true
 }
 
-/// How many orders to stand for election are under way.
-fn orders_to_stand(cluster: &Cluster) -> usize {
+/// Returns the number of `TimeoutNow` messages in flight.
+fn timeout_now_count(cluster: &Cluster) -> usize {
     let orders = |message: &&Message| message.body == Body::TimeoutNow;
     cluster.wire.iter().filter(orders).count()
 }
@@ -158,7 +158,7 @@ fn thesis_3_10_only_a_follower_obeys_the_order_to_stand() {
     let input = order(&raft);
     outputs(&mut raft, input.clone());
     assert_eq!((raft.role(), raft.term()), (Role::Candidate, 3));
-    // One that stands already goes on with its own election.
+    // A node that is already campaigning continues its own election.
     for until in [Role::PreCandidate, Role::Candidate] {
         let mut raft = follower(&[1, 1]);
         outputs(&mut raft, Input::Campaign);
@@ -237,7 +237,7 @@ fn thesis_6_4_1_who_has_answered_a_leader_with_a_lease_does_not_stand_by_order_e
     cluster.nodes.get_mut(&NodeId(2)).unwrap().now.0 += 150 * MILLISECOND;
     cluster.input(2, Input::Campaign).unwrap();
     assert_eq!(cluster.role(2), Role::PreCandidate);
-    // Where there are no leases, nobody relies on it.
+    // Without leases, nothing relies on that promise.
     let mut cluster = Cluster::new(3, 1, defaults);
     cluster.elect(1);
     cluster.beat(4);
@@ -379,7 +379,7 @@ fn a_leader_that_wakes_speaks_to_everybody_at_once() {
     cluster.elect(1);
     cluster.beat(12);
     assert!(cluster.raft(1).is_quiet() && cluster.wire.is_empty());
-    // A leader does not stand for election: the order does nothing but wake it.
+    // A leader does not campaign: the command only wakes it.
     cluster.nodes.get_mut(&NodeId(1)).unwrap().now.0 += 10_000 * MILLISECOND;
     cluster.input(1, Input::Campaign).unwrap();
     let woken: Vec<NodeId> = cluster.wire.iter().map(|message| message.to).collect();

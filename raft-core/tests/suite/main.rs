@@ -1,4 +1,5 @@
-//! The core as its users see it, tested in one program: each one more would be linked anew with all that it tests.
+//! Tests of the core's public API. They form one binary, because each additional one would have to be linked
+//! separately.
 
 mod common;
 mod elections;

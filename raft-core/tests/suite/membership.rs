@@ -1,4 +1,4 @@
-//! Changes of members (thesis, chapter 4): one test for each claim.
+//! Membership changes (thesis, chapter 4): one test for each claim.
 
 use crate::common::orders::{defaults, refused, three_of_five};
 use crate::common::{Cluster, MILLISECOND};
@@ -71,7 +71,7 @@ fn thesis_4_3_a_joint_configuration_needs_majorities_of_both_sets() {
 fn thesis_4_3_a_new_leader_leaves_the_joint_configuration_that_it_finds() {
     let mut cluster = three_of_five();
     cluster.change(1, 1, &[1, 4, 5], &[]);
-    // The leader is gone as soon as everybody has the joint configuration, before it can be left.
+    // The leader disappears as soon as all nodes have the joint configuration, before it can be left.
     while (2..=5).any(|id| !cluster.raft(id).status().joint) {
         (2..=5).for_each(|id| cluster.persist(id).unwrap());
         cluster.deliver(0).unwrap();
@@ -91,7 +91,7 @@ fn thesis_4_3_a_new_leader_leaves_the_joint_configuration_that_is_committed_alre
     let mut cluster = three_of_five();
     cluster.change(1, 1, &[1, 4, 5], &[]);
     let joint = cluster.raft(1).configuration().0;
-    // All hear that it is committed, and nobody gets the entry that leaves it.
+    // All nodes learn that it is committed, but none gets the entry that leaves it.
     let leaves = |message: &Message| match &message.body {
         Body::AppendEntries { entries, .. } => entries.iter().any(|entry| entry.index > joint),
         _ => false,
@@ -134,7 +134,7 @@ fn raft_dev_2015_no_change_before_the_leader_has_committed_in_its_term() {
     cluster.elect_between(2, |_, _| true);
     cluster.nodes.get_mut(&NodeId(3)).unwrap().now = Time(u64::MAX / 4);
     cluster.timeout(3).unwrap();
-    // Node 3 becomes leader, and nobody hears of its first entry.
+    // Node 3 becomes leader, but no node receives its first entry.
     while cluster.role(3) != Role::Leader {
         cluster.persist(3).unwrap();
         cluster.persist(1).unwrap();
@@ -312,7 +312,7 @@ fn thesis_4_2_2_the_others_learn_at_once_that_the_removal_of_their_leader_is_com
     let mut cluster = three_of_five();
     cluster.settle();
     cluster.change(1, 1, &[2, 3], &[]);
-    // No time passes: what tells them is no heartbeat that was due.
+    // No time passes, so they cannot learn it from a scheduled heartbeat.
     cluster.settle();
     let removal = cluster.raft(1).configuration().0;
     assert_eq!(cluster.role(1), Role::Follower);

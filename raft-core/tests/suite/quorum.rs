@@ -1,9 +1,10 @@
-//! Majorities against two judges that share no code with them: the data-driven cases of another implementation, where
-//! they are present, and the definition itself, tried out on every subset of the members.
+//! Checks majorities against two independent oracles: another implementation's data-driven cases, if present, and the
+//! definition itself, evaluated on every subset of the members.
 //!
-//! One difference of meaning remains. There, a configuration without voters decides everything, which makes the empty
-//! half of a joint one neutral. Here, [`Configuration::outgoing`] is neutral when empty, and a configuration without
-//! voters is that of a node that waits to be let in: it decides nothing. See [`a_node_without_voters_decides_nothing`].
+//! One semantic difference remains. In the other implementation, a configuration without voters decides everything,
+//! which makes the empty half of a joint one neutral. Here, [`Configuration::outgoing`] is neutral when empty, and a
+//! configuration without voters belongs to a node that is waiting to join, so it decides nothing. See
+//! [`a_node_without_voters_decides_nothing`].
 
 use proptest::prelude::*;
 use raft_core::quorum::{Vote, reached};
@@ -15,7 +16,7 @@ use std::path::Path;
 struct Case {
     place: String,
     command: String,
-    /// By name: what stands in the parentheses, or the word without them.
+    /// The values of each argument: a parenthesised list, or a single word.
     arguments: BTreeMap<String, Vec<String>>,
     result: String,
 }
@@ -44,7 +45,7 @@ fn cases(path: &Path) -> Vec<Case> {
     cases
 }
 
-/// `cfg=(1, 2) cfgj=zero` by name.
+/// Parses arguments such as `cfg=(1, 2) cfgj=zero`.
 fn arguments(text: &str) -> BTreeMap<String, Vec<String>> {
     let packed = text.replace(", ", ",");
     let argument = |word: &str| {
@@ -66,8 +67,8 @@ impl Case {
         words.map(id).collect()
     }
 
-    /// The voters of both sets in order of first mention, each with its word of the list of this name.
-    fn told(&self, name: &str) -> Vec<(NodeId, &str)> {
+    /// Pairs the voters of both sets, in order of first mention, with the values of the argument `name`.
+    fn values_by_voter(&self, name: &str) -> Vec<(NodeId, &str)> {
         let mut ids: Vec<NodeId> = Vec::new();
         for id in self.voters("cfg").into_iter().chain(self.voters("cfgj")) {
             if !ids.contains(&id) {
@@ -88,9 +89,10 @@ impl Case {
         };
         match self.command.as_str() {
             "committed" => {
-                let told = self.told("idx");
+                let values_by_voter = self.values_by_voter("idx");
                 let index = |id| {
-                    told.iter()
+                    values_by_voter
+                        .iter()
                         .find(|(of, _)| *of == id)
                         .and_then(|(_, word)| word.parse().ok())
                 };
@@ -98,9 +100,10 @@ impl Case {
                 committed.to_string()
             }
             "vote" => {
-                let told = self.told("votes");
+                let values_by_voter = self.values_by_voter("votes");
                 let who = |said| {
-                    told.iter()
+                    values_by_voter
+                        .iter()
                         .filter(|(_, word)| *word == said)
                         .map(|(id, _)| *id)
                         .collect()
@@ -154,7 +157,7 @@ fn a_node_without_voters_decides_nothing() {
     assert_ne!(nobody.tally(&[NodeId(1)], &[]), Vote::Won);
 }
 
-/// Members are numbered from 0 to 11; sets of them are the bits of a number.
+/// Members are numbered from 0 to 11; sets of members are bit masks.
 const MEMBERS: u64 = 12;
 
 fn ids(set: u64) -> Vec<NodeId> {
@@ -183,7 +186,7 @@ fn configuration([voters, outgoing]: [u64; 2]) -> Configuration {
     }
 }
 
-/// What the best of all quorums has reached, each as far as its slowest member.
+/// Returns the maximum, over all quorums, of the value of the quorum's slowest member.
 fn reached_by_any_quorum(sets: [u64; 2], acknowledged: &[u64]) -> u64 {
     let slowest = |set: u64| ids(set).iter().map(|id| acknowledged[id.0 as usize]).min();
     let quorums = (1..1 << MEMBERS).filter(|set| is_quorum(*set, sets) && set & !(sets[0] | sets[1]) == 0);

@@ -1,4 +1,4 @@
-//! Reads through the log's leader: one test for each claim of the thesis' section 6.4. Leases are in `leadership.rs`.
+//! Reads through the leader: one test for each claim in section 6.4 of the thesis. Leases are in `leadership.rs`.
 
 use crate::common::MILLISECOND;
 use crate::common::alone::{core, from_2, replies};

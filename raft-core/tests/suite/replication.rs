@@ -211,7 +211,7 @@ fn section_5_3_a_proposal_whose_entry_is_removed_is_answered_at_once() {
     cluster.elect(1);
     cluster.propose(1, 1, b"x").unwrap();
     cluster.settle_between(|_, _| false);
-    // Node 2 is elected by node 3, and gets nothing through to it afterwards: what it appends is not committed.
+    // Node 2 is elected by node 3 but cannot reach it afterwards, so its new entries are not committed.
     for id in 2..=3 {
         cluster.nodes.get_mut(&NodeId(id)).unwrap().now = Time(1_000 * MILLISECOND);
     }

@@ -52,7 +52,7 @@ fn section_7_a_write_that_does_not_hold_the_snapshot_compacts_nothing() {
     }
     cluster.settle();
     let index = cluster.raft(1).status().applied;
-    // One write is under way when the snapshot is made; the snapshot is in the one after it.
+    // One write is in flight when the snapshot is taken; the snapshot goes into the next one.
     cluster.propose(1, 4, b"x").unwrap();
     let data = snapshot_bytes(index);
     cluster.input(1, Input::SnapshotTaken { index, data }).unwrap();
@@ -239,7 +239,7 @@ fn section_7_the_consistency_check_holds_at_the_edge_of_the_compacted_log() {
     cluster.input(1, Input::SnapshotTaken { index, data }).unwrap();
     cluster.settle();
     assert_eq!(cluster.raft(1).status().first_index, index + 1, "no entry is left");
-    // What the snapshot's last entry was is still known: what follows on it is accepted, and nothing else is known.
+    // Only the snapshot's last entry is still known, so entries that follow it are accepted.
     assert_eq!(cluster.raft(1).log().term(index), Some(term));
     assert_eq!(cluster.raft(1).log().term(index + 1), None);
     let entry = |prev_index: u64| Message {
@@ -267,7 +267,7 @@ fn section_7_the_consistency_check_holds_at_the_edge_of_the_compacted_log() {
     assert_eq!(cluster.raft(1).log().last_index(), index + 1);
 }
 
-/// How often the core asks for a snapshot when it is told of each of `applied`.
+/// Reports each index in `applied`, and returns the indexes at which the core asks for a snapshot.
 fn asked_for(raft: &mut Raft, applied: impl Iterator<Item = u64>) -> Vec<u64> {
     let asks = |output: &Output| match output {
         Output::TakeSnapshot { index } => Some(*index),
@@ -331,7 +331,7 @@ fn section_7_a_transfer_under_way_is_finished_though_there_is_a_later_snapshot()
     }
     assert!(cluster.raft(1).status().snapshot_index > first);
     cluster.beat(12);
-    // The cluster on the table compares what is installed with what the snapshot is said to be.
+    // The test cluster checks the installed data against the snapshot's metadata.
     assert_eq!(cluster.raft(3).status().applied, cluster.raft(1).status().applied);
 }
 
@@ -395,7 +395,7 @@ fn section_7_an_empty_snapshot_is_one_empty_chunk() {
             |body: &Body| matches!(body, Body::InstallSnapshot { offset: 0, total: 0, chunk, .. } if chunk.is_empty());
         cluster.wire.iter().filter(|message| empty(&message.body)).count()
     };
-    // Node 3 answers where its log ends, and needs what is compacted.
+    // Node 3 reports where its log ends, and needs compacted entries.
     while chunks(&cluster) == 0 {
         cluster.pass(1, 25 * MILLISECOND).unwrap();
         while let Some(at) = cluster

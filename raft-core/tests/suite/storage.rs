@@ -1,5 +1,5 @@
-//! What becomes of a node whose storage fails: a write that fails, entries that are lost after they were durable, a
-//! disk that forgets. One test for each claim of the module `promises`.
+//! Storage failures: a failed write, entries lost after they were durable, and a disk that forgets. One test for each
+//! claim of the module `promises`.
 
 use crate::common::alone::{append, core, from_2, replies};
 use crate::common::orders::{defaults, follower, outputs, refused, three_of_five};
@@ -9,7 +9,7 @@ use raft_core::{
     ProgressState, Raft, Refusal, RequestId, RequestStamp, Role, Time, WriteId,
 };
 
-/// A candidate with the best of logs, sent by the leader.
+/// A vote request from a transfer target with an unbeatable log.
 fn ask_for_vote(term: u64) -> Input {
     let last = EntryId { term: 9, index: 99 };
     from_2(term, Body::RequestVote { last, transfer: true })
@@ -83,7 +83,7 @@ fn of_several_writes_that_failed_the_last_one_counts() {
 #[test]
 fn the_state_machine_goes_on_while_a_write_has_failed() {
     let mut raft = core(3, 2, &[1, 1, 1], |config| config.max_unapplied = 1);
-    // Not drained before the write fails: what was to be applied is still given out, and what was to be sent is not.
+    // The outputs are not drained before the write fails: entries to apply are still emitted, but messages are not.
     raft.handle(Time(1), from_2(2, append((3, 1), &[2], 3)));
     let said = outputs(&mut raft, Input::WriteFailed(WriteId(1)));
     assert!(
@@ -222,8 +222,7 @@ fn a_fence_falls_only_when_the_entries_are_durable() {
     assert!(!raft.status().fenced);
 }
 
-/// Node 3 of three has lost its disk, but for what `left` leaves of it; the term is known to be intact if it is not
-/// forgotten.
+/// Node 3 of three has lost all but `left` entries. Its term is known to be intact unless it has `amnesia`.
 fn damaged(amnesia: bool, left: usize) -> Cluster {
     let mut cluster = Cluster::new(3, 1, defaults);
     cluster.elect(1);
@@ -246,7 +245,7 @@ fn a_node_that_lost_entries_gets_them_from_the_leader_and_is_a_voter_again() {
     cluster.beat(8);
     assert!(!cluster.raft(3).status().fenced);
     assert_eq!(cluster.commands(3), cluster.commands(1));
-    // It counts again: with the leader's it makes a majority.
+    // Its acknowledgement counts again, and forms a majority with the leader's.
     cluster.propose(1, 9, b"y").unwrap();
     cluster.settle_between(|from, to| from != 2 && to != 2);
     assert!(matches!(cluster.outcome(9), Some(Outcome::Committed { .. })));
@@ -338,7 +337,7 @@ fn a_leader_begins_anew_with_a_follower_that_has_an_entry_of_another_term_where_
     let progress = |cluster: &Cluster| cluster.raft(2).peers()[at(cluster)].clone();
     let before = progress(&cluster);
     assert_eq!(before.match_index(), last);
-    // An unfinished entry of the term before lies where the acknowledged one of this term was.
+    // An unfinished entry from the previous term sits where this term's acknowledged entry was.
     let stamp = RequestStamp {
         round: 0,
         session: before.session(),

@@ -1,5 +1,5 @@
-//! The wire codec as its users see it: what goes in comes out, however the stream is cut; what is damaged is noticed;
-//! and no bytes whatever make it panic or allocate beyond its limits.
+//! Tests of the wire codec's public API: values round-trip however the stream is split, corruption is detected, and no
+//! input makes it panic or allocate beyond its limits.
 #![cfg(feature = "wire")]
 
 use proptest::prelude::*;
@@ -10,7 +10,7 @@ use raft_core::{
 
 const HEADER_BYTES: usize = 16;
 
-/// Small numbers, which are usual, and any.
+/// A mix of typical small numbers and arbitrary ones.
 fn number() -> impl Strategy<Value = u64> {
     prop_oneof![0u64..300, any::<u64>()]
 }
@@ -150,7 +150,7 @@ fn round_trip<T: Wire + PartialEq + std::fmt::Debug>(value: &T, compression: Com
     assert_eq!(frame.decode::<T>(&Limits::default()).as_ref(), Ok(value));
 }
 
-/// A frame around any body, with checksums that are right.
+/// Wraps an arbitrary body in a frame with valid checksums.
 fn forge(kind: u8, flags: u8, body: &[u8]) -> Vec<u8> {
     let mut bytes = vec![VERSION, flags, kind, 0];
     bytes.extend_from_slice(&u32::try_from(body.len()).expect("a short body").to_le_bytes());
@@ -161,7 +161,7 @@ fn forge(kind: u8, flags: u8, body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// CRC-32C bit by bit, as its definition goes (RFC 3720, appendix B.4).
+/// CRC-32C computed bit by bit, from its definition (RFC 3720, appendix B.4).
 fn checksum(bytes: &[u8]) -> u32 {
     let shift = |crc: u32| (crc >> 1) ^ if crc & 1 == 1 { 0x82f6_3b78 } else { 0 };
     let step = |crc: u32, byte: &u8| (0..8).fold(crc ^ u32::from(*byte), |crc, _| shift(crc));
@@ -276,7 +276,7 @@ proptest! {
     }
 }
 
-/// Reads a forged frame as everything that it might be; what counts is that nothing panics.
+/// Decodes a forged frame as every possible type, to check that nothing panics.
 fn any_of(kind: u8, flags: u8, body: &[u8]) {
     let limits = Limits {
         max_body_bytes: 1 << 20,
@@ -304,7 +304,7 @@ fn heartbeat() -> Message {
     }
 }
 
-/// The format itself: a change of these bytes is a change of version.
+/// Pins the format: changing these bytes requires a new version.
 #[test]
 fn the_bytes_of_version_1_do_not_change() {
     let body = [
@@ -529,7 +529,7 @@ fn a_bomb_is_refused_before_it_goes_off() {
     assert_eq!(reason(&short), "the body is shorter than its plain length");
 }
 
-/// The compressed body of a snapshot of so many zeros.
+/// Returns the compressed body of a snapshot of `zeros` zero bytes.
 #[cfg(feature = "wire-zstd")]
 fn zstd_of(zeros: usize) -> Vec<u8> {
     let snapshot = Snapshot {

@@ -1,21 +1,21 @@
-//! What a harness finds without one of its parts: each part can be taken out of any scenario.
+//! Ablations measure what the harness finds without one of its features. Each applies to any scenario.
 //!
-//! An ablation changes a scenario as it was drawn for a seed, so that all else stays as it was. What is left is a
-//! scenario like any other, only with less in it.
+//! An ablation edits the scenario after it has been drawn for a seed, so everything else stays the same. The result is
+//! an ordinary, smaller scenario.
 
 use crate::recovery::RECOVERS;
 use crate::run::LINEARIZABLE;
-use crate::scenario::{Choice, DurationRange, Fault, FaultKind, Lasting, Scenario, SettingValue, When, log};
+use crate::scenario::{Choice, DurationRange, Fault, FaultKind, PermanentLoss, Scenario, SettingValue, When, log};
 use crate::swarm;
 use serde::{Serialize, Serializer};
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// One part that can be taken out.
+/// A feature of the harness that can be removed from a scenario.
 pub struct Ablation {
-    /// Its name on the command line and in tables.
+    /// The name used on the command line and in tables.
     pub name: &'static str,
-    /// What is out, in one line.
+    /// A one-line description of the effect.
     pub about: &'static str,
     apply: fn(&mut Scenario),
 }
@@ -33,7 +33,7 @@ impl Serialize for Ablation {
 }
 
 impl Ablation {
-    /// The scenario that this seed runs, without the part; `None` where the seed draws none that fits its overrides.
+    /// Returns this seed's scenario without the feature, or `None` if the seed's draw conflicts with the overrides.
     pub fn of(&self, scenario: &Scenario, seed: u64) -> Option<Scenario> {
         let mut drawn = swarm::resolve(scenario, seed).ok()?.into_owned();
         (self.apply)(&mut drawn);
@@ -41,21 +41,21 @@ impl Ablation {
     }
 }
 
-/// All parts.
+/// All available ablations.
 pub const ABLATIONS: &[Ablation] = &[
     Ablation {
         name: "crashes",
         about: "no node crashes, and none stays down",
         apply: |scenario| {
             without(scenario, |kind| CRASHES.contains(&kind.name()));
-            if matches!(scenario.recovery.lasting, Lasting::Down | Lasting::Any) {
-                scenario.recovery.lasting = Lasting::Cut;
+            if matches!(scenario.recovery.lasting, PermanentLoss::Down | PermanentLoss::Any) {
+                scenario.recovery.lasting = PermanentLoss::Cut;
             }
         },
     },
     Ablation {
         name: "network",
-        about: "no partition, no isolation, no link that is held up, no loss and no reordering",
+        about: "no partition, no isolation, no clogged link, no loss and no reordering",
         apply: |scenario| {
             without(scenario, |kind| NETWORK.contains(&kind.name()));
             scenario.network.loss_ppm = 0;
@@ -96,7 +96,7 @@ pub const ABLATIONS: &[Ablation] = &[
     },
     Ablation {
         name: "membership",
-        about: "the members stay who they are",
+        about: "the membership never changes",
         apply: |scenario| {
             if let Some(operator) = &mut scenario.operator {
                 let mix = &mut operator.mix;
@@ -127,7 +127,7 @@ pub const ABLATIONS: &[Ablation] = &[
     },
 ];
 
-/// Kinds of faults that end a process.
+/// The fault kinds that end a process.
 const CRASHES: [&str; 7] = [
     "crash",
     "crash-at-disk",
@@ -138,7 +138,7 @@ const CRASHES: [&str; 7] = [
     "wipe",
 ];
 
-/// Kinds of faults of the network, but for what is delivered twice.
+/// The network fault kinds, except duplicate delivery.
 const NETWORK: [&str; 10] = [
     "partition",
     "cut-clients",
@@ -185,7 +185,7 @@ fn usual(scenario: &mut Scenario) {
         min_ns: 10 * MILLISECOND,
         max_ns: 100 * MILLISECOND,
     };
-    scenario.recovery.lasting = Lasting::None;
+    scenario.recovery.lasting = PermanentLoss::None;
 }
 
 #[cfg(test)]
@@ -194,8 +194,7 @@ mod tests {
     use crate::raft_kv::builtin;
     use crate::scenario::parse;
 
-    /// Every part out of every scenario leaves one that can be written down and read again, and takes nothing out
-    /// twice.
+    /// Every ablation of every scenario survives a round trip through text, and is idempotent.
     #[test]
     fn what_is_left_is_a_scenario_like_any_other() {
         for file in builtin() {

@@ -1,12 +1,12 @@
 //! How long the harness takes to find each planted bug.
 //!
-//! A *trial* runs one bug over its own range of seeds, scenarios by their shares or as a search chooses (`order`),
-//! until a run fails or the trial has used up its processor time. A bug has several trials over disjoint ranges, and as
-//! many *blind* ones, in which no white-box property is held: only what clients see, and assertions. A trial that ends
-//! without a finding is *censored*: it counts as longer than its budget, and is never dropped.
+//! A *trial* runs one bug over its own seed range until a run fails or its CPU budget is spent. Scenarios are chosen by
+//! share or by a search (`order`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
+//! trials, which check only client-visible behaviour and assertions, not white-box properties. A trial that finds
+//! nothing is *censored*: it counts as longer than its budget and is never dropped.
 //!
-//! A trial runs on one thread, so its processor time is that thread's, whatever the others do; only the times depend on
-//! the machine. Owns trials and their statistics (`report`). Leaves to others: what a run is, printing, files.
+//! A trial runs on one thread and is charged only that thread's CPU time. Only the timings depend on the machine. This
+//! module owns trials and their statistics (`report`); it does not define runs, print, or write files.
 
 mod ablation;
 mod order;
@@ -31,31 +31,31 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
-/// Seeds from one range to the next.
+/// The number of seeds in each range.
 pub const RANGE: u64 = 1 << 32;
-/// How often an observer hears when nothing ends.
+/// How often the observer is called while no trial finishes.
 const TICK: Duration = Duration::from_millis(200);
 
 /// What to measure.
 #[derive(Clone, Debug)]
 pub struct Plan<'a> {
-    /// The bugs.
+    /// The bugs to look for, one at a time.
     pub bugs: &'a [&'static PlantedBug],
-    /// The scenarios.
+    /// The scenarios that each trial chooses from.
     pub scenarios: &'a [Scenario],
-    /// What chooses runs; the scenarios' shares if it is `None`.
+    /// The search strategy that chooses runs, or `None` to choose scenarios by share.
     pub strategy: Option<Strategy>,
-    /// What is taken out of every scenario.
+    /// The feature to remove from every scenario.
     pub ablation: Option<&'static Ablation>,
-    /// Processor time of one trial.
+    /// The CPU time budget of one trial.
     pub budget: Duration,
-    /// Processor time of one blind trial.
+    /// The CPU time budget of one blind trial.
     pub blind_budget: Duration,
-    /// Most runs of one trial.
+    /// The maximum number of runs per trial.
     pub runs: u64,
-    /// Disjoint ranges of seeds, each with one trial of either kind; at least 1.
+    /// The number of disjoint seed ranges, at least 1. Each gets one trial of each kind.
     pub ranges: u64,
-    /// Whether there are blind trials.
+    /// Whether to run blind trials too.
     pub blind: bool,
     /// Worker threads, at least 1.
     pub jobs: usize,
@@ -64,15 +64,15 @@ pub struct Plan<'a> {
 /// One sweep of one bug over one range of seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Trial {
-    /// The first seed.
+    /// The first seed of the range.
     pub first_seed: u64,
-    /// Runs, the one that failed included.
+    /// The number of runs, including the failing one.
     pub runs: u64,
-    /// Events of those that did not fail, and of the one that did.
+    /// The number of events in all runs, including the failing one.
     pub events: u64,
-    /// Processor time, in microseconds.
+    /// CPU time, in microseconds.
     pub cpu_us: u64,
-    /// What was found; `None` if the trial is censored.
+    /// The failing run, or `None` if the trial is censored.
     pub found: Option<Finding>,
 }
 
@@ -81,63 +81,63 @@ pub struct Trial {
 pub struct Finding {
     /// The scenario's name.
     pub scenario: String,
-    /// The seed.
+    /// The seed that reproduces the failure.
     pub seed: u64,
-    /// The faults by the clock, where a search made them.
+    /// The timed faults, if a search generated them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<Vec<PlannedFault>>,
-    /// What sort of failure.
+    /// The kind of failure.
     pub kind: FailureKind,
-    /// The property that was broken, which says which oracle fired first.
+    /// The violated property, which identifies the oracle that fired first.
     pub property: String,
-    /// Property and place.
+    /// The failure's signature: property and location.
     pub signature: String,
 }
 
-/// How far a measurement is.
+/// The progress of a measurement.
 #[derive(Clone, Copy, Debug)]
-pub struct Progress {
-    /// Trials done.
+pub struct TrialProgress {
+    /// The number of finished trials.
     pub done: u64,
-    /// Trials in all.
+    /// The total number of trials.
     pub total: u64,
     /// Trials that found their bug.
     pub found: u64,
 }
 
-/// Which trial: `bug` is an index of the plan.
+/// Identifies a trial. `bug` indexes the plan's bugs.
 #[derive(Clone, Copy, Debug)]
-struct Task {
+struct TrialKey {
     bug: usize,
     range: u64,
     blind: bool,
 }
 
-/// A trial that has ended, by itself.
+/// A self-contained record of a finished trial.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Ended {
+pub struct FinishedTrial {
     /// The bug's id.
     pub bug: String,
-    /// The number of its range of seeds.
+    /// The index of the trial's seed range.
     pub range: u64,
-    /// Whether it had only what clients see.
+    /// Whether the trial checked only client-visible behaviour.
     pub blind: bool,
-    /// What came of it.
+    /// The trial's result.
     pub trial: Trial,
 }
 
-/// Measures. When `interrupted` becomes true no further run starts, and trials that were not begun are left out.
-pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnMut(Progress)) -> Vec<BugReport> {
+/// Runs the plan's trials. Once `interrupted` is set, no new run starts and unstarted trials are omitted.
+pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnMut(TrialProgress)) -> Vec<BugReport> {
     resume(plan, &[], interrupted, |progress, _| observer(progress))
 }
 
-/// As [`measure`], after the trials that have ended before: those are counted and not run again. The observer hears of
-/// each trial as it ends.
+/// Like [`measure`], but counts the `known` trials instead of running them again. The observer receives each trial as
+/// it finishes.
 pub fn resume(
     plan: &Plan<'_>,
-    known: &[Ended],
+    known: &[FinishedTrial],
     interrupted: &AtomicBool,
-    mut observer: impl FnMut(Progress, Option<&Ended>),
+    mut observer: impl FnMut(TrialProgress, Option<&FinishedTrial>),
 ) -> Vec<BugReport> {
     assert!(
         plan.jobs > 0 && plan.ranges > 0,
@@ -149,7 +149,7 @@ pub fn resume(
     let total = tasks.len() as u64;
     let (mut done, mut found) = (0, 0);
     tasks.retain(|task| {
-        let is_it = |ended: &&Ended| (ended.range, ended.blind) == (task.range, task.blind);
+        let is_it = |ended: &&FinishedTrial| (ended.range, ended.blind) == (task.range, task.blind);
         let mut of_bug = known.iter().filter(|ended| ended.bug == plan.bugs[task.bug].id);
         let Some(ended) = of_bug.find(is_it) else { return true };
         done += 1;
@@ -159,7 +159,7 @@ pub fn resume(
     });
     let next = AtomicU64::new(0);
     let (sender, receiver) = sync_channel(tasks.len().max(1));
-    let work = |sender: &std::sync::mpsc::SyncSender<(Task, Trial)>| {
+    let work = |sender: &std::sync::mpsc::SyncSender<(TrialKey, Trial)>| {
         while let Some(task) = tasks.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
             let scenarios = if task.blind { &blind } else { plan.scenarios };
             let trial = trial(plan, scenarios, *task, interrupted);
@@ -179,8 +179,8 @@ pub fn resume(
                     found += u64::from(trial.found.is_some());
                     reports[task.bug].add(task.range, task.blind, trial.clone());
                     let bug = plan.bugs[task.bug].id.to_owned();
-                    let Task { range, blind, .. } = task;
-                    Some(Ended {
+                    let TrialKey { range, blind, .. } = task;
+                    Some(FinishedTrial {
                         bug,
                         range,
                         blind,
@@ -190,31 +190,31 @@ pub fn resume(
                 Err(RecvTimeoutError::Timeout) => None,
                 Err(RecvTimeoutError::Disconnected) => return,
             };
-            observer(Progress { done, total, found }, ended.as_ref());
+            observer(TrialProgress { done, total, found }, ended.as_ref());
         }
     });
     reports
 }
 
-/// All first ranges before all second ones: an interruption then leaves something of every bug.
-fn tasks(plan: &Plan<'_>) -> Vec<Task> {
+/// Lists the trials range by range, so that an interrupted measurement still has results for every bug.
+fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
     let mut tasks = Vec::new();
     for range in 0..plan.ranges {
         for blind in [false, true].into_iter().take(1 + usize::from(plan.blind)) {
-            tasks.extend((0..plan.bugs.len()).map(|bug| Task { bug, range, blind }));
+            tasks.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
         }
     }
     tasks
 }
 
-/// The scenario, held only to what clients see.
+/// Returns a copy of the scenario that checks only client-visible behaviour.
 fn blinded(scenario: &Scenario) -> Scenario {
     let mut blind = scenario.clone();
     blind.expect.properties = vec![LINEARIZABLE.to_owned()];
     blind
 }
 
-fn trial(plan: &Plan<'_>, scenarios: &[Scenario], task: Task, interrupted: &AtomicBool) -> Trial {
+fn trial(plan: &Plan<'_>, scenarios: &[Scenario], task: TrialKey, interrupted: &AtomicBool) -> Trial {
     let watch = ThreadStopwatch::start();
     let options = RunOptions {
         bug: Some(plan.bugs[task.bug]),
@@ -238,7 +238,7 @@ fn trial(plan: &Plan<'_>, scenarios: &[Scenario], task: Task, interrupted: &Atom
         let outcome = explore::attempt(scenario, &candidate, options, source.wants_states());
         trial.runs += 1;
         trial.events += outcome.events;
-        // That a checker gave up shows nothing.
+        // A checker giving up is not a detection.
         let failure = outcome
             .failure
             .as_ref()

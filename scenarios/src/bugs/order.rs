@@ -1,18 +1,18 @@
-//! In which order a trial runs what: scenarios by their shares, or what a search chooses.
+//! The order of runs in a trial: by scenario share, or as chosen by a search.
 //!
-//! A trial knows nothing of its bug. Each scenario has a *share* of the events of a trial, and the next run is one of
-//! the scenario that is furthest below its share; so many short runs stand beside few long ones, and which they are
-//! depends on events, which are the same on every machine, and never on times.
+//! A trial knows nothing about its bug. Each scenario gets a *share* of the trial's events, and the scenario furthest
+//! below its share runs next, so many short runs mix with a few long ones. The order depends on event counts, which are
+//! the same on every machine, and never on timing.
 
-use crate::explore::{Candidate, Outcome, Search, Strategy};
+use crate::explore::{Candidate, CandidateOutcome, Search, Strategy};
 use crate::scenario::Scenario;
 use std::collections::VecDeque;
 
 /// Where the runs of a trial come from.
 pub(super) enum Source<'a> {
-    /// From shares of scenarios.
+    /// Scenarios take turns according to their shares.
     Shares(Shares),
-    /// From a search, a generation at a time: what is to be run, and what was.
+    /// A search supplies one generation at a time, split here into pending and finished candidates.
     Search {
         search: Box<Search<'a>>,
         coming: VecDeque<Candidate>,
@@ -21,18 +21,18 @@ pub(super) enum Source<'a> {
     },
 }
 
-/// Events for which the scenarios with the largest shares run before the others begin, divided by the share.
+/// A scenario's initial charge in events, before division by its share. It gives large shares a head start.
 const AHEAD: u64 = 2_500;
 
-/// What each scenario has had of its share.
+/// Tracks how much of its share each scenario has used.
 pub(super) struct Shares {
-    /// Events so far divided by the share, and the next seed.
+    /// For each scenario, its events so far divided by its share, and its next seed.
     scenarios: Vec<(u64, u64)>,
     shares: Vec<u64>,
 }
 
 impl<'a> Source<'a> {
-    /// From this seed on; by shares if there is no strategy.
+    /// Creates a source that starts at `first_seed`. Without a strategy it chooses by share.
     pub fn new(scenarios: &'a [Scenario], strategy: Option<Strategy>, first_seed: u64) -> Self {
         match strategy {
             Some(strategy) => Self::Search {
@@ -42,7 +42,7 @@ impl<'a> Source<'a> {
                 wants_states: strategy == Strategy::Coverage,
             },
             None => Self::Shares(Shares {
-                // What has a large share begins: nobody waits until all others have had a turn.
+                // Scenarios with large shares go first, without waiting for every other scenario to have a turn.
                 scenarios: scenarios
                     .iter()
                     .map(|scenario| (AHEAD / share(&scenario.name), first_seed))
@@ -52,12 +52,12 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Whether the states of a run are asked for.
+    /// Returns whether runs must record the states they visit.
     pub fn wants_states(&self) -> bool {
         matches!(self, Self::Search { wants_states: true, .. })
     }
 
-    /// What to run next.
+    /// Returns the next candidate to run.
     pub fn next(&mut self) -> Candidate {
         match self {
             Self::Shares(shares) => shares.next(),
@@ -75,8 +75,8 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// It was run, and nothing found.
-    pub fn passed(&mut self, candidate: Candidate, outcome: Outcome) {
+    /// Records that the candidate ran without finding anything.
+    pub fn passed(&mut self, candidate: Candidate, outcome: CandidateOutcome) {
         match self {
             Self::Shares(shares) => shares.spent(candidate.scenario, outcome.events),
             Self::Search { done, .. } => done.push((candidate, outcome.states)),
@@ -95,12 +95,12 @@ impl Shares {
     }
 
     fn spent(&mut self, scenario: usize, events: u64) {
-        // A run without events has had its turn too.
+        // A run without events still uses up a turn.
         self.scenarios[scenario].0 += events.max(1).div_ceil(self.shares[scenario]);
     }
 }
 
-/// The share of a scenario. The short swarm finds most, and gets about a third of all events.
+/// Returns a scenario's share. The short swarm finds the most bugs, so it gets about a third of all events.
 fn share(name: &str) -> u64 {
     match name {
         "gusts" => 30,

@@ -1,4 +1,4 @@
-//! What the trials of one bug come to: how often it was found, by what, and the quantiles of what that took.
+//! Statistics over one bug's trials: how often it was found, by which oracle, and quantiles of the cost.
 
 use super::{Finding, Trial};
 use crate::recovery::RECOVERS;
@@ -9,21 +9,21 @@ use serde::Serialize;
 /// The trials of one bug, in the order of their ranges.
 #[derive(Clone, Debug, Serialize)]
 pub struct BugReport {
-    /// The bug.
+    /// The bug that was enabled in these trials.
     pub bug: &'static PlantedBug,
-    /// With every property.
+    /// The trials that checked every property.
     pub trials: Vec<Trial>,
-    /// With linearizability only.
+    /// The trials that checked only linearizability.
     pub blind: Vec<Trial>,
 }
 
-/// A quantile over trials of which some are censored.
+/// A quantile over trials, some of which may be censored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "is", content = "value")]
 pub enum Quantile {
-    /// This much.
+    /// The trial at this rank found the bug at this cost.
     Exactly(u64),
-    /// The trial at this rank is censored: more than what it had used when it ended.
+    /// The trial at this rank is censored, so its cost is only a lower bound.
     MoreThan(u64),
 }
 
@@ -42,48 +42,48 @@ impl BugReport {
         trials.insert(at, trial);
     }
 
-    /// In how many trials it was found.
+    /// Returns the number of trials that found the bug.
     pub fn times_found(&self) -> usize {
         found(&self.trials).count()
     }
 
-    /// In how many blind trials it was found.
+    /// Returns the number of blind trials that found the bug.
     pub fn times_found_blind(&self) -> usize {
         found(&self.blind).count()
     }
 
-    /// Whether a client could have seen it: a history without a linearization, or a cluster that does not recover.
+    /// Returns whether a client could have seen the bug, as a non-linearizable history or a failure to recover.
     pub fn is_visible(&self) -> bool {
         let outside = |finding: &Finding| [LINEARIZABLE, RECOVERS].contains(&finding.property.as_str());
         found(&self.blind).any(|finding| finding.property == LINEARIZABLE) || found(&self.trials).any(outside)
     }
 
-    /// The finding that most trials share with others: the first of the most frequent pair of scenario and property.
+    /// Returns the first finding with the most frequent pair of scenario and property.
     pub fn typical(&self) -> Option<&Finding> {
         let alike = |one: &Finding, other: &Finding| one.scenario == other.scenario && one.property == other.property;
         let count = |finding: &Finding| found(&self.trials).filter(|other| alike(finding, other)).count();
-        // Of equals the first one, which `max_by_key` would give from behind.
+        // `max_by_key` returns the last maximum, so reverse to get the first.
         found(&self.trials).rev().max_by_key(|finding| count(finding))
     }
 
-    /// The `percent`-quantile of the runs up to the detection, each of a seed of its own; `None` without trials.
+    /// Returns the given percentile of runs (one seed each) until detection, or `None` if there are no trials.
     pub fn runs(&self, percent: usize) -> Option<Quantile> {
         quantile(&self.trials, percent, |trial| trial.runs)
     }
 
-    /// The same of processor time, in microseconds.
+    /// Returns the given percentile of CPU time until detection, in microseconds.
     pub fn cpu_us(&self, percent: usize) -> Option<Quantile> {
         quantile(&self.trials, percent, |trial| trial.cpu_us)
     }
 
-    /// The same of the blind trials.
+    /// Returns the given percentile of CPU time until detection in blind trials, in microseconds.
     pub fn blind_cpu_us(&self, percent: usize) -> Option<Quantile> {
         quantile(&self.blind, percent, |trial| trial.cpu_us)
     }
 }
 
-/// The median over bugs of the median processor time to the detection, in microseconds; bugs that were not found in
-/// half of their trials come last. `None` without bugs.
+/// Returns the median over all bugs of the median CPU time until detection, in microseconds, or `None` if there are no
+/// bugs. Bugs found in fewer than half of their trials rank last.
 pub fn median_of_medians<'a>(reports: impl IntoIterator<Item = &'a BugReport>) -> Option<Quantile> {
     let place = |quantile: &Quantile| match *quantile {
         Quantile::Exactly(value) => (false, value),
@@ -98,7 +98,7 @@ fn found(trials: &[Trial]) -> impl DoubleEndedIterator<Item = &Finding> {
     trials.iter().filter_map(|trial| trial.found.as_ref())
 }
 
-/// By nearest rank, with every censored trial behind all others.
+/// Computes a nearest-rank quantile, ranking censored trials after all others.
 fn quantile(trials: &[Trial], percent: usize, of: impl Fn(&Trial) -> u64) -> Option<Quantile> {
     let mut values: Vec<(bool, u64)> = trials.iter().map(|trial| (trial.found.is_none(), of(trial))).collect();
     values.sort_unstable();

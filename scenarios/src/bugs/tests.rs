@@ -61,7 +61,7 @@ fn a_bug_is_found_with_and_without_the_white_box_and_a_control_is_not() {
 fn quantiles_put_censored_trials_last_and_never_drop_them() {
     let mut report = BugReport::new(&crate::raft_kv::info().bugs[0]);
     for (range, found) in [Some("a"), None, Some("b"), Some("b"), None].into_iter().enumerate() {
-        // A censored trial may have used less than another one needed to find the bug.
+        // A censored trial may have used less time than another trial needed to find the bug.
         let cpu = if found.is_some() { 100 * range as u64 } else { 5 };
         report.add(range as u64, false, trial(range as u64, cpu, found));
     }

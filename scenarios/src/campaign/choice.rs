@@ -1,32 +1,32 @@
-//! Which scenario gets the next runs.
+//! Chooses the scenario to run next.
 //!
-//! Each has a weight, and gets events in proportion: the next runs are those of the scenario that has had the fewest
-//! events for its weight. Events stand for time, and are the same on every machine. More weight has what is new, what
-//! failed lately, and what reaches the rare.
+//! Each scenario gets events in proportion to its weight: the one with the fewest events per weight runs next. Events
+//! are a machine-independent proxy for time. A scenario weighs more if it is new, failed recently, or reaches rare
+//! situations.
 
 use super::Ledger;
 use crate::sweep::Tally;
 
-/// So many of the last nights are lately.
-const LATELY: usize = 3;
-/// Rare is what fewer than one run in so many reaches.
+/// The number of nights that count as recent.
+const RECENT_NIGHTS: usize = 3;
+/// A situation or fault is rare if it occurs in fewer than one in this many runs.
 const RARE: u64 = 100;
-/// In fewer runs nothing can be called rare.
+/// The minimum number of runs before anything counts as rare.
 const RUNS_LEAST: u64 = 10 * RARE;
 
-/// Why a scenario gets more than others, and how many times as much.
+/// A reason to give a scenario extra weight.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reason {
-    /// No night has run it.
+    /// The scenario has never been run.
     New,
-    /// One of the last three nights saw it fail.
+    /// The scenario failed in one of the last three nights.
     FailedLately,
-    /// It has reached a situation, or had a fault, that fewer than one in a hundred of all runs have.
+    /// The scenario reached a situation or injected a fault that occurs in fewer than 1% of all runs.
     ReachesRare,
 }
 
 impl Reason {
-    /// How many times as much it gets.
+    /// Returns the multiplier for the scenario's weight.
     pub fn factor(self) -> u64 {
         match self {
             Self::New | Self::FailedLately => 3,
@@ -34,7 +34,7 @@ impl Reason {
         }
     }
 
-    /// In words.
+    /// Returns a short description.
     pub fn about(self) -> &'static str {
         match self {
             Self::New => "new",
@@ -44,7 +44,7 @@ impl Reason {
     }
 }
 
-/// Why a scenario gets more than others.
+/// Returns the reasons to give this scenario extra weight.
 pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
     let mut own = Tally::default();
     let mut all = Tally::default();
@@ -58,7 +58,7 @@ pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
     if own.runs == 0 {
         return vec![Reason::New];
     }
-    let lately = ledger.nights.iter().rev().take(LATELY);
+    let lately = ledger.nights.iter().rev().take(RECENT_NIGHTS);
     let mut failed = lately.filter_map(|past| past.scenarios.get(scenario));
     let is_rare = |(with, of_all): (u64, u64)| with > 0 && all.runs >= RUNS_LEAST && of_all * RARE < all.runs;
     let situations = own.runs_with_situation.iter();
@@ -75,19 +75,19 @@ pub fn reasons(ledger: &Ledger, scenario: &str) -> Vec<Reason> {
         .collect()
 }
 
-/// A scenario's part of a night.
+/// A scenario's share of a night.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Share {
-    /// At least 1.
+    /// The relative weight, at least 1.
     pub weight: u64,
-    /// Events that it has had.
+    /// The number of events run so far.
     pub events: u64,
-    /// Runs of earlier nights.
+    /// The number of runs in earlier nights.
     pub before: u64,
 }
 
-/// The one that has had the fewest events for its weight, of several that with the fewest runs before; `None` if there
-/// is none.
+/// Returns the index of the share with the fewest events per weight, or `None` if there are no shares. Ties go to the
+/// one with the fewest earlier runs.
 pub fn next(shares: &[Share]) -> Option<usize> {
     let all = shares.iter().enumerate();
     let had = |one: &Share, other: &Share| u128::from(one.events) * u128::from(other.weight);

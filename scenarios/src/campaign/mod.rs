@@ -1,9 +1,7 @@
-//! A campaign: night after night of sweeps, on one commit after another, that never run a seed twice and remember what
-//! they found.
+//! Campaigns: nightly sweeps over successive commits that never repeat a seed and remember their findings.
 //!
-//! Owns what is remembered ([`Entry`]) and what follows from it ([`Ledger`]), which scenario gets the next runs
-//! ([`choice`]), and what can be said of failures that nobody has seen yet ([`risk`]). Running, files and words are
-//! left to the command line.
+//! This module owns the stored records ([`Entry`]), the state derived from them ([`Ledger`]), the choice of the next
+//! scenario ([`choice`]), and estimates of unseen failures ([`risk`]). The CLI handles runs, files and output.
 
 pub mod choice;
 pub mod risk;
@@ -11,7 +9,7 @@ pub mod risk;
 mod tests;
 
 use crate::sweep::journal::{Record, Took};
-use crate::sweep::{Begun, Tally};
+use crate::sweep::{SweepState, Tally};
 use crate::verdict::Failure;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -20,16 +18,15 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Entry {
-    /// A night begins. One before it that did not end was cut short.
+    /// A night begins. If the previous night has no end, it was interrupted.
     Night(Night),
-    /// A failure was found, which no night has seen before or somebody has seen mended; the runs around it are still
-    /// under way.
+    /// A new or previously fixed failure was found. The rest of its batch is still running.
     Found(Box<Found>),
-    /// A failure of an earlier night was tried again.
+    /// A failure from an earlier night was retried.
     Retried(Retried),
     /// Seeds of one scenario were run.
     Batch(Box<Batch>),
-    /// The commit that brought a failure is known.
+    /// The commit that introduced a failure was identified.
     Bisected(Bisected),
     /// The night is over.
     End(Took),
@@ -38,171 +35,171 @@ pub enum Entry {
 /// The code that a night runs, and when.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Night {
-    /// When it began, in UTC, as RFC 3339 writes it.
+    /// The start time, in UTC and RFC 3339 format.
     pub began: String,
-    /// The commit of the code under test; null where nobody said.
+    /// The commit of the code under test, or null if unknown.
     pub commit: Option<String>,
     /// The hash of the binary.
     pub build: String,
-    /// The planted bug that is switched on.
+    /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
-    /// The machine that ran it, where the system tells.
+    /// The host name, if the OS reports one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
 }
 
-/// One run.
+/// The inputs that identify a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Run {
-    /// The scenario as it was named.
+pub struct RunSpec {
+    /// The scenario's name as given.
     pub scenario: String,
-    /// Its changed settings.
+    /// The overridden settings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub set: Vec<(String, String)>,
-    /// The planted bug that is switched on.
+    /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
-    /// The seed.
+    /// The seed that reproduces the run.
     pub seed: u64,
 }
 
-/// A failure, and a run that shows it.
+/// A failure and a run that reproduces it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Found {
-    /// The run.
-    pub run: Run,
-    /// How it ended.
+    /// The run that failed.
+    pub run: RunSpec,
+    /// The failure that ended the run.
     pub failure: Failure,
 }
 
-/// A failure that was tried again.
+/// The result of retrying a known failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Retried {
-    /// Which.
+    /// The failure's signature.
     pub signature: String,
-    /// How it ended this time.
-    pub now: Now,
+    /// The failure's status after the retry.
+    pub now: FailureStatus,
 }
 
-/// What has become of a failure.
+/// The current status of a known failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Now {
-    /// It fails as it did.
+pub enum FailureStatus {
+    /// The run still fails in the same way.
     Fails,
-    /// Its run passes: it has been mended, or the code has changed so much that the run does not show it any more.
+    /// The run passes: either the bug was fixed, or the code changed so much that the run no longer triggers it.
     Passes,
-    /// Its run fails in another way.
+    /// The run fails in a different way.
     Otherwise,
-    /// Its run ended otherwise with the very build that it had failed with: the system under test is not deterministic.
+    /// The run ended differently on the same build that it failed on, so the system under test is not deterministic.
     Flaky,
 }
 
-/// Runs of one scenario, of seeds that follow each other.
+/// Runs of one scenario over consecutive seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Batch {
-    /// The scenario as it was named.
+    /// The scenario's name as given.
     pub scenario: String,
-    /// Its changed settings.
+    /// The overridden settings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub set: Vec<(String, String)>,
     /// The first seed.
     pub first: u64,
-    /// How many runs were made.
+    /// The number of runs.
     pub runs: u64,
-    /// What they took.
+    /// The time the runs took.
     pub took: Took,
-    /// What they came to.
+    /// The results of the runs.
     pub came: Record,
 }
 
-/// The commit that brought a failure.
+/// The commit that introduced a failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Bisected {
-    /// Which failure.
+    /// The failure's signature.
     pub signature: String,
-    /// The first commit that has it.
+    /// The first commit with the failure.
     pub commit: String,
 }
 
-/// All that a campaign remembers.
+/// The accumulated state of a campaign.
 #[derive(Clone, Debug, Default)]
 pub struct Ledger {
-    /// In the order in which they began.
-    pub nights: Vec<Past>,
-    /// Failures, one for each signature, in the order in which they were found.
-    pub known: Vec<Known>,
-    /// The seed after the last that was run, by scenario.
+    /// All nights, oldest first.
+    pub nights: Vec<NightSummary>,
+    /// The known failures, one per signature, in order of discovery.
+    pub known: Vec<KnownFailure>,
+    /// The next unused seed of each scenario.
     next: BTreeMap<String, u64>,
 }
 
-/// A night as it is remembered.
+/// The summary of one night.
 #[derive(Clone, Debug)]
-pub struct Past {
-    /// When, and on which code.
+pub struct NightSummary {
+    /// The start time and the code under test.
     pub night: Night,
-    /// What came of each scenario that ran.
+    /// The results of each scenario that ran.
     pub scenarios: BTreeMap<String, Tally>,
-    /// In how many of its runs each failure was seen.
+    /// The number of failing runs per signature.
     pub failed: BTreeMap<String, u64>,
-    /// What its runs took, in milliseconds: wall time, and processor time where the system tells it.
+    /// The wall time of the night's runs, in milliseconds.
     pub wall_ms: u64,
-    /// See above.
+    /// The CPU time of the night's runs, in milliseconds, if the OS reports it.
     pub cpu_ms: Option<u64>,
-    /// Whether it came to its end.
+    /// Whether the night ran to completion.
     pub is_over: bool,
 }
 
-/// A failure that some night has found.
+/// A failure that the campaign has found.
 #[derive(Clone, Debug)]
-pub struct Known {
-    /// As it was when it was found.
+pub struct KnownFailure {
+    /// The failure as first reported.
     pub failure: Failure,
-    /// The run that showed it first; of a failure that was mended and came back, since then.
-    pub run: Run,
-    /// The last night in which that run failed so.
+    /// The first run that showed the failure or, after a regression, the first since the fix.
+    pub run: RunSpec,
+    /// The index of the last night in which `run` failed this way.
     pub shown: usize,
-    /// The nights that found it and saw it last, as indices.
+    /// The index of the night that found the failure.
     pub found: usize,
-    /// See above.
+    /// The index of the last night that saw the failure.
     pub last: usize,
     /// How many runs showed it.
     pub runs: u64,
-    /// How it ended when it was seen or tried last.
-    pub now: Now,
-    /// The commit that brought it, if somebody has asked.
+    /// The status when the failure was last seen or retried.
+    pub now: FailureStatus,
+    /// The commit that introduced the failure, if it has been bisected.
     pub since: Option<String>,
 }
 
-/// Why an entry cannot follow those before it.
+/// The reason an entry cannot be appended to the ledger.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Misfit {
+pub enum LedgerError {
     /// No night has begun.
-    #[error("it belongs to a night, and none has begun")]
+    #[error("it belongs to a night, but none has begun")]
     NoNight,
-    /// A failure that nobody has found.
-    #[error("it is about `{0}`, which nobody has found")]
+    /// The entry refers to an unknown failure.
+    #[error("it refers to the unknown failure `{0}`")]
     Unknown(String),
-    /// What runs came to cannot be read.
+    /// A batch's results cannot be read.
     #[error("its runs: {0}")]
     Runs(String),
 }
 
 impl Night {
-    /// Whether it runs the same code as another: what one seed does is then the same.
+    /// Returns whether both nights run the same code, so that a seed behaves identically in both.
     pub fn is_same_code(&self, other: &Self) -> bool {
         (&self.build, &self.bug) == (&other.build, &other.bug)
     }
 }
 
-impl Past {
-    /// How many runs it made.
+impl NightSummary {
+    /// Returns the total number of runs.
     pub fn runs(&self) -> u64 {
         self.scenarios.values().map(|tally| tally.runs).sum()
     }
 
-    /// All its scenarios together.
+    /// Returns the combined tally of all scenarios.
     pub fn total(&self) -> Tally {
         let mut total = Tally::default();
         self.scenarios.values().for_each(|tally| total.merge(tally));
@@ -210,10 +207,10 @@ impl Past {
     }
 }
 
-impl Known {
-    /// Whether it has to be tried again: nobody has seen it mended.
+impl KnownFailure {
+    /// Returns whether the failure still needs retrying because it is not known to be fixed.
     pub fn is_open(&self) -> bool {
-        self.now != Now::Passes
+        self.now != FailureStatus::Passes
     }
 }
 
@@ -221,10 +218,10 @@ impl Ledger {
     /// Adds an entry.
     ///
     /// # Errors
-    /// When it cannot follow those before it; nothing has changed then.
-    pub fn add(&mut self, entry: Entry) -> Result<(), Misfit> {
+    /// Fails if the entry is inconsistent with earlier ones. The ledger is then unchanged.
+    pub fn add(&mut self, entry: Entry) -> Result<(), LedgerError> {
         match entry {
-            Entry::Night(night) => self.nights.push(Past {
+            Entry::Night(night) => self.nights.push(NightSummary {
                 night,
                 scenarios: BTreeMap::new(),
                 failed: BTreeMap::new(),
@@ -233,38 +230,38 @@ impl Ledger {
                 is_over: false,
             }),
             Entry::Found(found) => {
-                let night = self.nights.len().checked_sub(1).ok_or(Misfit::NoNight)?;
+                let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
                 self.saw(found.run, &found.failure, 0, night);
             }
             Entry::Retried(retried) => {
-                let night = self.nights.len().checked_sub(1).ok_or(Misfit::NoNight)?;
+                let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
                 let known = self.known_mut(&retried.signature)?;
                 known.now = retried.now;
                 if known.is_open() {
                     known.last = night;
                 }
-                if known.now == Now::Fails {
+                if known.now == FailureStatus::Fails {
                     known.shown = night;
                 }
             }
             Entry::Batch(batch) => self.count(*batch)?,
             Entry::Bisected(bisected) => self.known_mut(&bisected.signature)?.since = Some(bisected.commit),
-            Entry::End(_) => self.nights.last_mut().ok_or(Misfit::NoNight)?.is_over = true,
+            Entry::End(_) => self.nights.last_mut().ok_or(LedgerError::NoNight)?.is_over = true,
         }
         Ok(())
     }
 
-    fn known_mut(&mut self, signature: &str) -> Result<&mut Known, Misfit> {
+    fn known_mut(&mut self, signature: &str) -> Result<&mut KnownFailure, LedgerError> {
         let mut known = self.known.iter_mut();
         let found = known.find(|known| known.failure.signature == signature);
-        found.ok_or_else(|| Misfit::Unknown(signature.to_owned()))
+        found.ok_or_else(|| LedgerError::Unknown(signature.to_owned()))
     }
 
-    fn count(&mut self, batch: Batch) -> Result<(), Misfit> {
-        let night = self.nights.len().checked_sub(1).ok_or(Misfit::NoNight)?;
-        let mut begun = Begun::new(1);
-        let came = batch.came.without_strange();
-        begun.add(came).map_err(|gap| Misfit::Runs(gap.to_string()))?;
+    fn count(&mut self, batch: Batch) -> Result<(), LedgerError> {
+        let night = self.nights.len().checked_sub(1).ok_or(LedgerError::NoNight)?;
+        let mut begun = SweepState::new(1);
+        let came = batch.came.without_unknown_counters();
+        begun.add(came).map_err(|gap| LedgerError::Runs(gap.to_string()))?;
         let past = &mut self.nights[night];
         past.wall_ms += batch.took.wall_ms;
         past.cpu_ms = past.cpu_ms.zip(batch.took.cpu_ms).map(|(all, more)| all + more);
@@ -274,7 +271,7 @@ impl Ledger {
         for group in begun.groups() {
             let failed = &mut self.nights[night].failed;
             *failed.entry(group.failure.signature.clone()).or_default() += group.count;
-            let run = Run {
+            let run = RunSpec {
                 scenario: batch.scenario.clone(),
                 set: batch.set.clone(),
                 bug: bug.clone(),
@@ -287,7 +284,7 @@ impl Ledger {
         Ok(())
     }
 
-    fn saw(&mut self, run: Run, failure: &Failure, runs: u64, night: usize) {
+    fn saw(&mut self, run: RunSpec, failure: &Failure, runs: u64, night: usize) {
         if let Ok(known) = self.known_mut(&failure.signature) {
             if !known.is_open() {
                 known.run = run;
@@ -295,34 +292,34 @@ impl Ledger {
             }
             known.last = night;
             known.runs += runs;
-            known.now = Now::Fails;
+            known.now = FailureStatus::Fails;
             return;
         }
-        self.known.push(Known {
+        self.known.push(KnownFailure {
             failure: failure.clone(),
             run,
             shown: night,
             found: night,
             last: night,
             runs,
-            now: Now::Fails,
+            now: FailureStatus::Fails,
             since: None,
         });
     }
 
-    /// The first seed of a scenario that no night has run.
+    /// Returns the scenario's first unused seed.
     pub fn next_seed(&self, scenario: &str) -> Option<u64> {
         self.next.get(scenario).copied()
     }
 
-    /// A failure by its signature.
-    pub fn find(&self, signature: &str) -> Option<&Known> {
+    /// Looks up a failure by its signature.
+    pub fn find(&self, signature: &str) -> Option<&KnownFailure> {
         self.known.iter().find(|known| known.failure.signature == signature)
     }
 
-    /// How many runs this code has had, in all nights on the code of the last, and how many showed each failure.
-    pub fn seen(&self) -> risk::Seen {
-        let mut seen = risk::Seen::default();
+    /// Counts the runs, in total and per failure, over all nights that ran the same code as the last one.
+    pub fn seen(&self) -> risk::Frequencies {
+        let mut seen = risk::Frequencies::default();
         let mut failed: BTreeMap<&str, u64> = BTreeMap::new();
         for past in self.on_last_code() {
             seen.runs += past.runs();
@@ -334,20 +331,20 @@ impl Ledger {
         seen
     }
 
-    /// As [`Ledger::seen`], with the runs that reached each situation in place of those that showed each failure.
-    pub fn situations_seen(&self) -> risk::Seen {
+    /// Like [`Ledger::seen`], but counts runs per situation instead of per failure.
+    pub fn situations_seen(&self) -> risk::Frequencies {
         let mut total = Tally::default();
         self.on_last_code().for_each(|past| total.merge(&past.total()));
         let counts = total.runs_with_situation.iter().map(|(_, runs)| runs);
-        risk::Seen {
+        risk::Frequencies {
             runs: total.runs,
             counts: counts.filter(|runs| *runs > 0).collect(),
         }
     }
 
     /// The nights that ran the same code as the last one.
-    fn on_last_code(&self) -> impl Iterator<Item = &Past> {
-        let is_same = |past: &&Past| {
+    fn on_last_code(&self) -> impl Iterator<Item = &NightSummary> {
+        let is_same = |past: &&NightSummary| {
             self.nights
                 .last()
                 .is_some_and(|last| past.night.is_same_code(&last.night))

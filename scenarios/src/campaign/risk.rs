@@ -1,64 +1,63 @@
-//! What can be said of failures that nobody has seen yet.
+//! Estimates of failures that have not been seen yet.
 //!
-//! A failure that one run in thousands shows is like a rare species, and a campaign like a catch. How much of the catch
-//! was seen only once tells how much has not been seen at all: the chance that the next run shows something new is
-//! about the share of runs whose failure no other run had (I. J. Good, "The population frequencies of species", 1953).
-//! How many new ones so many more runs will show follows from how many were seen once, twice and so on (Good and
-//! Toulmin 1956), with the weights by which Efron and Thisted (1976) calm that sum.
+//! This is the unseen species problem, with failures as species and the campaign as the sample. The probability that
+//! the next run shows a new failure is about the fraction of runs whose failure was seen only once (I. J. Good, "The
+//! population frequencies of species", 1953). The number of new failures in further runs follows from how many were
+//! seen once, twice and so on (Good and Toulmin 1956), with the smoothing weights of Efron and Thisted (1976).
 //!
-//! Both take it that the runs to come are drawn as those before were, from the same code.
+//! Both estimates assume that future runs are drawn like past ones, from the same code.
 
 #![expect(clippy::float_arithmetic, reason = "an estimate is shown, and decides nothing")]
 
 use serde::Serialize;
 
-/// 97.5 % of a normal distribution lie below this.
+/// The 97.5th percentile of the standard normal distribution.
 const Z: f64 = 1.96;
-/// The least mean at which fewer than 5 % of Poisson's counts are zero: the rule of three.
+/// The smallest Poisson mean for which a count of zero has a probability below 5%: the rule of three.
 const NONE_SEEN: f64 = 2.996;
-/// Failures that more runs than this have shown say nothing of those that none has.
+/// Failures seen in more runs than this carry no information about unseen ones.
 const OFTEN: u32 = 10;
 
-/// Runs, and what they showed.
+/// The observed frequencies of failures in a set of runs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Seen {
-    /// How many runs there were.
+pub struct Frequencies {
+    /// The total number of runs.
     pub runs: u64,
-    /// Of each failure that was seen, how many runs showed it.
+    /// For each distinct failure, the number of runs that showed it.
     pub counts: Vec<u64>,
 }
 
-/// How likely the next run shows a failure that none has shown, in runs: once in so many.
+/// The probability that the next run shows a new failure, expressed as one in N runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Unseen {
-    /// The estimate; null where every failure was seen more than once, or none at all.
+    /// The point estimate, or null if no failure was seen exactly once.
     pub one_in: Option<u64>,
-    /// With 95 % confidence it is no oftener than once in so many; at least 1.
+    /// The highest rate, with 95% confidence. N is at least 1.
     pub at_most_one_in: u64,
-    /// And no rarer; null where it may be never.
+    /// The lowest rate, or null if the rate may be zero.
     pub at_least_one_in: Option<u64>,
 }
 
-/// How many failures that nobody has seen so many more runs will show.
+/// A prediction of how many new failures further runs will show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Forecast {
-    /// The runs to come, at most as many as there were.
+    /// The number of further runs, capped at the number of past runs.
     pub runs: u64,
     /// The estimate, in tenths of a failure.
     pub tenths: u64,
-    /// In 95 of 100 campaigns there are at least so many.
+    /// The lower bound of the 95% prediction interval.
     pub least: u64,
-    /// And at most so many.
+    /// The upper bound of the 95% prediction interval.
     pub most: u64,
 }
 
-impl Seen {
-    /// How many failures just so many runs have shown.
+impl Frequencies {
+    /// Returns the number of failures seen in exactly `runs` runs.
     fn shown_by(&self, runs: u64) -> f64 {
         self.counts.iter().filter(|count| **count == runs).count() as f64
     }
 
-    /// The chance of something new in the next run; `None` if there was no run.
+    /// Estimates the probability of a new failure in the next run. Returns `None` if there were no runs.
     pub fn unseen(&self) -> Option<Unseen> {
         if self.runs == 0 {
             return None;
@@ -73,22 +72,22 @@ impl Seen {
         })
     }
 
-    /// How many new ones so many more runs will show. There is nothing to go by for more runs than there were: it is
-    /// then for as many.
+    /// Predicts the number of new failures in `runs` more runs. The data supports no prediction beyond the number of
+    /// past runs, so `runs` is capped there.
     pub fn forecast(&self, runs: u64) -> Forecast {
         let runs = runs.min(self.runs);
         let ratio = runs as f64 / (self.runs as f64).max(1.0);
         let (mut sum, mut variance, mut power) = (0.0, 0.0, -1.0);
         for times in 1..=OFTEN {
             power *= -ratio;
-            let weight = power * calmed(times, ratio);
+            let weight = power * smoothing_weight(times, ratio);
             sum += weight * self.shown_by(times.into());
             variance += weight * weight * self.shown_by(times.into());
         }
-        // No more can be new than if nothing were ever seen twice.
+        // The estimate cannot exceed the case in which no failure is ever seen twice.
         let once = self.shown_by(1);
         let expected = f64::clamp(sum, 0.0, ratio * once);
-        // What was seen deviates from its mean, and so will what is to come.
+        // Both the observed counts and the future count vary around their means.
         let width = Z * (variance + expected).max(1.0).sqrt();
         let most = if once > 0.0 {
             expected + width
@@ -104,7 +103,7 @@ impl Seen {
     }
 }
 
-/// Between which means a Poisson distribution's lies that gave this count, with 95 % confidence (Byar's approximation).
+/// Returns the 95% confidence interval for a Poisson mean, given an observed count (Byar's approximation).
 fn bounds(count: f64) -> (f64, f64) {
     if count < 1.0 {
         return (0.0, NONE_SEEN);
@@ -116,11 +115,11 @@ fn bounds(count: f64) -> (f64, f64) {
     (bound(count, -Z), bound(count + 1.0, Z))
 }
 
-/// The weight of what was seen so often: the chance that at least so many of [`OFTEN`] throws hit, each with a chance
-/// of 1 in 1 + `ratio`.
-fn calmed(times: u32, ratio: f64) -> f64 {
+/// Returns the weight of failures seen `times` times: the probability of at least `times` successes in [`OFTEN`]
+/// trials, each with probability 1 / (1 + `ratio`).
+fn smoothing_weight(times: u32, ratio: f64) -> f64 {
     let hit = 1.0 / (1.0 + ratio);
-    // chances[n]: that of n hits so far.
+    // chances[n] is the probability of n successes so far.
     let mut chances = [0.0; OFTEN as usize + 1];
     chances[0] = 1.0;
     for throw in 1..=OFTEN as usize {
@@ -140,7 +139,7 @@ mod tests {
 
     #[test]
     fn runs_without_a_failure_obey_the_rule_of_three() {
-        let seen = Seen {
+        let seen = Frequencies {
             runs: 2_996_000,
             counts: Vec::new(),
         };
@@ -150,12 +149,12 @@ mod tests {
         let forecast = seen.forecast(u64::MAX);
         assert_eq!((forecast.runs, forecast.tenths, forecast.least), (2_996_000, 0, 0));
         assert!((3..=4).contains(&forecast.most), "{forecast:?}");
-        assert_eq!(Seen::default().unseen(), None);
+        assert_eq!(Frequencies::default().unseen(), None);
     }
 
     #[test]
     fn what_was_seen_once_tells_of_what_was_not_seen() {
-        let seen = Seen {
+        let seen = Frequencies {
             runs: 1_000,
             counts: vec![1, 1, 1, 1, 300, 12],
         };
@@ -166,14 +165,14 @@ mod tests {
         assert!((900..=930).contains(&unseen.at_least_one_in.unwrap()), "{unseen:?}");
     }
 
-    /// Campaigns over failures of known frequencies: the forecast for the second half against what it shows.
+    /// Simulates campaigns with known failure rates, and compares the forecast for the second half with its result.
     #[test]
     fn the_interval_holds_in_most_campaigns() {
         let (mut held, mut expected, mut shown) = (0, 0, 0);
         let campaigns = 400;
         for campaign in 0..campaigns {
             let mut stream = Stream::new(campaign, "risk", 0);
-            // Sixty failures, the n-th of which one run in 20 n² shows, or so.
+            // Sixty failures; the n-th occurs in roughly one in 20 n² runs.
             let rates: Vec<u64> = (1..=60).map(|n| 20 * n * n / (1 + campaign % 3)).collect();
             let mut half = || {
                 let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
@@ -188,7 +187,7 @@ mod tests {
             };
             let (first, second) = (half(), half());
             let new = second.keys().filter(|failure| !first.contains_key(failure)).count() as u64;
-            let seen = Seen {
+            let seen = Frequencies {
                 runs: 2_000,
                 counts: first.into_values().collect(),
             };

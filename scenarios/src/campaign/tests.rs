@@ -14,7 +14,7 @@ fn night(build: &str) -> Entry {
     })
 }
 
-/// Runs of a scenario from a seed on, of which so many fail with each signature.
+/// Builds a batch starting at seed `first`. `failed` holds the number of failing runs per signature.
 fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch {
     let tally = Tally {
         runs,
@@ -52,7 +52,7 @@ fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch
 fn ledger(entries: impl IntoIterator<Item = Entry>) -> Ledger {
     let mut ledger = Ledger::default();
     for entry in entries {
-        // As it comes back from a file.
+        // Round-trip through JSON, as a file would.
         let line = serde_json::to_string(&entry).unwrap();
         ledger.add(serde_json::from_str(&line).unwrap()).unwrap();
     }
@@ -77,7 +77,7 @@ fn no_seed_is_run_twice_and_each_failure_is_found_once() {
         ran(batch("calm", 0, 5, &[])),
         ran(batch("storm", 10, 7, &[("a", 1), ("b", 1)])),
         night("2"),
-        retried(Now::Passes),
+        retried(FailureStatus::Passes),
     ];
     let second = ledger(entries.clone());
     assert_eq!(
@@ -95,19 +95,19 @@ fn no_seed_is_run_twice_and_each_failure_is_found_once() {
         (3, 0, 0, false, ("storm", 0))
     );
     assert!(second.find("b/here").unwrap().is_open());
-    // What is mended and comes back is open again, and has another run.
+    // A fixed failure that comes back is reopened with a new run.
     entries.push(ran(batch("gusts", 3, 1, &[("a", 1)])));
     let third = ledger(entries);
     let a = third.find("a/here").unwrap();
     assert_eq!(
         (a.found, a.last, a.now, (&*a.run.scenario, a.run.seed)),
-        (0, 1, Now::Fails, ("gusts", 3))
+        (0, 1, FailureStatus::Fails, ("gusts", 3))
     );
     assert_eq!(third.known.len(), 2);
-    // Only runs of the same build tell what the next ones show.
+    // Only runs of the same build predict future runs.
     assert_eq!(
         third.seen(),
-        risk::Seen {
+        risk::Frequencies {
             runs: 1,
             counts: vec![1]
         }
@@ -117,7 +117,7 @@ fn no_seed_is_run_twice_and_each_failure_is_found_once() {
 #[test]
 fn an_entry_that_fits_nowhere_is_refused() {
     let mut ledger = Ledger::default();
-    assert_eq!(ledger.add(ran(batch("storm", 0, 1, &[]))), Err(Misfit::NoNight));
+    assert_eq!(ledger.add(ran(batch("storm", 0, 1, &[]))), Err(LedgerError::NoNight));
     ledger.add(night("1")).unwrap();
     let unknown = Bisected {
         signature: "a/here".to_owned(),
@@ -125,7 +125,7 @@ fn an_entry_that_fits_nowhere_is_refused() {
     };
     assert_eq!(
         ledger.add(Entry::Bisected(unknown)),
-        Err(Misfit::Unknown("a/here".to_owned()))
+        Err(LedgerError::Unknown("a/here".to_owned()))
     );
 }
 
@@ -151,7 +151,7 @@ fn scenarios_get_events_by_their_weights() {
     }
     assert_eq!(shares.map(|share| share.events), [1_000, 3_000, 2_000]);
     assert_eq!(next(&[]), None);
-    // Where nobody has had anything, those begin that ran least in earlier nights.
+    // When no scenario has run yet, the one with the fewest runs in earlier nights goes first.
     let before = [7, 3, 5].map(|before| Share {
         weight: 1,
         events: 0,
@@ -180,7 +180,7 @@ fn what_is_new_failed_or_reaches_the_rare_weighs_more() {
     assert_eq!(reasons(&one, "wiped"), [Reason::ReachesRare]);
     assert_eq!(reasons(&one, "calm"), [Reason::FailedLately]);
     assert_eq!(reasons(&one, "gusts"), [Reason::New]);
-    // After three nights without a failure it is no longer lately.
+    // After three clean nights the failure is no longer recent.
     entries.extend((0..3).flat_map(|n| [night("1"), ran(batch("calm", 1_000 + n, 1, &[]))]));
     assert_eq!(reasons(&ledger(entries), "calm"), []);
 }

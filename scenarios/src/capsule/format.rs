@@ -1,11 +1,11 @@
-//! The file of a capsule: JSON with a schema, read strictly. What is wrong is told with its place and what to do.
+//! The capsule file format: strictly parsed JSON with a schema. Errors give the location and a remedy.
 
-use super::{Capsule, Course, FAULTS_MAX, Origin, Recorded};
+use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan};
 use crate::operation::Operation;
 use crate::operation::objects::Call;
 use crate::program;
 use crate::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::system::{self, UnknownBug};
 use crate::workloads::script::Script;
 use serde::{Deserialize, Serialize};
@@ -15,64 +15,64 @@ use simulator::{FaultAction, FaultError, Topic};
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-capsule/1";
-/// Longest file, in bytes.
+/// The maximum file size, in bytes.
 pub const BYTES_MAX: usize = 256 << 20;
-/// Most operations of all clients together.
+/// The maximum number of operations across all clients.
 const OPERATIONS_MAX: usize = 1_000_000;
 
-/// Why a text is no capsule.
+/// An error in parsing or validating a capsule.
 #[derive(Debug, thiserror::Error)]
 pub enum CapsuleError {
-    /// It is too long.
+    /// The file is too large.
     #[error("{bytes} bytes are too many: a capsule has at most {BYTES_MAX}; is this the right file?")]
     TooLong {
-        /// How many there are.
+        /// The actual size, in bytes.
         bytes: usize,
     },
-    /// It is no JSON, or not of this form.
-    #[error("{0}; `{p} schema capsule` prints the form, and `{p} shrink` writes such files", p = program::name())]
+    /// The text is not JSON or does not match the schema.
+    #[error("{0}; `{p} schema capsule` prints the format, and `{p} shrink` writes such files", p = program::name())]
     Json(#[from] serde_json::Error),
-    /// It is of another version.
-    #[error("`schema` is `{found}`, and this version reads `{SCHEMA}`: make the capsule anew from its seed")]
+    /// The file has a different schema version.
+    #[error("`schema` is `{found}`, but this version reads `{SCHEMA}`: recreate the capsule from its seed")]
     Version {
-        /// What the file says.
+        /// The version named in the file.
         found: String,
     },
-    /// Its scenario is none.
+    /// The embedded scenario is invalid.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
-    /// Its scenario leaves something to be drawn.
-    #[error("`scenario`: {what} would be drawn by a seed, and a capsule has none: {remedy}")]
+    /// The embedded scenario still has random choices.
+    #[error("`scenario`: {what} needs a seed, but a capsule has none: {remedy}")]
     Open {
-        /// What.
+        /// The part that would need a seed.
         what: &'static str,
-        /// What to do.
+        /// How to fix the file.
         remedy: &'static str,
     },
-    /// Its bug is not planted in this build.
+    /// The capsule's bug is not planted in this build.
     #[error("`bug`: {0}")]
     Bug(#[from] UnknownBug),
-    /// A fault does not fit.
+    /// A fault is invalid for this cluster.
     #[error("`course.{list}[{index}]`: {error}")]
     Fault {
         /// `faults` or `losses`.
         list: &'static str,
-        /// Its index, from 0.
+        /// The fault's zero-based index in the list.
         index: usize,
-        /// What is wrong.
+        /// The reason the fault is invalid.
         error: FaultError,
     },
-    /// An operation or a list of them does not fit.
+    /// An operation or a list of operations is invalid.
     #[error("`course.{place}`: {what}")]
-    Course {
-        /// Where.
+    RunPlan {
+        /// The path of the invalid value under `course`.
         place: String,
-        /// What is wrong, and what to do.
+        /// The problem and how to fix it.
         what: String,
     },
 }
 
-/// The file, key by key.
+/// The top-level JSON object.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -81,7 +81,8 @@ struct File {
     bug: Option<String>,
     outcome: Recorded,
     scenario: String,
-    course: Course,
+    #[serde(rename = "course")]
+    run_plan: RunPlan,
 }
 
 #[derive(Deserialize)]
@@ -90,10 +91,10 @@ struct Head {
 }
 
 impl Capsule {
-    /// Reads a capsule; `source` is what errors call it.
+    /// Parses a capsule. `source` names the input in error messages.
     ///
     /// # Errors
-    /// The first thing that is wrong. Arbitrary text never panics, and what is read can be run.
+    /// Returns the first error found. No input causes a panic, and any capsule that parses can be run.
     pub fn parse(source: &str, text: &str) -> Result<Self, CapsuleError> {
         if text.len() > BYTES_MAX {
             return Err(CapsuleError::TooLong { bytes: text.len() });
@@ -107,7 +108,7 @@ impl Capsule {
         let name = format!("`scenario` of {source}");
         let scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
         closed(&scenario)?;
-        fits(&file.course, &scenario)?;
+        fits(&file.run_plan, &scenario)?;
         Ok(Self {
             origin: file.origin,
             bug: file
@@ -116,21 +117,22 @@ impl Capsule {
                 .map(|bug| system::of(&scenario).bug(bug))
                 .transpose()?,
             scenario,
-            course: file.course,
+            run_plan: file.run_plan,
             outcome: file.outcome,
         })
     }
 
-    /// Whether a file with it could be read: nothing is left to be drawn, and its course names only what there is.
+    /// Checks that the capsule's file would parse: no random choices remain, and the run plan refers only to things
+    /// that exist.
     ///
     /// # Errors
-    /// As [`parse`](Self::parse).
+    /// Same as [`parse`](Self::parse).
     pub fn check(&self) -> Result<(), CapsuleError> {
         closed(&self.scenario)?;
-        fits(&self.course, &self.scenario)
+        fits(&self.run_plan, &self.scenario)
     }
 
-    /// The capsule as a file that [`parse`](Self::parse) reads back to an equal value.
+    /// Serializes the capsule. [`parse`](Self::parse) reads the result back to an equal value.
     pub fn to_json(&self) -> String {
         let file = File {
             schema: SCHEMA.to_owned(),
@@ -138,17 +140,17 @@ impl Capsule {
             bug: self.bug.map(|bug| bug.id.to_owned()),
             outcome: self.outcome.clone(),
             scenario: self.scenario.to_toml(),
-            course: self.course.clone(),
+            run_plan: self.run_plan.clone(),
         };
         serde_json::to_string_pretty(&file).expect("a capsule is JSON: its keys are texts") + "\n"
     }
 }
 
-/// Nothing in a capsule's scenario is left to be drawn.
+/// Checks that the scenario has no random choices left.
 fn closed(scenario: &Scenario) -> Result<(), CapsuleError> {
     let open = |what, remedy| Err(CapsuleError::Open { what, remedy });
     let mut fixed = scenario.clone();
-    Draw::new(scenario, 0).fix(&mut fixed);
+    Parameters::new(scenario, 0).fix(&mut fixed);
     let has_lists = !scenario.alternatives.is_empty();
     if has_lists || fixed.cluster != scenario.cluster || fixed.workload != scenario.workload {
         return open("a list of choices", "write one value in place of each list");
@@ -162,18 +164,18 @@ fn closed(scenario: &Scenario) -> Result<(), CapsuleError> {
     Ok(())
 }
 
-/// The course names only what there is.
-fn fits(course: &Course, scenario: &Scenario) -> Result<(), CapsuleError> {
-    let draw = Draw::new(scenario, 0);
+/// Checks that the run plan refers only to things that exist in the scenario.
+fn fits(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
+    let draw = Parameters::new(scenario, 0);
     let (nodes, clients) = (draw.all_nodes(), draw.clients);
     let actors = clients + u16::from(scenario.operator.is_some()) + scenario.orders.len() as u16;
     let wrong = |place: &str, what: String| {
-        Err(CapsuleError::Course {
+        Err(CapsuleError::RunPlan {
             place: place.to_owned(),
             what,
         })
     };
-    if course.faults.len() > FAULTS_MAX || course.operations() > OPERATIONS_MAX {
+    if run_plan.faults.len() > FAULTS_MAX || run_plan.operations() > OPERATIONS_MAX {
         return wrong(
             "faults",
             format!("at most {FAULTS_MAX} faults and {OPERATIONS_MAX} operations"),
@@ -186,33 +188,33 @@ fn fits(course: &Course, scenario: &Scenario) -> Result<(), CapsuleError> {
             action.check(nodes, actors).map_err(fault)
         })
     };
-    check("faults", &mut course.faults.iter().map(|strike| &strike.action))?;
-    check("losses", &mut course.losses.iter())?;
-    if course.clients.len() > usize::from(clients) {
+    check("faults", &mut run_plan.faults.iter().map(|strike| &strike.action))?;
+    check("losses", &mut run_plan.losses.iter())?;
+    if run_plan.clients.len() > usize::from(clients) {
         return wrong(
             "clients",
-            format!("{} lists for {clients} clients: remove some", course.clients.len()),
+            format!("{} lists for {clients} clients: remove some", run_plan.clients.len()),
         );
     }
-    for (client, tasks) in course.clients.iter().enumerate() {
+    for (client, tasks) in run_plan.clients.iter().enumerate() {
         for (number, task) in tasks.tasks.iter().enumerate() {
-            if let Some(what) = misfit(&task.operation, scenario.workload.model, draw.keys) {
+            if let Some(what) = operation_error(&task.operation, scenario.workload.model, draw.keys) {
                 return wrong(&format!("clients[{client}].tasks[{number}]"), what);
             }
         }
     }
-    for (number, task) in course.orders.iter().flat_map(|orders| &orders.tasks).enumerate() {
+    for (number, task) in run_plan.orders.iter().flat_map(|orders| &orders.tasks).enumerate() {
         if !is_order(&task.operation, nodes) {
             let what = format!("an operator changes members, transfers or campaigns, among {nodes} nodes from 0");
             return wrong(&format!("orders.tasks[{number}]"), what);
         }
     }
     let has_leases = scenario.log_rules().lease;
-    if has_leases && course.flips.is_some_and(|flips| flips.has(Flip::CheckQuorum)) {
-        let what = "`check-quorum` takes from some voters what `cluster.lease` rests on: remove one of the two";
+    if has_leases && run_plan.flips.is_some_and(|flips| flips.has(Flip::CheckQuorum)) {
+        let what = "`check-quorum` is flipped on some voters, but `cluster.lease` depends on it: remove one of the two";
         return wrong("flips", what.to_owned());
     }
-    if course.decisions.len() > DECISIONS_MAX {
+    if run_plan.decisions.len() > DECISIONS_MAX {
         return wrong("decisions", format!("at most {DECISIONS_MAX}"));
     }
     Ok(())
@@ -229,27 +231,27 @@ fn is_order(operation: &Operation, nodes: u16) -> bool {
     }
 }
 
-/// Why a client of this model can't ask for this.
-fn misfit(operation: &Operation, model: Model, keys: u16) -> Option<String> {
+/// Returns the reason a client of this model cannot invoke the operation, if there is one.
+fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<String> {
     let (key, fits) = match operation {
         Operation::Read { key }
         | Operation::Write { key, .. }
         | Operation::Cas { key, .. }
-        | Operation::Append { key, .. } => (key, model.is_of_texts()),
+        | Operation::Append { key, .. } => (key, model.stores_strings()),
         Operation::Call { key, call } => (key, is_of(call, model)),
         Operation::Change { .. }
         | Operation::Join { .. }
         | Operation::Leave { .. }
         | Operation::Transfer { .. }
         | Operation::Campaign => {
-            return Some("this is an operator's order: put it into `course.orders`".to_owned());
+            return Some("this is an operator command: move it to `course.orders`".to_owned());
         }
     };
     if !fits {
-        return Some(format!("this is no operation of the model `{}`", model.name()));
+        return Some(format!("this is not an operation of the model `{}`", model.name()));
     }
     let keys = Script::keys_max(model, keys);
-    (*key >= keys).then(|| format!("key {key} is beyond the {keys} that `workload.keys` stands for"))
+    (*key >= keys).then(|| format!("key {key} is beyond the {keys} that `workload.keys` allows"))
 }
 
 fn is_of(call: &Call, model: Model) -> bool {
@@ -269,8 +271,8 @@ fn is_of(call: &Call, model: Model) -> bool {
     of == model
 }
 
-/// The form as a JSON Schema (draft 2020-12). Actions and operations are described as far as their kind: the reader
-/// knows more.
+/// Returns the format's JSON Schema (draft 2020-12). It describes only the kind of each action and operation; the
+/// parser is stricter.
 pub fn json_schema() -> Value {
     let count = json!({ "type": "integer", "minimum": 0 });
     let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();
@@ -325,7 +327,7 @@ pub fn json_schema() -> Value {
                 "end": count,
                 "marks": object(json!({ "every": count, "digests": { "type": "string" } }), &[]),
             }), &["message", "judged", "marks"]),
-            "scenario": { "type": "string", "description": "A scenario file of one choice each, without faults and swarm." },
+            "scenario": { "type": "string", "description": "A scenario file with every choice fixed, and no faults or swarm." },
             "course": object(json!({
                 "faults": { "type": "array", "items": { "$ref": "#/$defs/strike" } },
                 "losses": { "type": "array", "items": action },

@@ -1,9 +1,9 @@
-//! A capsule: one run as a file that survives changes of the code. It holds everything that happened in the run beside
-//! what follows from it, so that no seed is needed to do it again, and what came of it, so that a run can be told to be
-//! the same, to fail no more, or to have become another.
+//! A capsule stores one run in a file that survives code changes. It holds all of the run's inputs, so replay needs no
+//! seed. It also holds the outcome, so a replay can tell whether the run is unchanged, no longer fails, or has
+//! diverged.
 //!
-//! `course` is what happens in a run, as data; `format` is the file; `replay` compares. What makes a capsule smaller is
-//! in [`crate::shrink`].
+//! `run_plan` holds the run plan, `format` the file format, and `replay` the comparison. [`crate::shrink`] makes
+//! capsules smaller.
 
 mod format;
 mod replay;
@@ -11,111 +11,110 @@ mod replay;
 mod tests;
 mod words;
 
-pub use crate::course::{Course, FAULTS_MAX, Strike, ends_a_fault};
+pub use crate::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
 pub use words::{to_rust_test, to_scenario};
 
 use crate::explore::{self, Candidate};
-use crate::run::{RunOptions, RunReport, run_on_course};
+use crate::run::{RunOptions, RunReport, guarded, run_with_plan};
 use crate::scenario::{self, Scenario};
-use crate::setup::Draw;
-use crate::sweep::attempt;
+use crate::setup::Parameters;
 use crate::system::PlantedBug;
 use crate::verdict::Failure;
 use crate::{panics, swarm};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use simulator::{Chance, TraceSink};
+use simulator::{DecisionSource, TraceSink};
 use std::sync::Arc;
 
 /// One run as data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Capsule {
-    /// The scenario, of one choice each and without `[[fault]]` and `[swarm]`: what they drew is in the course.
+    /// The scenario, with every choice fixed and without `[[fault]]` or `[swarm]`. Their draws are in the run plan.
     pub scenario: Scenario,
-    /// Whatever the run was found by.
+    /// How the run was found.
     pub origin: Origin,
-    /// The planted bug that is switched on.
+    /// The enabled planted bug.
     pub bug: Option<&'static PlantedBug>,
-    /// What happens.
-    pub course: Course,
-    /// What came of it when the capsule was made.
+    /// The run plan: faults, operations and random decisions.
+    pub run_plan: RunPlan,
+    /// The outcome when the capsule was created.
     pub outcome: Recorded,
 }
 
-/// Where a capsule's run comes from, for people; nothing of it decides anything.
+/// The provenance of a capsule's run. It is informational and does not affect replay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Origin {
-    /// What made the capsule, with its version.
+    /// The name and version of the tool that created the capsule.
     pub tool: String,
-    /// The scenario that was run, as it was named.
+    /// The original scenario's name as given.
     pub scenario: String,
     /// The seed, `0x` and 16 hexadecimal digits.
     pub seed: String,
-    /// How large the run was before anything was taken away.
+    /// The size of the run before shrinking.
     pub size: Size,
 }
 
-/// How large a run is.
+/// The size of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Size {
-    /// Nodes.
+    /// The number of nodes, including spares.
     pub nodes: u16,
-    /// Clients.
+    /// The number of clients.
     pub clients: u16,
-    /// Faults, without those that only end one.
+    /// The number of faults, excluding actions that only end a fault.
     pub faults: usize,
-    /// Operations of clients, and orders.
+    /// The number of client operations and operator commands.
     pub operations: usize,
-    /// What chance decides otherwise than the neutral way.
+    /// The number of random decisions that differ from their neutral default.
     pub decisions: usize,
-    /// Events until the run failed or ended.
+    /// The number of events until the run failed or ended.
     pub events: u64,
 }
 
-/// What came of a run, as its capsule says.
+/// The outcome of a run, as recorded in its capsule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Recorded {
     /// `pass` or `fail`.
     pub verdict: Expectation,
-    /// For a failure, property and place; null for a run that passed.
+    /// The failure's property and location, or null if the run passed.
     pub signature: Option<String>,
-    /// For a failure, what was violated, in words.
+    /// A description of the violation, if the run failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// For a failure that is an event's, which event was judged, and whom and what it is about.
+    /// The event at which the violation was detected, if the failure is tied to one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub judged: Option<JudgedEvent>,
     /// The digest of all events.
     pub digest: String,
-    /// Events handled.
+    /// The number of events processed.
     pub events: u64,
     /// True time at the end, in nanoseconds.
     pub end: u64,
-    /// Parts of digests along the run, by which it is found where another parts from it.
+    /// Truncated digests taken along the run, used to locate where a replay diverges.
     #[serde(default, skip_serializing_if = "Marks::is_empty")]
     pub marks: Marks,
 }
 
-/// The event that a failure judged, and whom and what it is about.
+/// The event at which a violation was detected, and the nodes, entries and operations involved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JudgedEvent {
-    /// Its number in the trace of the capsule's run.
+    /// The event's sequence number in the trace of the capsule's run.
     pub event: u64,
-    /// Its true time, in nanoseconds.
+    /// The event's true time, in nanoseconds.
     pub time: u64,
-    /// The nodes, the one that was judged first.
+    /// The nodes involved, starting with the one that failed the check.
     #[serde(default)]
     pub nodes: Vec<u32>,
-    /// The log entries, by their indices.
+    /// The indices of the log entries involved.
     #[serde(default)]
     pub entries: Vec<u64>,
-    /// The operations of clients, by the numbers of the events of their calls.
+    /// The client operations involved, identified by the sequence numbers of their invocations.
     #[serde(default)]
     pub operations: Vec<u64>,
 }
@@ -132,53 +131,51 @@ impl JudgedEvent {
     }
 }
 
-/// Why a seed makes no capsule.
+/// An error in creating a capsule from a seed.
 #[derive(Debug, thiserror::Error)]
-pub enum MakingError {
-    /// What the seed draws and what was overridden contradict each other.
+pub enum CaptureError {
+    /// The seed's draw conflicts with the overrides.
     #[error(transparent)]
     Scenario(#[from] scenario::ScenarioError),
-    /// The run broke off before it could be written down.
-    #[error("the run broke off before its course could be written down: {0}")]
-    NoCourse(String),
-    /// The course did not lead to the same end.
-    #[error(
-        "written out, the run ends otherwise ({now}) than by its seed ({before}); please report this with the seed"
-    )]
+    /// The run aborted before its plan could be recorded.
+    #[error("the run aborted before its plan could be recorded: {0}")]
+    NoRunPlan(String),
+    /// Replaying the run plan led to a different outcome.
+    #[error("the capsule's outcome ({now}) differs from its seed's ({before}); please report this with the seed")]
     Otherwise {
-        /// How it ended by its seed.
+        /// The outcome of running the seed.
         before: String,
-        /// How it ends on its course.
+        /// The outcome of replaying the run plan.
         now: String,
     },
 }
 
 impl Capsule {
-    /// Runs a seed and writes the run out; `name` is what the scenario was called.
+    /// Runs a seed and captures the run. `name` is the scenario's name as given.
     ///
     /// # Errors
-    /// When the run can't be written out. That the capsule ends as the seed did has been tried.
+    /// Fails if the run cannot be captured, or if replaying the capsule does not end as the seed did.
     pub fn of_seed(
         name: &str,
         scenario: &Scenario,
         seed: u64,
         bug: Option<&'static PlantedBug>,
-    ) -> Result<Self, MakingError> {
+    ) -> Result<Self, CaptureError> {
         Self::of_run(name, scenario, seed, bug, |resolved, options| {
-            attempt(resolved, seed, options)
+            guarded(resolved, seed, options)
         })
     }
 
-    /// Runs what a search has chosen and writes the run out; `name` is what the scenario was called.
+    /// Runs a search candidate and captures the run. `name` is the scenario's name as given.
     ///
     /// # Errors
-    /// As [`of_seed`](Self::of_seed).
+    /// Same as [`of_seed`](Self::of_seed).
     pub fn of_candidate(
         name: &str,
         scenario: &Scenario,
         candidate: &Candidate,
         bug: Option<&'static PlantedBug>,
-    ) -> Result<Self, MakingError> {
+    ) -> Result<Self, CaptureError> {
         Self::of_run(name, scenario, candidate.seed, bug, |resolved, options| {
             explore::rerun(resolved, candidate, options, None)
         })
@@ -190,18 +187,18 @@ impl Capsule {
         seed: u64,
         bug: Option<&'static PlantedBug>,
         run: impl Fn(&Scenario, RunOptions) -> RunReport,
-    ) -> Result<Self, MakingError> {
+    ) -> Result<Self, CaptureError> {
         let resolved = swarm::resolve(scenario, seed)?.into_owned();
         let options = RunOptions {
             bug,
-            course: true,
+            run_plan: true,
             trace: false,
             ..RunOptions::default()
         };
         let mut report = run(&resolved, options);
-        let Some(course) = report.course.take() else {
+        let Some(run_plan) = report.run_plan.take() else {
             let why = report.failure.map_or_else(String::new, |failure| failure.message);
-            return Err(MakingError::NoCourse(why));
+            return Err(CaptureError::NoRunPlan(why));
         };
         let mut capsule = Self {
             scenario: explicit(resolved, &report.draw),
@@ -212,43 +209,42 @@ impl Capsule {
                 size: Size::default(),
             },
             bug,
-            course: *course,
+            run_plan: *run_plan,
             outcome: Recorded::of(&report),
         };
         capsule.origin.size = capsule.size();
         let again = capsule.run(RunOptions::default());
         if signature(&again) != signature(&report) {
             let shown = |report: &RunReport| signature(report).unwrap_or("pass").to_owned();
-            return Err(MakingError::Otherwise {
+            return Err(CaptureError::Otherwise {
                 before: shown(&report),
                 now: shown(&again),
             });
         }
         capsule.outcome = Recorded::of(&again);
-        capsule.seal().map_err(MakingError::NoCourse)?;
+        capsule.seal().map_err(CaptureError::NoRunPlan)?;
         Ok(capsule)
     }
 
-    /// Carries it out. The capsule says which bug is planted, whatever the options say. A panic is the failure of the
-    /// run.
+    /// Runs the capsule. Its planted bug overrides the one in `options`. A panic is reported as the run's failure.
     pub fn run(&self, options: RunOptions) -> RunReport {
         self.run_recorded(options, None)
     }
 
-    /// As [`Capsule::run`]; `sink` gets the trace of the run while it goes on.
+    /// Like [`Capsule::run`], but streams the trace to `sink`.
     pub fn run_recorded(&self, options: RunOptions, sink: Option<Box<dyn TraceSink>>) -> RunReport {
-        let chance = Chance::Given(Arc::clone(&self.course.decisions));
-        self.carried_out(&chance, 0, (options, sink))
+        let chance = DecisionSource::Given(Arc::clone(&self.run_plan.decisions));
+        self.execute(&chance, 0, (options, sink))
     }
 
-    /// Carries it out with other decisions than its own: those of a seed, which is used for nothing else, or none.
-    pub fn run_by(&self, chance: &Chance, seed: u64, options: RunOptions) -> RunReport {
-        self.carried_out(chance, seed, (options, None))
+    /// Runs the capsule with different random decisions: none, or those drawn from `seed`, which affects nothing else.
+    pub fn run_by(&self, chance: &DecisionSource, seed: u64, options: RunOptions) -> RunReport {
+        self.execute(chance, seed, (options, None))
     }
 
-    fn carried_out(
+    fn execute(
         &self,
-        chance: &Chance,
+        chance: &DecisionSource,
         seed: u64,
         (options, sink): (RunOptions, Option<Box<dyn TraceSink>>),
     ) -> RunReport {
@@ -256,7 +252,7 @@ impl Capsule {
             bug: self.bug,
             ..options
         };
-        let run = || run_on_course(&self.scenario, seed, &self.course, chance, (options, sink));
+        let run = || run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink));
         panics::caught(|| {
             run().map_err(|error| {
                 let kind = crate::verdict::FailureKind::Inconclusive;
@@ -264,30 +260,30 @@ impl Capsule {
             })
         })
         .and_then(|run| run)
-        .unwrap_or_else(|failure| RunReport::without_events(seed, Draw::new(&self.scenario, seed), *failure))
+        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(&self.scenario, seed), *failure))
     }
 
-    /// How large it is.
+    /// Returns the size of the run.
     pub fn size(&self) -> Size {
-        let draw = Draw::new(&self.scenario, 0);
+        let draw = Parameters::new(&self.scenario, 0);
         Size {
             nodes: draw.all_nodes(),
             clients: draw.clients,
-            faults: self.course.strikes(),
-            operations: self.course.operations(),
-            decisions: self.course.decisions.len(),
+            faults: self.run_plan.strikes(),
+            operations: self.run_plan.operations(),
+            decisions: self.run_plan.decisions.len(),
             events: self.outcome.events,
         }
     }
 
-    /// Its failure's signature, if it fails.
+    /// Returns the signature of the recorded failure, if any.
     pub fn signature(&self) -> Option<&str> {
         self.outcome.signature.as_deref()
     }
 }
 
 impl Recorded {
-    /// Of a run.
+    /// Extracts the outcome from a run's report.
     pub fn of(report: &RunReport) -> Self {
         Self {
             verdict: if report.failure.is_some() {
@@ -306,14 +302,13 @@ impl Recorded {
     }
 }
 
-/// How a run failed, if it did.
+/// Returns the signature of the run's failure, if any.
 fn signature(report: &RunReport) -> Option<&str> {
     report.failure.as_ref().map(|failure| failure.signature.as_str())
 }
 
-/// A scenario in which nothing is left to be drawn. What its runs are expected to show is forgotten: a capsule says
-/// that itself.
-fn explicit(mut scenario: Scenario, draw: &Draw) -> Scenario {
+/// Fixes all random choices in a scenario and drops its coverage expectations, since a capsule records its own outcome.
+fn explicit(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
     scenario.faults.clear();
     scenario.swarm = None;

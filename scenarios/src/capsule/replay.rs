@@ -1,7 +1,7 @@
-//! A capsule's run again, and how it compares with what the capsule says.
+//! Replays a capsule and compares the result with the recorded outcome.
 //!
-//! A run is marked: at regular numbers of events, a part of the digest so far. Two runs of one course are the same up
-//! to the last mark that they share.
+//! A mark is a truncated digest of the run so far, taken at regular event counts. Two runs of the same plan are
+//! identical up to their last common mark.
 
 use super::{Capsule, Recorded};
 use crate::run::{RunOptions, RunReport};
@@ -11,47 +11,47 @@ use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// About how many marks a run gets at most.
+/// The approximate maximum number of marks per run.
 const MARKS: u64 = 2_000;
-/// Hexadecimal digits of one mark.
+/// The number of hexadecimal digits per mark.
 const DIGITS: usize = 4;
 
 /// How a capsule's run is expected to end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Expectation {
-    /// It passes.
+    /// The run passes.
     Pass,
-    /// It fails, with the same signature.
+    /// The run fails with the same signature.
     Fail,
 }
 
-/// Parts of digests along a run.
+/// Truncated digests taken at regular intervals during a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Marks {
-    /// Events from one mark to the next.
+    /// The number of events between marks.
     pub every: u64,
     /// Four hexadecimal digits for each mark.
     pub digests: String,
 }
 
 impl Marks {
-    /// Whether there is none.
+    /// Returns whether there are no marks.
     pub fn is_empty(&self) -> bool {
         self.digests.is_empty()
     }
 }
 
-/// What a repetition shows of a failure.
+/// The outcome of a replay, relative to the recorded one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It ended as the capsule says.
+    /// The replay ended as recorded.
     Reproduced,
-    /// The capsule's run failed, and this one passed.
+    /// The recorded run failed, but the replay passed.
     Gone,
-    /// It failed, and the capsule says otherwise.
+    /// The replay hit a failure that the capsule does not record.
     Another,
 }
 
@@ -68,27 +68,27 @@ impl fmt::Display for Outcome {
 /// How a run compares with its capsule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Comparison {
-    /// How it ended.
+    /// How the replay ended.
     pub outcome: Outcome,
-    /// Whether the digest is another than the capsule's, so that the code has changed what happens on this course.
+    /// Whether the digest differs from the capsule's, meaning that the code now behaves differently on this run plan.
     pub stale: bool,
-    /// The digest that the capsule has.
+    /// The digest stored in the capsule.
     pub recorded_digest: String,
-    /// The signature that the capsule has.
+    /// The signature stored in the capsule.
     pub recorded_signature: Option<String>,
-    /// What made the capsule.
+    /// The tool that created the capsule.
     pub recorded_by: String,
-    /// Of a stale one: how many events are surely the same, and how many may be, until the runs part.
+    /// For a stale capsule, the lower and upper bounds on the number of events before the runs diverge.
     pub parts: Option<(u64, u64)>,
-    /// The first event, of this run, that may be another.
+    /// The first event of the replay that may differ.
     pub first_difference: Option<String>,
 }
 
 impl Capsule {
-    /// Runs it twice with marks, and takes over what came of it.
+    /// Runs the capsule twice with marks and stores the outcome.
     ///
     /// # Errors
-    /// When the two runs differ: something is not deterministic.
+    /// Fails if the two runs differ, which indicates nondeterminism.
     pub fn seal(&mut self) -> Result<(), String> {
         let every = self.outcome.events.div_ceil(MARKS).max(1);
         let marked = || {
@@ -119,12 +119,12 @@ fn text(report: &RunReport) -> String {
     marks.collect()
 }
 
-/// Runs a capsule again and compares. Gives the run too.
+/// Replays a capsule. Returns the comparison and the run's report.
 pub fn compare(capsule: &Capsule, options: RunOptions) -> (Comparison, RunReport) {
     compare_recorded(capsule, options, None)
 }
 
-/// As [`compare`]; `sink` gets the trace of the run while it goes on.
+/// Like [`compare`], but streams the trace to `sink`.
 pub fn compare_recorded(
     capsule: &Capsule,
     options: RunOptions,
@@ -154,7 +154,7 @@ pub fn compare_recorded(
     (comparison, report)
 }
 
-/// Up to which event the runs are the same, and from which on they are not; none if there are no marks to tell.
+/// Returns the event counts between which the runs diverge, or `None` if the capsule has no marks.
 fn parts(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
     let Marks { every, digests } = &recorded.marks;
     if *every == 0 {
@@ -173,7 +173,7 @@ fn parts(recorded: &Recorded, report: &RunReport) -> Option<(u64, u64)> {
     Some((same * every, differs))
 }
 
-/// The first event after so many, as it stands in a trace of the run.
+/// Returns the trace line of the event that follows the first `same` events.
 fn first_after(capsule: &Capsule, report: &RunReport, same: u64) -> Option<String> {
     let every = capsule.outcome.marks.every;
     let mark = same.checked_div(every).filter(|number| *number > 0);
@@ -189,7 +189,7 @@ fn first_after(capsule: &Capsule, report: &RunReport, same: u64) -> Option<Strin
     found.lock().unwrap_or_else(PoisonError::into_inner).take()
 }
 
-/// Keeps the first event after one, but for sends, of which its digest knows nothing.
+/// Captures the first event after `seq`, skipping sends, which the digest does not cover.
 struct After {
     seq: u64,
     found: Arc<Mutex<Option<String>>>,

@@ -1,4 +1,4 @@
-//! What a capsule must do: be the run that its seed is, survive its file, and say what has become of it.
+//! A capsule must reproduce its seed's run, survive a round trip through its file, and report how a replay differs.
 
 use super::*;
 use crate::raft_kv::find;
@@ -18,7 +18,7 @@ fn capsule(name: &str, seed: u64, settings: &[(&str, &str)]) -> Capsule {
     Capsule::of_seed(name, &scenario(name, settings), seed, None).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// What a trace says but for what it says of faults, whose targets a capsule names.
+/// Returns the trace without fault events, which differ because a capsule names their targets explicitly.
 fn story(trace: &[TraceEvent]) -> Vec<String> {
     let is_told = |event: &&TraceEvent| {
         [
@@ -28,7 +28,7 @@ fn story(trace: &[TraceEvent]) -> Vec<String> {
         .contains(&&*event.kind)
     };
     let told = |event: &TraceEvent| {
-        // Events are numbered otherwise: faults that found no target are not in a capsule.
+        // Sequence numbers differ because a capsule omits faults that found no target.
         let mut fields = event.fields.to_map();
         fields.remove("write");
         format!("{} {} {:?} {fields:?}", event.t, event.kind, (event.node, event.client))
@@ -56,11 +56,11 @@ fn a_capsule_is_the_run_that_its_seed_is() {
             trace: true,
             ..RunOptions::default()
         };
-        let by_seed = attempt(&swarm::resolve(&scenario, seed).unwrap(), seed, trace);
+        let by_seed = guarded(&swarm::resolve(&scenario, seed).unwrap(), seed, trace);
         let capsule = Capsule::of_seed(name, &scenario, seed, None);
         let capsule = capsule.unwrap_or_else(|error| panic!("{name} {seed}: {error}"));
-        let on_course = capsule.run(trace);
-        let (one, other) = (story(&by_seed.trace), story(&on_course.trace));
+        let by_plan = capsule.run(trace);
+        let (one, other) = (story(&by_seed.trace), story(&by_plan.trace));
         let same = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
         assert!(
             one == other,
@@ -70,7 +70,7 @@ fn a_capsule_is_the_run_that_its_seed_is() {
             one.get(same),
             other.get(same)
         );
-        assert_eq!(signature(&by_seed), signature(&on_course), "{name} {seed}");
+        assert_eq!(signature(&by_seed), signature(&by_plan), "{name} {seed}");
     }
 }
 
@@ -85,7 +85,7 @@ fn a_capsule_survives_its_file_and_is_refused_with_a_place_when_it_is_damaged() 
             .unwrap_err()
             .to_string()
     };
-    assert!(refusal("squall-capsule/1", "squall-capsule/9").contains("make the capsule anew"));
+    assert!(refusal("squall-capsule/1", "squall-capsule/9").contains("recreate the capsule"));
     assert!(refusal("\"damageable\"", "\"damage\"").contains("line "));
     assert!(refusal("\"op\": \"read\"", "\"op\": \"reed\"").contains("reed"));
     assert!(refusal("nodes = ", "nodes = [3, 5] #").contains("list of choices"));
@@ -105,12 +105,12 @@ fn what_has_become_of_a_capsule_is_told() {
     );
     capsule.outcome.signature = Some("linearizable/kv".to_owned());
     assert_eq!(outcome(&capsule).outcome, Outcome::Gone);
-    // As if the code did something else now, from some message on.
+    // Simulate a code change that alters the run from some message on.
     let delay: simulator::Subject = "delay n0>n1".parse().unwrap();
-    let mut decisions = (*capsule.course.decisions).clone();
+    let mut decisions = (*capsule.run_plan.decisions).clone();
     assert!(decisions.get(delay, 20).is_some());
     decisions.insert(delay, 20, 1);
-    capsule.course.decisions = Arc::new(decisions);
+    capsule.run_plan.decisions = Arc::new(decisions);
     let other = outcome(&capsule);
     let (same, differs) = other.parts.unwrap();
     assert!(other.stale && 0 < same && same < differs, "{same} {differs}");
@@ -120,7 +120,7 @@ fn what_has_become_of_a_capsule_is_told() {
 #[test]
 fn an_order_of_a_node_that_there_is_not_is_refused_and_never_panics() {
     let mut capsule = capsule("calm", 1, &[("time.chaos", "1s")]);
-    capsule.course.faults.push(Strike {
+    capsule.run_plan.faults.push(ScheduledFault {
         at: simulator::Time(5),
         after: 0,
         action: simulator::FaultAction::Restart {
@@ -138,9 +138,9 @@ fn an_order_of_a_node_that_there_is_not_is_refused_and_never_panics() {
 
 #[test]
 fn a_draw_that_is_new_in_the_code_shifts_nothing_in_a_capsule() {
-    // The seed decides nothing any more: streams of other seeds, as new draws would make of them, change nothing.
+    // The seed no longer matters. Different random streams, such as added draws would cause, change nothing.
     let capsule = capsule("storm", 3, &[("time.chaos", "12s")]);
-    let chance = Chance::Given(Arc::clone(&capsule.course.decisions));
+    let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
     let digest = |seed| capsule.run_by(&chance, seed, RunOptions::default()).digest;
     assert_eq!(digest(0), digest(12_345));
 }
@@ -149,9 +149,9 @@ fn a_draw_that_is_new_in_the_code_shifts_nothing_in_a_capsule() {
 fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
     for builtin in crate::raft_kv::builtin() {
         let scenario = scenario(builtin.name, &[]);
-        let drawn = |scenario: &Scenario, seed| Draw {
+        let drawn = |scenario: &Scenario, seed| Parameters {
             damageable: crate::budget::Damageable::default(),
-            ..Draw::new(scenario, seed)
+            ..Parameters::new(scenario, seed)
         };
         let first = drawn(&scenario, 0);
         let explicit = explicit(scenario, &first);
@@ -173,7 +173,7 @@ fn a_failure_among_nodes_of_two_versions_makes_a_capsule() {
     let refused = |from: &str, to: &str| Capsule::parse("test", &json.replacen(from, to, 1)).unwrap_err();
     let unknown = refused("\"pre-vote\"", "\"pre-vole\"").to_string();
     assert!(
-        unknown.contains("`pre-vole` is no setting") && unknown.contains("check-quorum"),
+        unknown.contains("`pre-vole` is not a setting") && unknown.contains("check-quorum"),
         "{unknown}"
     );
 }
@@ -182,7 +182,7 @@ fn a_failure_among_nodes_of_two_versions_makes_a_capsule() {
 fn a_failure_of_any_scenario_makes_a_capsule_that_fails_in_the_same_way() {
     let bugs = ["E12", "R13", "L1", "E7", "S6", "D1"].map(|id| crate::raft_kv::bug(id).unwrap());
     let mut without = Vec::new();
-    // Every fourth: all of them would take longer than the rest of these tests.
+    // Use every fourth scenario: all of them would take longer than the rest of these tests.
     for builtin in crate::raft_kv::builtin().iter().step_by(4) {
         let parsed = |settings: &[(String, String)]| {
             scenario::parse(builtin.name, builtin.text, settings, &crate::raft_kv::known())
@@ -195,13 +195,13 @@ fn a_failure_of_any_scenario_makes_a_capsule_that_fails_in_the_same_way() {
                 ..RunOptions::default()
             };
             let resolved = swarm::resolve(&scenario, 0).ok()?;
-            attempt(&resolved, 0, options).failure
+            guarded(&resolved, 0, options).failure
         };
         let Some(bug) = bugs.iter().copied().find(|bug| fails(bug).is_some()) else {
             without.push(builtin.name);
             continue;
         };
-        // It refuses to be made when it ends otherwise than the seed did.
+        // Creation fails if the capsule ends differently from the seed.
         let capsule = Capsule::of_seed(builtin.name, &scenario, 0, Some(bug));
         let capsule = capsule.unwrap_or_else(|error| panic!("{} {}: {error}", builtin.name, bug.id));
         assert!(capsule.signature().is_some());

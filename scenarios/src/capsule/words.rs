@@ -1,34 +1,33 @@
-//! A capsule as other files: a scenario for people to read and vary, and a Rust test.
+//! Renders a capsule as an editable scenario or as a Rust test.
 
 use super::{Capsule, ends_a_fault};
 use crate::program;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, guarded};
 use crate::scenario;
-use crate::sweep::attempt;
 use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
 use std::fmt::Write;
 use std::path::Path;
 
-/// Seeds of a capsule's scenario in which its failure is looked for.
+/// The number of seeds tried when looking for a capsule's failure in its scenario.
 const SEEDS: u64 = 64;
 
-/// The capsule's scenario with its faults as `[[fault]]` sections at their times, where the format can say them; all
-/// else stands in comments. Its seeds draw operations and decisions of their own: it is the situation that is kept, not
-/// the run. Some of them are tried, and the text says which of them fails in the same way, if one does.
+/// Renders the capsule's scenario with its faults as timed `[[fault]]` sections. Anything the format cannot express
+/// goes into comments. Seeds draw their own operations and decisions, so this preserves the situation, not the exact
+/// run. A few seeds are tried, and the text names one that fails in the same way, if any does.
 pub fn to_scenario(capsule: &Capsule) -> String {
     let scenario = sections(capsule);
     let bug = capsule.bug.map_or_else(String::new, |bug| format!(" --bug {}", bug.id));
-    let tried = match seed_that_fails_so(capsule, &scenario) {
+    let tried = match reproducing_seed(capsule, &scenario) {
         Some(seed) => format!(
             "# Its seed {seed} fails in the same way: {} run FILE --seed {seed}{bug}",
             program::name()
         ),
         None => {
-            format!("# None of its seeds 0..{SEEDS} fails in the same way: it takes the capsule to see the failure.")
+            format!("# None of its seeds 0..{SEEDS} fails in the same way: use the capsule to reproduce it.")
         }
     };
     let mut text = format!(
-        "# Shrunk from `{}`, seed {}: {}\n# A scenario draws its operations and latencies: see the capsule for the very run.\n{tried}\n",
+        "# Shrunk from `{}`, seed {}: {}\n# A scenario draws its operations and latencies: see the capsule for the exact run.\n{tried}\n",
         capsule.origin.scenario,
         capsule.origin.seed,
         capsule.signature().unwrap_or("pass"),
@@ -36,40 +35,40 @@ pub fn to_scenario(capsule: &Capsule) -> String {
     if let Some(bug) = capsule.bug {
         let _ = writeln!(text, "# Planted bug: {} ({})", bug.id, bug.name);
     }
-    for (client, tasks) in capsule.course.clients.iter().enumerate() {
+    for (client, tasks) in capsule.run_plan.clients.iter().enumerate() {
         for task in &tasks.tasks {
             let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
             let _ = writeln!(text, "# c{client} after {}: {operation}", task.pause);
         }
     }
-    for task in capsule.course.orders.iter().flat_map(|orders| &orders.tasks) {
+    for task in capsule.run_plan.orders.iter().flat_map(|orders| &orders.tasks) {
         let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
         let _ = writeln!(text, "# operator after {}: {operation}", task.pause);
     }
     text + &scenario
 }
 
-/// The first of some seeds with which a scenario fails as the capsule does.
-fn seed_that_fails_so(capsule: &Capsule, text: &str) -> Option<u64> {
+/// Returns the first seed below `SEEDS` for which the scenario fails as the capsule does.
+fn reproducing_seed(capsule: &Capsule, text: &str) -> Option<u64> {
     let scenario = scenario::parse("the capsule's scenario", text, &[], &capsule.scenario.known).ok()?;
     let options = RunOptions {
         bug: capsule.bug,
         ..RunOptions::default()
     };
-    (0..SEEDS).find(|seed| super::signature(&attempt(&scenario, *seed, options)) == capsule.signature())
+    (0..SEEDS).find(|seed| super::signature(&guarded(&scenario, *seed, options)) == capsule.signature())
 }
 
-/// The scenario with its faults.
+/// Renders the scenario and its faults as TOML.
 fn sections(capsule: &Capsule) -> String {
     let mut text = capsule.scenario.to_toml();
     let chaos = capsule.scenario.time.chaos_ns;
     for strike in capsule
-        .course
+        .run_plan
         .faults
         .iter()
         .filter(|strike| !ends_a_fault(&strike.action))
     {
-        let lasts = || until_its_end(capsule, &strike.action, strike.at);
+        let lasts = || fault_duration(capsule, &strike.action, strike.at);
         match section(&strike.action, lasts).filter(|_| strike.at.0 < chaos) {
             Some(section) => {
                 let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(strike.at.0));
@@ -83,7 +82,7 @@ fn sections(capsule: &Capsule) -> String {
     text
 }
 
-/// The keys of a `[[fault]]` that does this.
+/// Returns the body of a `[[fault]]` section that performs this action.
 fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<String> {
     let node = |target: &Target| match target {
         Target::Node(node) => Some(format!("target = \"n{}\"\n", node.0)),
@@ -160,8 +159,8 @@ fn impairment(by: &Impairment) -> String {
     format!("loss = \"{loss}\"\nlatency = \"{min}..{max}\"\nbandwidth = \"{bandwidth}\"\n")
 }
 
-/// How long a fault lasts that something else ends.
-fn until_its_end(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration {
+/// Returns the duration of a fault that is ended by a separate action.
+fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration {
     let ends = |other: &FaultAction| match (action, other) {
         (FaultAction::Isolate { id, .. }, FaultAction::Mend { id: ended })
         | (FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. }, FaultAction::Restore { id: ended }) => {
@@ -171,12 +170,12 @@ fn until_its_end(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration 
         | (FaultAction::Pause { target, .. }, FaultAction::Resume { node }) => *target == Target::Node(*node),
         _ => false,
     };
-    let mut later = capsule.course.faults.iter().filter(|strike| strike.at >= at);
+    let mut later = capsule.run_plan.faults.iter().filter(|strike| strike.at >= at);
     let end = later.find(|strike| ends(&strike.action)).map(|strike| strike.at);
     end.unwrap_or(Time(capsule.scenario.time.chaos_ns)).since(at)
 }
 
-/// A test that replays the capsule, to be put beside it.
+/// Generates a test that replays the capsule. The test belongs in the capsule's directory.
 pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
     let file = path.file_name().unwrap_or_default().display().to_string();
     let signature = capsule.signature().unwrap_or("pass");

@@ -1,8 +1,8 @@
-//! What a sweep leaves on disk: `report.html`, `results.json`, and for each signature a folder with the trace, the
-//! history and a summary of the first run that failed so, and story and page of the smallest.
+//! The artifacts of a sweep: `report.html`, `results.json`, and one directory per signature. Each directory holds the
+//! trace, history and summary of the first run with that failure, and the story and page of the smallest one.
 //!
-//! Story and page are made of a trace that is held in memory, so until a failure with a long one has been made smaller
-//! it has none: nothing that a sweep makes by itself grows with the length of a run.
+//! The story and page need the whole trace in memory, so a failure with a long trace gets them only after shrinking.
+//! This keeps a sweep's memory use independent of the length of its runs.
 
 use super::error::CliError;
 use super::files::{self, Draft, Length};
@@ -14,9 +14,9 @@ use super::subject::{Subject, quoted};
 use super::{Global, seed};
 use crate::capsule::Capsule;
 use crate::program;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, guarded_with_sink};
+use crate::sweep::Group;
 use crate::sweep::isolate::PROCESS;
-use crate::sweep::{Group, attempt_recorded};
 use crate::{view, whole};
 use anstream::adapter::strip_str;
 use serde::Serialize;
@@ -24,21 +24,21 @@ use simulator::trace::format::Trace;
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Longest name of a folder, in bytes: signatures may hold paths.
+/// The maximum length of a directory name, in bytes. Signatures can contain paths.
 const NAME_MAX: usize = 150;
 
-/// The longest trace of which story and page are made unasked: they take some 900 bytes an event, and four times its
-/// size.
+/// The longest trace that gets a story and a page automatically. Rendering takes about 900 bytes per event, and four
+/// times the size of the trace.
 const SHOWN_MAX: Length = Length {
     events: 50_000,
     bytes: 10 << 20,
 };
-/// The story beside a trace.
+/// The file name of the story next to a trace.
 pub const STORY: &str = "explained.txt";
-/// The page beside it.
+/// The file name of the HTML page next to a trace.
 pub const PAGE: &str = "view.html";
 
-/// Makes a folder, and those above it.
+/// Creates a directory and its parents.
 pub fn folder(path: &Path) -> Result<(), CliError> {
     whole::create_folder(path).map_err(|error| CliError::NotCreatable {
         path: path.to_owned(),
@@ -46,7 +46,7 @@ pub fn folder(path: &Path) -> Result<(), CliError> {
     })
 }
 
-/// Copies the files of a failure's folder into another.
+/// Copies the files in a failure's directory to `to`.
 pub fn copy(from: &Path, to: &Path) -> Result<(), CliError> {
     folder(to)?;
     let unreadable = |error| CliError::Unreadable {
@@ -63,7 +63,7 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Writes `results.json` into a folder; until then, the last sweep's stays there.
+/// Writes `results.json` into a directory. The previous sweep's file stays in place until the new one is complete.
 pub fn write_results(path: &Path, results: &impl Serialize) -> Result<PathBuf, CliError> {
     folder(path)?;
     Draft::create(&path.join("results.json"))?.write(|out| {
@@ -72,93 +72,92 @@ pub fn write_results(path: &Path, results: &impl Serialize) -> Result<PathBuf, C
     })
 }
 
-/// Writes `report.html` beside it.
+/// Writes `report.html` into a directory.
 pub fn write_report(path: &Path, page: &str) -> Result<PathBuf, CliError> {
     folder(path)?;
     Draft::create(&path.join("report.html"))?.write(|out| out.write_all(page.as_bytes()))
 }
 
-/// Writes a run that a search made into the folder of its signature, as a capsule; the file's path.
+/// Writes the capsule of a run found by a search into the directory for its signature, and returns the file's path.
 pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, CliError> {
     let path = out.join("failures").join(folder_name(signature));
     folder(&path)?;
     Draft::create(&path.join("capsule.json"))?.write_capsule(capsule)
 }
 
-/// What has been written of a failure.
-pub struct Written {
-    /// The folder.
+/// The files written for one failure.
+pub struct FailureArtifacts {
     pub folder: PathBuf,
-    /// The trace in it, if it is too long for a story and a page of it.
+    /// The path of the trace, if it was too long to render as a story and a page.
     pub long: Option<PathBuf>,
 }
 
-/// Runs the first failure of a group again with its trace on and writes what there is to see.
-pub fn write_failure(out: &Path, subject: &Subject, group: &Group, of: u64) -> Result<Written, CliError> {
+/// Reruns the first failure of a group with tracing on and writes its artifacts.
+pub fn write_failure(out: &Path, subject: &Subject, group: &Group, of: u64) -> Result<FailureArtifacts, CliError> {
     let path = out.join("failures").join(folder_name(&group.failure.signature));
     folder(&path)?;
     if group.failure.property == PROCESS {
-        // Its run would harm this process too: there is no more to be seen of it than what is known.
+        // Rerunning would take down this process too, so only a summary can be written.
         let summary = summary_of_process(subject, group, of);
         Draft::create(&path.join("summary.md"))?.write(|out| out.write_all(summary.as_bytes()))?;
-        return Ok(Written {
+        return Ok(FailureArtifacts {
             folder: path,
             long: None,
         });
     }
     let draft = |name: &str| Draft::create(&path.join(name));
-    let recording = draft("trace.jsonl.zst").map_err(|error| output::lost(&error)).ok();
+    let recording = draft("trace.jsonl.zst").map_err(|error| output::warn(&error)).ok();
     let recording = recording.map(|draft| Recording::begin(draft, &trace_header(subject, of)));
     let options = RunOptions {
         bug: subject.bug,
         ..RunOptions::default()
     };
-    let report = attempt_recorded(&subject.scenario, of, options, recording.as_ref().map(Recording::sink));
+    let report = guarded_with_sink(&subject.scenario, of, options, recording.as_ref().map(Recording::sink));
     let length = recording.as_ref().map(Recording::length);
     let is_long = length.is_some_and(|length| !length.is_within(SHOWN_MAX));
-    // Each for itself: where one does not fit, others may.
+    // Write each file independently: if the disk has no room for one, the others may still fit.
     let result = RunResult::new(subject, &report);
     let mut text = summary(subject, group, of, &result, &path.join("trace.jsonl.zst"));
     text += &of_story(&path.join("trace.jsonl.zst"));
-    kept(|| draft("summary.md")?.write(|out| out.write_all(text.as_bytes())));
-    kept(|| draft("history.jsonl")?.write_history(&report.history));
+    try_write(|| draft("summary.md")?.write(|out| out.write_all(text.as_bytes())));
+    try_write(|| draft("history.jsonl")?.write_history(&report.history));
     let footer = report.trace_footer();
-    // What comes now needs memory, and this none of it.
+    // Free the report before the memory-hungry rendering below.
     drop(report);
-    let trace = recording.and_then(|recording| kept(|| recording.finish(&footer)));
-    let mut written = Written {
+    let trace = recording.and_then(|recording| try_write(|| recording.finish(&footer)));
+    let mut written = FailureArtifacts {
         folder: path,
         long: None,
     };
     match trace {
         Some(trace) if is_long => {
-            // Those of an earlier sweep are of another run.
+            // A story or page left by an earlier sweep describes a different run.
             for name in [STORY, PAGE] {
                 let _ = whole::remove(&written.folder.join(name));
             }
             written.long = Some(trace);
         }
-        Some(trace) => match output::spared(|| files::trace(&trace)) {
+        Some(trace) => match output::catch_panic(|| files::trace(&trace)) {
             Ok(trace) => show(&written.folder, &trace),
-            Err(error) => output::lost(&error),
+            Err(error) => output::warn(&error),
         },
         None => {}
     }
     Ok(written)
 }
 
-/// Writes the story and the page of the capsule that a failure was made smaller to, in place of those of the whole run.
-/// Where there is neither, because both runs are long, says how they are made.
-pub fn show_smaller(global: &Global, written: &Written, smallest: Option<&Path>) {
-    let trace = smallest.and_then(|capsule| output::spared(|| trace_of_capsule(capsule, SHOWN_MAX)).ok());
+/// Replaces the story and page of the full run with those of the shrunk capsule. If both runs are too long to render,
+/// prints the commands that do it.
+pub fn show_smaller(global: &Global, written: &FailureArtifacts, smallest: Option<&Path>) {
+    let trace = smallest.and_then(|capsule| output::catch_panic(|| trace_of_capsule(capsule, SHOWN_MAX)).ok());
     match (trace, &written.long) {
         (Some(trace), _) => show(&written.folder, &trace),
         (None, None) => {}
         (None, Some(long)) => output::notice(
             global,
             &format_args!(
-                "the trace is too long for a story and a page to be made of it unasked: `{1} explain {0}` and `{1} view {0}` make \
-                 them",
+                "the trace is too long to render as a story and a page automatically: `{1} explain {0}` and `{1} \
+                 view {0}` create them",
                 quoted(&long.display().to_string()),
                 program::name()
             ),
@@ -169,21 +168,21 @@ pub fn show_smaller(global: &Global, written: &Written, smallest: Option<&Path>)
 /// Writes the story and the page of a trace.
 fn show(folder: &Path, trace: &Trace) {
     let draft = |name: &str| Draft::create(&folder.join(name));
-    kept(|| draft(STORY)?.write(|out| out.write_all(super::explain::told(trace).as_bytes())));
-    kept(|| {
+    try_write(|| draft(STORY)?.write(|out| out.write_all(super::explain::plain_text(trace).as_bytes())));
+    try_write(|| {
         let page = view::page(trace, view::SIZE_MAX);
         draft(PAGE)?.write(|out| out.write_all(page.html.as_bytes()))
     });
 }
 
-/// Writes one of them; what stands in the way is told.
-fn kept(write: impl FnOnce() -> Result<PathBuf, CliError>) -> Option<PathBuf> {
-    output::spared(write).map_err(|error| output::lost(&error)).ok()
+/// Writes one artifact. An error is reported but is not fatal.
+fn try_write(write: impl FnOnce() -> Result<PathBuf, CliError>) -> Option<PathBuf> {
+    output::catch_panic(write).map_err(|error| output::warn(&error)).ok()
 }
 
-/// A signature as the name of a folder.
+/// Converts a signature to a directory name.
 pub fn folder_name(signature: &str) -> String {
-    // A colon is no part of a name on some systems, and ends it in lists of paths.
+    // Some systems forbid colons in file names, and colons separate the entries of path lists.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let readable = signature.replace('/', "--").replace(':', "-");
     let mut name: String = readable
@@ -191,13 +190,13 @@ pub fn folder_name(signature: &str) -> String {
         .map(|c| if is_plain(c) { c } else { '_' })
         .take(NAME_MAX)
         .collect();
-    // What had to be bent may be what another signature is bent to.
+    // Two signatures can sanitize to the same name, so append a hash.
     if name != readable {
         let mark = format!("-{:08x}", xxh3_64(signature.as_bytes()) >> 32);
         name.truncate(NAME_MAX - mark.len());
         name += &mark;
     }
-    // `.` and `..` are no names, and neither is a hidden folder a place where anybody looks.
+    // `.` and `..` are not valid names, and a hidden directory would be overlooked.
     if name.starts_with('.') {
         format!("_{name}")
     } else {
@@ -208,8 +207,8 @@ pub fn folder_name(signature: &str) -> String {
 fn summary(subject: &Subject, group: &Group, of: u64, result: &RunResult, trace: &Path) -> String {
     let failure = &group.failure;
     let again = match &result.failure {
-        Some(again) if again.signature == failure.signature => "The run with the trace on ended in the same way.",
-        _ => "**The run with the trace on ended otherwise**: the system under test is not deterministic.",
+        Some(again) if again.signature == failure.signature => "The traced rerun ended in the same way.",
+        _ => "**The traced rerun ended differently**: the system under test is not deterministic.",
     };
     format!(
         "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. {again}\n\n\
@@ -228,11 +227,11 @@ fn summary(subject: &Subject, group: &Group, of: u64, result: &RunResult, trace:
     )
 }
 
-/// What the summary says of the story and the page beside it.
+/// Returns the part of the summary that describes the story and the page.
 fn of_story(trace: &Path) -> String {
     format!(
-        "\nIf there is a `capsule.json`, it is the smallest run that fails so, and `{STORY}` and `{PAGE}` are of that run. Those of this \
-         one:\n\n```sh\n{program} explain {trace}\n{program} view {trace}\n```\n",
+        "\nIf there is a `capsule.json`, it is the smallest run with this failure, and `{STORY}` and `{PAGE}` \
+         describe that run. For this one:\n\n```sh\n{program} explain {trace}\n{program} view {trace}\n```\n",
         program = program::name(),
         trace = quoted(&trace.display().to_string())
     )

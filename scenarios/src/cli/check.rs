@@ -1,4 +1,4 @@
-//! `squall check`: a recorded history against a model.
+//! `squall check`: checks a recorded history against a model.
 
 mod args;
 mod balances;
@@ -8,13 +8,13 @@ mod store;
 
 use super::error::CliError;
 use super::files::Draft;
-use super::output::{self, BAD, GOOD, notice, spared};
+use super::output::{self, BAD, GOOD, catch_panic, notice};
 use super::{Done, Global, exit, files, progress};
 use crate::TOOL;
 use crate::clock::Stopwatch;
 use crate::verdict::FailureKind;
-use args::{AUTO, Consistency, KeysIn, Unit};
-use checker::consistency::{Sequential, check_sequential_history, with_stale_reads};
+use args::{AUTO, Consistency, HistoryTimeUnit, KeysIn};
+use checker::consistency::{SequentialVerdict, check_sequential_history, with_stale_reads};
 use checker::history::{Clock, Format, History, Import};
 use checker::linearizability::{
     CheckError, Guide, Options, Report, Spent, Verdict, check_history, check_history_guided, has_answers, page,
@@ -24,15 +24,15 @@ use checker::models;
 use document::{CheckResult, SequentialResult, VerifyResult};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use store::Store;
+use store::TestDirectory;
 
 pub use args::CheckArgs;
 pub use document::verdict_schema;
 
-/// Most names of clients that are told.
+/// The maximum number of client names to print.
 const NAMES_SHOWN_MAX: usize = 16;
 
-/// Carries out `squall check`.
+/// Runs `squall check`.
 pub fn check(args: &CheckArgs, global: &Global) -> Done {
     let started = Stopwatch::start();
     let limit = args.time.map(Duration::from_secs);
@@ -43,7 +43,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     };
     let is_bank = |model: &str| model.starts_with("bank");
     if args.model != AUTO && !(is_bank(&args.model) && args.initial.is_none()) {
-        // The model is looked at before a file that may be large.
+        // Validate the model before reading a potentially large file.
         check_history(&History::new(), &args.model, &options)?;
     }
     let store = Some(Path::new(&args.history))
@@ -63,21 +63,21 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     };
     if format.has_operations() && args.keys != KeysIn::Auto {
         return Err(CliError::Usage(format!(
-            "{}: --keys is for the files of Jepsen, and this is JSON Lines, where each line names its key; leave it out",
+            "{}: --keys is for Jepsen files, but this is JSON Lines, where each line names its key; leave it out",
             args.history
         )));
     }
-    // The times of Jepsen's files are the places of the events.
+    // In Jepsen files, event positions serve as times.
     if format.has_operations() {
         history.set_clock(args.unit.clock(&history));
     }
     options.steps_max = args.budget(&history);
-    tell_shape(global, args, &history);
+    report_interpretation(global, args, &history);
     let (model, is_guessed) = model(args, &history)?;
     if is_guessed {
         notice(
             global,
-            &format_args!("model {model}: guessed, the first that all operations fit (`--model` overrules)"),
+            &format_args!("model {model}: guessed, the first that all operations fit (`--model` overrides)"),
         );
     }
     let has_versions = history.import().versions > 0;
@@ -90,7 +90,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     } else if history.import().nil_reads > 0 {
         notice(
             global,
-            &"reads of nil: they match any value, as in Knossos (`--keep-nil-reads` overrules)",
+            &"reads of nil: they match any value, as in Knossos (`--keep-nil-reads` overrides)",
         );
     }
     if has_versions {
@@ -104,12 +104,12 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
         if let Some(initial) = &options.initial {
             notice(
                 global,
-                &format_args!("initial balances: {initial}, told by the first reads (`--initial` overrules)"),
+                &format_args!("initial balances: {initial}, inferred from the first reads (`--initial` overrides)"),
             );
         } else if model == "bank" && balances::are_overdrawn(&history) {
             return Err(CliError::Usage(format!(
-                "{}: the first read shows an account below zero, which never happens in the model bank, and does in bank-overdraft; choose \
-                 that, or say with --initial what the accounts held at the start",
+                "{}: the first read shows an account below zero, which the model bank forbids but bank-overdraft \
+                 allows; choose that, or give the starting balances with --initial",
                 args.history
             )));
         }
@@ -129,7 +129,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
             };
             notice(
                 global,
-                &format_args!("reads may be stale by {by}: their calls are taken to be so much earlier"),
+                &format_args!("reads may be stale by {by}: their calls are treated as that much earlier"),
             );
             with_stale_reads(&history, bound)
         }
@@ -150,12 +150,12 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
         ..CheckResult::new(args, &report, history.clock())
     };
     output::verdict(global, &result, result.verdict, || {
-        text(&report, result.verdict) + &isolation::told(&result.anomalies)
+        text(&report, result.verdict) + &isolation::render_anomalies(&result.anomalies)
     });
     if let Some(compared) = result
         .store
         .as_ref()
-        .and_then(|store: &Store| store.compared(result.exit_code))
+        .and_then(|store: &TestDirectory| store.compared(result.exit_code))
     {
         notice(global, &compared);
     }
@@ -163,12 +163,12 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     Ok(result.exit_code)
 }
 
-/// Says what was made of the values and times of the file, where that is not plain.
-fn tell_shape(global: &Global, args: &CheckArgs, history: &History) {
+/// Reports how the file's values and times were interpreted, where that is not obvious.
+fn report_interpretation(global: &Global, args: &CheckArgs, history: &History) {
     let import = history.import();
     if import.has_keys_in_values {
         let why = if args.keys == KeysIn::Auto {
-            " (reads are invoked as [key nil]; `--keys none` overrules)"
+            " (reads are invoked as [key nil]; `--keys none` overrides)"
         } else {
             ""
         };
@@ -194,15 +194,15 @@ fn tell_shape(global: &Global, args: &CheckArgs, history: &History) {
         notice(
             global,
             &format_args!(
-                "passed over: {} field{} that say nothing about an operation: {}",
+                "ignored: {} field{} that say nothing about an operation: {}",
                 import.passed_fields,
                 if import.passed_fields == 1 { "" } else { "s" },
                 names.join(", ")
             ),
         );
     }
-    if args.unit == Unit::Auto && history.clock().is_known() {
-        notice(global, &"times: in seconds, taken as nanoseconds (`--unit` overrules)");
+    if args.unit == HistoryTimeUnit::Auto && history.clock().is_known() {
+        notice(global, &"times: in seconds, taken as nanoseconds (`--unit` overrides)");
     }
 }
 
@@ -223,15 +223,15 @@ fn read(args: &CheckArgs, global: &Global) -> Result<(History, Format), CliError
     history
 }
 
-/// The model to use, and whether it was guessed.
+/// Returns the model to use and whether it was guessed.
 fn model<'a>(args: &'a CheckArgs, history: &History) -> Result<(&'a str, bool), CliError> {
     if args.model != AUTO {
         return Ok((&args.model, false));
     }
     let nothing = || {
-        let nearest = models::nearest_misfit(history).map_or_else(
+        let nearest = models::nearest_mismatch(history).map_or_else(
             || "name one with --model".to_owned(),
-            |misfit| format!("the nearest is {}, and {misfit}", misfit.model),
+            |mismatch| format!("the nearest is {}, and {mismatch}", mismatch.model),
         );
         CliError::Usage(format!(
             "{}: no model fits all operations of this history; {nearest}",
@@ -239,13 +239,13 @@ fn model<'a>(args: &'a CheckArgs, history: &History) -> Result<(&'a str, bool), 
         ))
     };
     let guessed = match &args.initial {
-        Some(initial) => models::guess_beginning(history, initial),
+        Some(initial) => models::guess_with_initial(history, initial),
         None => models::guess(history),
     };
     guessed.map(|model| (model.name, true)).ok_or_else(nothing)
 }
 
-/// Holds the order of a file against the history. A false one says nothing of the history.
+/// Verifies a witness file against the history. An invalid witness proves nothing about the history.
 fn verify(args: &CheckArgs, global: &Global, history: &History, model: &str, path: &Path) -> Done {
     let witness = files::witness(path, history)?;
     let verified = verify_history(history, model, args.initial.as_ref(), &witness).map_err(CheckError::from)?;
@@ -256,7 +256,7 @@ fn verify(args: &CheckArgs, global: &Global, history: &History, model: &str, pat
             "unknown",
             FailureKind::Inconclusive.exit_code(),
             Some(format!(
-                "the witness is false: {error}; that says nothing of the history"
+                "the witness is invalid: {error}; that says nothing about the history"
             )),
         ),
     };
@@ -279,7 +279,7 @@ fn verify(args: &CheckArgs, global: &Global, history: &History, model: &str, pat
     Ok(exit_code)
 }
 
-/// Sequential consistency, which has a document of its own.
+/// Checks sequential consistency, which has its own JSON output.
 fn sequential(
     args: &CheckArgs,
     global: &Global,
@@ -292,18 +292,18 @@ fn sequential(
         .map_err(CheckError::from)?
         .map_err(CheckError::from)?;
     let (verdict, exit_code, reason) = match verdict {
-        Sequential::Consistent(_) if !has_answers(history) => (
+        SequentialVerdict::Consistent(_) if !has_answers(history) => (
             "unknown",
             FailureKind::Inconclusive.exit_code(),
             Some("nothing succeeded, so nothing was checked".to_owned()),
         ),
-        Sequential::Consistent(_) => ("sequentially-consistent", exit::PASSED, None),
-        Sequential::Inconsistent(dead) => (
+        SequentialVerdict::Consistent(_) => ("sequentially-consistent", exit::PASSED, None),
+        SequentialVerdict::Inconsistent(dead) => (
             "not-sequentially-consistent",
             FailureKind::Safety.exit_code(),
             Some(dead.to_string()),
         ),
-        Sequential::Unknown { steps_max, spent } => (
+        SequentialVerdict::Unknown { steps_max, spent } => (
             "unknown",
             FailureKind::Inconclusive.exit_code(),
             Some(match spent {
@@ -348,9 +348,9 @@ fn sequential(
 fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Report) {
     let tell = |what: &str, written: Result<PathBuf, CliError>| match written {
         Ok(path) => notice(global, &format_args!("{what}: {}", path.display())),
-        Err(error) => output::lost(&error),
+        Err(error) => output::warn(&error),
     };
-    // Both would say of the history what is true of it only with earlier reads.
+    // Both files would claim something about the history that holds only with its reads moved earlier.
     let is_stale = matches!(args.consistency, Consistency::Stale(_));
     if is_stale && (args.witness.is_some() || args.html.is_some()) {
         notice(
@@ -361,7 +361,7 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
     match (&args.witness, &report.verdict) {
         _ if is_stale => {}
         (Some(path), Verdict::Linearizable(witness)) => {
-            tell("witness", spared(|| Draft::create(path)?.write_witness(witness)));
+            tell("witness", catch_panic(|| Draft::create(path)?.write_witness(witness)));
         }
         (Some(_), _) => notice(global, &"no witness is written: no order was found"),
         (None, _) => {}
@@ -376,23 +376,23 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
             let html = page(history, report, &args.history);
             Draft::create(path)?.write(|out| out.write_all(html.as_bytes()))
         };
-        tell("page", spared(draw));
+        tell("page", catch_panic(draw));
     }
 }
 
-/// Writes what `draw` makes of a refusal to the file of `--svg`, if there are both.
+/// Writes the picture from `draw` to the `--svg` file, if one was requested and there is a refusal to draw.
 fn write_picture(args: &CheckArgs, global: &Global, draw: Option<impl FnOnce() -> String>) {
     let Some(path) = &args.svg else { return };
     let Some(draw) = draw else {
         return notice(global, &"no picture is drawn: there is no refusal");
     };
-    match spared(|| Draft::create(path)?.write(|out| out.write_all(draw().as_bytes()))) {
+    match catch_panic(|| Draft::create(path)?.write(|out| out.write_all(draw().as_bytes()))) {
         Ok(path) => notice(global, &format_args!("picture: {}", path.display())),
-        Err(error) => output::lost(&error),
+        Err(error) => output::warn(&error),
     }
 }
 
-/// `1 operation`, `2 operations`.
+/// Formats a count as `1 operation` or `2 operations`.
 fn counted(operations: usize) -> String {
     format!("{operations} operation{}", if operations == 1 { "" } else { "s" })
 }
@@ -406,7 +406,7 @@ fn left_out(import: &Import) -> String {
 }
 
 fn text(report: &Report, verdict: &str) -> String {
-    if let Some(reason) = report.is_about_nothing() {
+    if let Some(reason) = report.vacuous_reason() {
         let (operations, left_out) = (counted(report.operations), left_out(&report.import));
         return format!(
             "{BAD}unknown{BAD:#}: {reason}: {operations}, model {}{left_out}\n",

@@ -1,16 +1,16 @@
-//! What continuous integration reads: JUnit XML, annotations of GitHub, and a summary in Markdown. Each failure has its
-//! seed and the line that runs it again.
+//! Reports for CI: JUnit XML, GitHub annotations and a Markdown summary. Each failure comes with its seed and replay
+//! command.
 //!
-//! A result of a command is a [`Suite`] here; the three forms are made of that, to standard output (`--format`) or to
-//! files (`--junit`, `--markdown`). Where `GITHUB_STEP_SUMMARY` names a file, the summary is added to it too.
+//! A command converts its result to a [`Suite`], which is rendered to standard output (`--format`) or to files
+//! (`--junit`, `--markdown`). If `GITHUB_STEP_SUMMARY` names a file, the summary is also appended to it.
 
 use super::error::CliError;
 use super::files::Draft;
 use super::output;
-use super::{Format, Global};
+use super::{Global, OutputFormat};
 use crate::plain;
 use crate::verdict::{Failure, FailureKind};
-use crate::whole::Appended;
+use crate::whole::AppendFile;
 use anstream::adapter::strip_str;
 use clap::Args;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -19,25 +19,25 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-/// Longest message of an annotation, in characters: GitHub cuts at 64 KiB.
+/// The maximum length of an annotation, in characters. GitHub truncates at 64 KiB.
 const ANNOTATION_MAX: usize = 8_000;
 
-/// Files for continuous integration.
+/// Options that write report files for CI.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Reports {
-    /// Write the results as JUnit XML, with seed and replay line of each failure
+    /// Write the results as JUnit XML, with the seed and replay command of each failure
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     /// Write a summary in Markdown
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
-    /// Add that summary to this file
+    /// Append the Markdown summary to this file
     #[arg(long, value_name = "FILE", env = "GITHUB_STEP_SUMMARY")]
     step_summary: Option<PathBuf>,
 }
 
 impl Reports {
-    /// Begins the files, so that what cannot be made is known before anything runs.
+    /// Opens the files up front, so that a bad path is reported before anything runs.
     pub fn drafts(&self) -> Drafts {
         Drafts {
             junit: Draft::beside(self.junit.as_deref()),
@@ -55,76 +55,74 @@ pub struct Drafts {
     step_summary: Option<PathBuf>,
 }
 
-/// What a command has run.
+/// A command's results as a test suite.
 #[derive(Debug)]
 pub struct Suite {
-    /// `squall run` and so on.
+    /// The command, such as `squall run`.
     pub name: Cow<'static, str>,
-    /// One line: verdict and extent.
+    /// The verdict and the amount of work done, in one line.
     pub verdict: String,
-    /// What a case that passed is called.
+    /// The noun for a passing case, such as `capsule`.
     pub of: &'static str,
-    /// What passed and what failed.
     pub cases: Vec<Case>,
 }
 
 /// A scenario that passed, or a failure.
 #[derive(Debug)]
 pub struct Case {
-    /// The scenario.
     pub scenario: String,
-    /// The scenario's file, if it is one.
+    /// The scenario's path, if it came from a file.
     pub file: Option<String>,
-    /// What was run, in a few words.
+    /// A short description of the runs.
     pub extent: String,
-    /// How it failed.
-    pub failed: Option<Failed>,
+    /// `None` if the case passed.
+    pub failed: Option<CaseFailure>,
 }
 
-/// A failure of a case.
+/// The details of a failed case.
 #[derive(Debug)]
-pub struct Failed {
-    /// The first of its kind.
+pub struct CaseFailure {
+    /// The first failure with this signature.
     pub failure: Failure,
-    /// Its seed; none for what only a whole sweep shows.
+    /// `None` for a failure of the sweep as a whole.
     pub seed: Option<String>,
-    /// The line that runs it again.
+    /// The command line that replays the failure.
     pub replay: Option<String>,
-    /// The folder with its trace and page.
+    /// The directory with the trace and the page.
     pub artefacts: Option<String>,
 }
 
-/// Writes a verdict in the format that was asked for, and then the files that were asked for. What cannot be written is
-/// told, and changes nothing of the verdict.
+/// Prints a verdict in the requested format, then writes the requested files. Write errors are reported but do not
+/// change the verdict.
 pub fn result(global: &Global, drafts: Drafts, json: &impl Serialize, suite: &Suite, human: impl FnOnce() -> String) {
     let line = suite.in_short();
     match global.format {
-        Format::Junit => output::raw_verdict(&line, || suite.junit()),
-        Format::Github => output::raw_verdict(&line, || suite.annotations()),
-        Format::Markdown => output::raw_verdict(&line, || plain::output(&suite.markdown())),
-        Format::Human | Format::Json => output::verdict(global, json, &line, human),
+        OutputFormat::Junit => output::raw_verdict(&line, || suite.junit()),
+        OutputFormat::Github => output::raw_verdict(&line, || suite.annotations()),
+        OutputFormat::Markdown => output::raw_verdict(&line, || plain::output(&suite.markdown())),
+        OutputFormat::Human | OutputFormat::Json => output::verdict(global, json, &line, human),
     }
     let Drafts {
         junit,
         markdown,
         step_summary,
     } = drafts;
-    let junit = junit.map(|draft| output::spared(|| draft.write(|out| out.write_all(suite.junit().as_bytes()))));
+    let junit = junit.map(|draft| output::catch_panic(|| draft.write(|out| out.write_all(suite.junit().as_bytes()))));
     let markdown =
-        markdown.map(|draft| output::spared(|| draft.write(|out| out.write_all(suite.markdown().as_bytes()))));
-    let step_summary = step_summary.map(|path| output::spared(|| add(suite, path)));
+        markdown.map(|draft| output::catch_panic(|| draft.write(|out| out.write_all(suite.markdown().as_bytes()))));
+    let step_summary = step_summary.map(|path| output::catch_panic(|| add(suite, path)));
     for error in [junit, markdown, step_summary]
         .into_iter()
         .flatten()
         .filter_map(Result::err)
     {
-        output::lost(&error);
+        output::warn(&error);
     }
 }
 
-/// GitHub shows what is in this file on the page of the job; other steps may have written to it.
+/// Appends to the step summary, which GitHub shows on the job's page. Other steps may have written to it.
 fn add(suite: &Suite, path: PathBuf) -> Result<PathBuf, CliError> {
-    let added = Appended::open(&path).and_then(|mut file| file.add(suite.markdown().as_bytes()));
+    let added = AppendFile::open(&path).and_then(|mut file| file.add(suite.markdown().as_bytes()));
     match added {
         Ok(()) => Ok(path),
         Err(error) => Err(CliError::NotAdded { path, error }),
@@ -132,24 +130,24 @@ fn add(suite: &Suite, path: PathBuf) -> Result<PathBuf, CliError> {
 }
 
 impl Suite {
-    /// What is told if nothing else can be: the verdict, and the line that runs each failure again.
+    /// Returns the fallback output: the verdict and the replay command of each failure.
     fn in_short(&self) -> String {
         let failed = self.cases.iter().filter_map(|case| case.failed.as_ref());
         let replays = failed.filter_map(|failed| Some(format!("\n     replay: {}", failed.replay.as_ref()?)));
         self.verdict.clone() + &replays.collect::<String>()
     }
 
-    /// As JUnit XML.
+    /// Renders the suite as JUnit XML.
     pub fn junit(&self) -> String {
         let mut report = Report::new(&*self.name);
         let mut suite = TestSuite::new(&*self.name);
         suite.set_system_out(format!("{}\n", plain::block(&self.verdict)));
         suite.add_test_cases(self.cases.iter().map(Case::junit));
         report.add_test_suite(suite);
-        report.to_string().expect("a report of texts is XML")
+        report.to_string().expect("a report of strings serializes to XML")
     }
 
-    /// As workflow commands of GitHub: one error for each failure, and a notice.
+    /// Renders the suite as GitHub workflow commands: one error per failure, and a notice.
     pub fn annotations(&self) -> String {
         let mut text = String::new();
         for case in &self.cases {
@@ -166,7 +164,7 @@ impl Suite {
         text
     }
 
-    /// As Markdown.
+    /// Renders the suite as Markdown.
     pub fn markdown(&self) -> String {
         let mut text = format!("### {}: {}\n\n", self.name, cell(&self.verdict));
         let failures = self.cases.iter().filter_map(|case| Some((case, case.failed.as_ref()?)));
@@ -237,14 +235,14 @@ impl Case {
     }
 }
 
-impl Failed {
-    /// What is to be read where there is room, seed and replay line first.
+impl CaseFailure {
+    /// Returns the full description, with the seed and replay command before the details.
     fn text(&self) -> String {
         let mut text = format!("{}: {}\n", self.failure.kind.name(), strip_str(&self.failure.message));
         for (name, value) in [
             ("seed", &self.seed),
             ("replay", &self.replay),
-            ("look", &self.artefacts),
+            ("artifacts", &self.artefacts),
         ] {
             if let Some(value) = value {
                 let _ = writeln!(text, "{name}: {value}");
@@ -258,7 +256,7 @@ impl Failed {
     }
 }
 
-/// The message of a workflow command.
+/// Escapes the message of a workflow command.
 fn data(text: &str) -> String {
     plain::block(text.trim_end())
         .replace('%', "%25")
@@ -266,12 +264,12 @@ fn data(text: &str) -> String {
         .replace('\n', "%0A")
 }
 
-/// A property of a workflow command.
+/// Escapes a property of a workflow command.
 fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// A text in a table or a heading of Markdown.
+/// Escapes text for a Markdown table cell or heading.
 fn cell(text: &str) -> String {
     let special = |c: char| "\\`*_[]<>|#".contains(c);
     let mut out = String::new();
@@ -285,7 +283,7 @@ fn cell(text: &str) -> String {
     out
 }
 
-/// A fence that no line of the text closes.
+/// Returns a code fence that no line of `text` can close.
 fn fence(text: &str) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
     "`".repeat(longest.max(2) + 1)
@@ -305,7 +303,7 @@ mod tests {
                 "no <order> & none | at all".to_owned(),
             )
         };
-        let failed = Failed {
+        let failed = CaseFailure {
             failure,
             seed: Some("0x0000000000000007".to_owned()),
             replay: Some("squall run './a,b:c.toml' --seed 0x0000000000000007".to_owned()),

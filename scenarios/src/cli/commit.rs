@@ -1,13 +1,13 @@
-//! What Git says of the code under test.
+//! Queries Git about the code under test.
 
 use crate::cli::error::CliError;
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// The answer of a command of Git in a folder, without the space around it.
+/// Runs a Git command in a directory and returns its trimmed output.
 ///
 /// # Errors
-/// When there is no Git, or it refuses, with what it said.
+/// Fails if Git is missing or the command fails. The error includes Git's message.
 pub fn git(folder: &Path, arguments: &[&str]) -> Result<String, CliError> {
     let output = run(folder, arguments)?;
     if output.status.success() {
@@ -27,7 +27,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).trim().to_owned()
 }
 
-/// The commit that is checked out here, with a `+` where files differ from it; `None` outside of a repository.
+/// Returns the current commit, followed by `+` if tracked files are modified, or `None` outside a repository.
 pub fn here() -> Option<String> {
     let folder = Path::new(".");
     let commit = git(folder, &["rev-parse", "HEAD"]).ok()?;
@@ -35,7 +35,7 @@ pub fn here() -> Option<String> {
     Some(if changed.is_empty() { commit } else { commit + "+" })
 }
 
-/// The first digits of a commit, as people name it.
+/// Abbreviates a commit hash.
 pub fn short(commit: &str) -> String {
     const DIGITS: usize = 10;
     let is_hash = commit

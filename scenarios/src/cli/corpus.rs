@@ -1,8 +1,8 @@
-//! `squall corpus`: a folder of capsules that are kept, and replayed whenever the code changes.
+//! `squall corpus`: a directory of saved capsules that are replayed whenever the code changes.
 
 use super::ci::{self, Reports, Suite};
 use super::error::CliError;
-use super::expected::{self, Expect};
+use super::expected::{self, ExpectedOutcome};
 use super::files::{self, Draft};
 use super::output::{self, BAD, GOOD, Table, grouped};
 use super::subject::quoted;
@@ -18,12 +18,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
-The folder is corpus where none is named. What a capsule expects is in its `outcome`: a planted bug's failure stays, and a
-mended bug's capsule is expected to pass (`add --expect-pass`).
+The default directory is corpus. A capsule's `outcome` holds its expectation: a planted bug must keep failing, and a
+fixed bug's capsule must pass (`add --expect-pass`).
 
 Examples:
   squall corpus add target/squall/failures/linearizable--kv/capsule.json
-  squall corpus verify                                 all of them, as CI does
+  squall corpus verify                                 replay all capsules, as CI does
   squall corpus prune                                  keep the smallest of each signature and bug";
 
 /// Arguments of `squall corpus`.
@@ -31,86 +31,86 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct CorpusArgs {
     #[command(subcommand)]
-    what: What,
+    what: CorpusCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
-    /// Copy capsules into the folder, unless a smaller one of the same failure is there
+enum CorpusCommand {
+    /// Copy capsules into the corpus, unless it has a smaller one for the same failure
     Add {
-        /// Capsules
+        /// The capsules to add
         #[arg(value_name = "CAPSULE", required = true)]
         capsules: Vec<PathBuf>,
-        /// The folder
+        /// The corpus directory
         #[arg(long, value_name = "DIR", default_value = DEFAULT)]
         dir: PathBuf,
-        /// Expect that the run passes: the bug is mended
+        /// Expect the run to pass because the bug is fixed
         #[arg(long)]
         expect_pass: bool,
     },
-    /// Show what is in the folder
+    /// List the capsules in the corpus
     List {
-        /// The folder
+        /// The corpus directory
         #[arg(value_name = "DIR", default_value = DEFAULT)]
         dir: PathBuf,
     },
-    /// Run each capsule, and compare with what it says
+    /// Replay each capsule and check that it ends as expected
     Verify {
-        /// The folder
+        /// The corpus directory
         #[arg(value_name = "DIR", default_value = DEFAULT)]
         dir: PathBuf,
-        /// Fail too when a capsule is stale: it ends as expected, on other events than before
+        /// Also fail if a capsule is stale: it ends as expected, but its events have changed
         #[arg(long)]
         same: bool,
         #[command(flatten)]
         reports: Reports,
     },
-    /// Remove what is not the smallest of its failure, and what is reproduced no more
+    /// Remove capsules that no longer reproduce their failure or are not the smallest for it
     Prune {
-        /// The folder
+        /// The corpus directory
         #[arg(value_name = "DIR", default_value = DEFAULT)]
         dir: PathBuf,
     },
 }
 
 impl CorpusArgs {
-    /// Whether capsules are run again.
+    /// Returns whether the subcommand is `verify`.
     pub fn verifies(&self) -> bool {
-        matches!(self.what, What::Verify { .. })
+        matches!(self.what, CorpusCommand::Verify { .. })
     }
 }
 
-/// The folder of capsules where none is named.
+/// The default corpus directory.
 const DEFAULT: &str = "corpus";
 
-/// Carries out `squall corpus`.
+/// Runs `squall corpus`.
 pub fn corpus(args: &CorpusArgs, global: &Global) -> Done {
     match &args.what {
-        What::Add {
+        CorpusCommand::Add {
             capsules,
             dir,
             expect_pass,
         } => add(capsules, dir, *expect_pass, global),
-        What::List { dir } => list(dir, global),
-        What::Verify { dir, same, reports } => verify(dir, *same, reports, global),
-        What::Prune { dir } => prune(dir, global),
+        CorpusCommand::List { dir } => list(dir, global),
+        CorpusCommand::Verify { dir, same, reports } => verify(dir, *same, reports, global),
+        CorpusCommand::Prune { dir } => prune(dir, global),
     }
 }
 
-/// A capsule of a folder.
-pub struct Entry {
+/// A capsule in the corpus.
+pub struct CorpusEntry {
     pub path: PathBuf,
     pub capsule: Capsule,
 }
 
-impl Entry {
-    /// What it is a capsule of: two of the same are one too many.
+impl CorpusEntry {
+    /// Returns the key that identifies the capsule's failure. The corpus needs only one capsule per key.
     fn failure(&self) -> (Option<&str>, Option<&str>, Expectation) {
         let bug = self.capsule.bug.map(|bug| bug.id);
         (bug, self.capsule.signature(), self.capsule.outcome.verdict)
     }
 
-    /// Whether it expects this failure under this planted bug, and still shows it.
+    /// Returns whether the capsule expects this failure with this planted bug, and still reproduces it.
     pub fn shows(&self, bug: Option<&str>, signature: &str) -> bool {
         self.failure() == (bug, Some(signature), Expectation::Fail)
             && compare(&self.capsule, RunOptions::default()).0.outcome == Outcome::Reproduced
@@ -121,8 +121,8 @@ impl Entry {
     }
 }
 
-/// All capsules of a folder, by name.
-pub fn entries(dir: &Path) -> Result<Vec<Entry>, CliError> {
+/// Reads all capsules in a directory, sorted by name.
+pub fn entries(dir: &Path) -> Result<Vec<CorpusEntry>, CliError> {
     let unreadable = |error| CliError::Unreadable {
         path: dir.to_owned(),
         error,
@@ -137,7 +137,7 @@ pub fn entries(dir: &Path) -> Result<Vec<Entry>, CliError> {
     paths.sort();
     let read = |path: PathBuf| {
         let capsule = files::capsule(&path)?;
-        Ok(Entry { path, capsule })
+        Ok(CorpusEntry { path, capsule })
     };
     paths.into_iter().map(read).collect()
 }
@@ -146,7 +146,7 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
     artefacts::folder(dir)?;
     let mut there = entries(dir)?;
     let mut text = String::new();
-    // All are read and tried before any is added.
+    // Read and replay all capsules before adding any.
     let mut tried = Vec::new();
     for path in capsules {
         let mut capsule = files::capsule(path)?;
@@ -163,7 +163,7 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
             return Err(CliError::BadFile {
                 path: path.clone(),
                 what: format!(
-                    "it ends otherwise ({}) than expected, so it cannot be kept: make it anew, or see --expect-pass",
+                    "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
                     ended.unwrap_or("pass")
                 ),
             });
@@ -171,7 +171,7 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
         tried.push((path, capsule));
     }
     for (path, capsule) in tried {
-        let entry = Entry {
+        let entry = CorpusEntry {
             path: dir.join(artefacts::folder_name(&name_of(&capsule)) + ".capsule.json"),
             capsule,
         };
@@ -181,13 +181,13 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
         if let Some(kept) = smaller {
             let _ = writeln!(
                 text,
-                "{}: {} is of the same failure and not larger",
+                "{}: {} has the same failure and is not larger",
                 path.display(),
                 kept.name()
             );
             continue;
         }
-        let entry = Entry {
+        let entry = CorpusEntry {
             path: free(entry.path.clone(), &entry, &there),
             capsule: entry.capsule,
         };
@@ -200,8 +200,8 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
     Ok(exit::PASSED)
 }
 
-/// The path of a capsule, or the next like it: one of that name may be of another failure, and is not written over.
-fn free(path: PathBuf, entry: &Entry, there: &[Entry]) -> PathBuf {
+/// Returns `path`, with a numeric suffix if needed to avoid overwriting the capsule of a different failure.
+fn free(path: PathBuf, entry: &CorpusEntry, there: &[CorpusEntry]) -> PathBuf {
     let is_free = |path: &Path| {
         there
             .iter()
@@ -228,33 +228,30 @@ fn name_of(capsule: &Capsule) -> String {
     )
 }
 
-/// A line of `list` and `verify`.
+/// One row in the output of `list` and `verify`.
 #[derive(Debug, Serialize)]
-struct Line {
+struct CorpusRow {
     /// The file's name.
     capsule: String,
     /// The planted bug.
     bug: Option<&'static str>,
-    /// The failure it is of.
+    /// The signature of the recorded failure.
     signature: Option<String>,
-    /// How it must end.
+    /// The expected outcome.
     expect: Expectation,
-    /// Faults.
     faults: usize,
-    /// Operations.
     operations: usize,
-    /// Events.
     events: u64,
-    /// What has become of it.
+    /// The outcome of the replay.
     #[serde(skip_serializing_if = "Option::is_none")]
     now: Option<String>,
-    /// Whether its events are others than they were.
+    /// Whether the events differ from the recorded ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     stale: Option<bool>,
 }
 
-impl Line {
-    fn new(entry: &Entry) -> Self {
+impl CorpusRow {
+    fn new(entry: &CorpusEntry) -> Self {
         let size = entry.capsule.size();
         Self {
             capsule: entry.name(),
@@ -270,7 +267,7 @@ impl Line {
     }
 }
 
-fn table(lines: &[Line]) -> String {
+fn table(lines: &[CorpusRow]) -> String {
     let mut table = Table::new(4, ["capsule", "bug", "expect", "now", "faults", "operations", "events"]);
     for line in lines {
         let expect = match line.expect {
@@ -292,7 +289,7 @@ fn table(lines: &[Line]) -> String {
 }
 
 fn list(dir: &Path, global: &Global) -> Done {
-    let lines: Vec<Line> = entries(dir)?.iter().map(Line::new).collect();
+    let lines: Vec<CorpusRow> = entries(dir)?.iter().map(CorpusRow::new).collect();
     output::result(global, &lines, || table(&lines))?;
     Ok(exit::PASSED)
 }
@@ -310,9 +307,9 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
     for entry in &entries {
         let (comparison, report) = compare(&entry.capsule, RunOptions::default());
         let ended = report.failure.as_ref();
-        let expected = Expect::from(entry.capsule.outcome.verdict);
+        let expected = ExpectedOutcome::from(entry.capsule.outcome.verdict);
         let missed = expected.missed(&comparison, ended);
-        let missed = missed.or_else(|| Expect::Same.missed(&comparison, ended).filter(|_| same));
+        let missed = missed.or_else(|| ExpectedOutcome::Same.missed(&comparison, ended).filter(|_| same));
         code = code.max(missed.as_ref().map_or(exit::PASSED, |(_, code)| *code));
         let file = entry.path.display().to_string();
         let failure = missed.as_ref().map(|(failure, _)| failure);
@@ -322,14 +319,14 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
             output::found(global, seed, &entry.capsule.origin.scenario, failure, &replay);
         }
         cases.push(expected::case(&entry.capsule, &file, &comparison, failure));
-        lines.push(Line {
+        lines.push(CorpusRow {
             now: Some(match ended {
                 None => "passes".to_owned(),
                 Some(_) if comparison.outcome == Outcome::Reproduced => "fails as expected".to_owned(),
                 Some(failure) => failure.signature.clone(),
             }),
             stale: Some(comparison.stale),
-            ..Line::new(entry)
+            ..CorpusRow::new(entry)
         });
     }
     let (style, word) = if code == exit::PASSED {
@@ -353,7 +350,7 @@ fn prune(dir: &Path, global: &Global) -> Done {
     let mut text = String::new();
     let mut gone = Vec::new();
     for (number, entry) in entries.iter().enumerate() {
-        let size = |entry: &Entry| entry.capsule.outcome.events;
+        let size = |entry: &CorpusEntry| entry.capsule.outcome.events;
         let smaller = entries
             .iter()
             .enumerate()

@@ -1,4 +1,4 @@
-//! `squall diff`: two traces, or two files of digests, and where they part.
+//! `squall diff`: finds where two traces or two digest files diverge.
 
 use super::error::CliError;
 use super::files::TraceReader;
@@ -17,42 +17,42 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
-Exit code 0 if they are the same, 103 if they are not, 98 if a trace is cut short before they part.
+Exit code 0 if they are the same, 103 if they are not, 98 if a trace is cut short before they diverge.
 
-A file whose lines are `SCENARIO SEED DIGEST`, as `squall/tests/digests.txt`, is compared line by line.
+A file whose lines are `SCENARIO SEED DIGEST`, such as `squall/tests/digests.txt`, is compared line by line.
 
 Examples:
   squall diff before.jsonl.zst after.jsonl.zst
   squall diff before.jsonl after.jsonl --context 20
   squall diff squall/tests/digests.txt /tmp/digests.txt";
 
-/// Most characters of a value that are shown.
+/// The maximum number of characters shown for a value.
 const DETAIL: usize = 110;
-/// Most characters of a name that are shown.
+/// The maximum number of characters shown for a name.
 const NAME: usize = 40;
-/// Most runs with other digests that are listed, and most differences between headers, or between two events.
+/// The maximum number of differences listed, whether between digests, headers or two events.
 const LISTED: usize = 20;
 
 /// Arguments of `squall diff`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct DiffArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or a file of digests
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a digest file
     a: PathBuf,
-    /// What it is compared with
+    /// The file to compare it with
     b: PathBuf,
-    /// How many events are shown before and after the first that differs
+    /// Number of events to show before and after the first difference
     #[arg(long, value_name = "EVENTS", default_value_t = 6, value_parser = clap::value_parser!(u16).range(0..=10_000))]
     context: u16,
 }
 
-/// Carries out `squall diff`.
+/// Runs `squall diff`.
 pub fn diff(args: &DiffArgs, global: &Global) -> Done {
     let result = match (read(&args.a)?, read(&args.b)?) {
-        (Side::Trace(a), Side::Trace(b)) => traces(args.context.into(), *a, *b)?,
-        (Side::Digests(a), Side::Digests(b)) => digests(&a, &b),
+        (DiffInput::Trace(a), DiffInput::Trace(b)) => traces(args.context.into(), *a, *b)?,
+        (DiffInput::Digests(a), DiffInput::Digests(b)) => digests(&a, &b),
         _ => {
-            let what = "one file is a trace and the other a list of digests: give two of one sort".to_owned();
+            let what = "one file is a trace and the other a list of digests: pass two of the same kind".to_owned();
             return Err(CliError::Usage(what));
         }
     };
@@ -65,15 +65,15 @@ pub fn diff(args: &DiffArgs, global: &Global) -> Done {
     Ok(code)
 }
 
-enum Side {
+enum DiffInput {
     Trace(Box<TraceReader>),
     Digests(BTreeMap<String, String>),
 }
 
-/// A file whose first line is no JSON may be a list of digests.
-fn read(path: &Path) -> Result<Side, CliError> {
+/// Opens a file as a trace, or as a list of digests if its first line is not JSON.
+fn read(path: &Path) -> Result<DiffInput, CliError> {
     let error = match run::reader_of(path) {
-        Ok(trace) => return Ok(Side::Trace(Box::new(trace.however_cut()))),
+        Ok(trace) => return Ok(DiffInput::Trace(Box::new(trace.allow_truncated()))),
         Err(error) => error,
     };
     let is_other = matches!(&error, CliError::Trace { error, .. } if matches!(**error, TraceError::Header { .. }));
@@ -81,16 +81,16 @@ fn read(path: &Path) -> Result<Side, CliError> {
         .then(|| files::scenario(path).ok().and_then(|text| listed(&text)))
         .flatten()
     {
-        Some(digests) => Ok(Side::Digests(digests)),
+        Some(digests) => Ok(DiffInput::Digests(digests)),
         None => Err(error),
     }
 }
 
-/// The digests of a list by run; `None` if a line is none.
+/// Parses a list of digests, keyed by run. Returns `None` if any line is malformed.
 fn listed(text: &str) -> Option<BTreeMap<String, String>> {
     let run = |line: &str| {
         let (run, digest) = line.rsplit_once(' ')?;
-        // Many runs folded into one digest are a shorter number.
+        // A digest that folds many runs together is shorter.
         let number = digest.strip_prefix("0x").unwrap_or(digest);
         let is_digest = [16, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_digest.then(|| (run.to_owned(), digest.to_owned()))
@@ -99,38 +99,38 @@ fn listed(text: &str) -> Option<BTreeMap<String, String>> {
     digests.filter(|digests| !digests.is_empty())
 }
 
-/// The document of `squall diff`.
+/// The JSON output of `squall diff`.
 #[derive(Debug, Serialize)]
 struct DiffResult {
     /// `squall-diff/1`.
     schema: &'static str,
-    /// Whether there is no difference; null where a trace is cut short before there is one.
+    /// Whether the inputs are the same; null if a trace is truncated before any difference.
     same: Option<bool>,
-    /// Equal events before the first difference, or equal lines in all.
+    /// The number of equal events before the first difference, or the total number of equal digests.
     equal: usize,
-    /// The first event that differs, of each; null where a trace has ended.
+    /// The first differing event of each trace; null for a trace that has ended.
     events: Option<(Value, Value)>,
-    /// The fields in which these differ, or the runs whose digests do.
+    /// The fields in which those events differ, or the runs whose digests differ.
     differing: Vec<String>,
-    /// What of the headers and footers differs: its name, and both values.
+    /// The header and footer fields that differ, each with its name and both values.
     described: Vec<(String, Value, Value)>,
-    /// How much more of them differs than `described` lists.
+    /// The number of differences omitted from `described`.
     described_left_out: usize,
-    /// Where each trace ends, in a sentence, if it is cut short.
+    /// For each truncated trace, a sentence that says where it ends.
     cut_short: [Option<String>; 2],
 }
 
-/// What is shown of one trace at the place where it parts from another.
-struct Shown {
+/// The excerpt of one trace at the point of divergence.
+struct TraceExcerpt {
     /// The first event that differs and those after it; empty if the trace has ended.
     events: Vec<TraceEvent>,
     header: TraceHeader,
     footer: TraceFooter,
-    /// Where it ends, if it is cut short.
+    /// Where the trace ends, if it is truncated.
     cut_short: Option<String>,
 }
 
-/// Reads both traces side by side, and keeps what is shown of them.
+/// Reads both traces in lockstep, keeping only the events to display.
 fn traces(context: usize, mut a: TraceReader, mut b: TraceReader) -> Result<(DiffResult, String), CliError> {
     let (mut equal, mut before) = (0, VecDeque::new());
     let mut first = loop {
@@ -155,15 +155,15 @@ fn traces(context: usize, mut a: TraceReader, mut b: TraceReader) -> Result<(Dif
     let before: Vec<TraceEvent> = before.iter().map(|line| parsed(line)).collect();
     let a = shown(first.0.take(), context, a)?;
     let b = shown(first.1.take(), context, b)?;
-    Ok(told(equal, &before, &a, &b))
+    Ok(render_diff(equal, &before, &a, &b))
 }
 
-/// The event of a line that is known to be one.
+/// Parses a line that the reader has already validated.
 fn parsed(line: &str) -> TraceEvent {
     TraceEvent::of_line(line).expect("the reader has seen that it is an event")
 }
 
-fn shown(first: Option<TraceEvent>, context: usize, mut trace: TraceReader) -> Result<Shown, CliError> {
+fn shown(first: Option<TraceEvent>, context: usize, mut trace: TraceReader) -> Result<TraceExcerpt, CliError> {
     let mut events: Vec<TraceEvent> = first.into_iter().collect();
     while !events.is_empty()
         && events.len() < context
@@ -174,7 +174,7 @@ fn shown(first: Option<TraceEvent>, context: usize, mut trace: TraceReader) -> R
     while trace.next_line()?.is_some() {}
     let last = trace.last_seq();
     let (header, footer) = trace.ends()?;
-    Ok(Shown {
+    Ok(TraceExcerpt {
         events,
         header,
         cut_short: cut_short(&footer, last),
@@ -182,14 +182,13 @@ fn shown(first: Option<TraceEvent>, context: usize, mut trace: TraceReader) -> R
     })
 }
 
-fn told(equal: usize, before: &[TraceEvent], a: &Shown, b: &Shown) -> (DiffResult, String) {
+fn render_diff(equal: usize, before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> (DiffResult, String) {
     let (one, other) = (a.events.first(), b.events.first());
     let mut described = described(a, b);
-    // Where one is cut short before it parts from the other, nobody knows whether it would.
+    // If a trace is truncated before it diverges, the comparison is inconclusive.
     let is_open = one.is_none() && a.cut_short.is_some() || other.is_none() && b.cut_short.is_some();
     let parts = !is_open && (one.is_some() || other.is_some());
-    // What a file says of its run may differ where the runs do not: its name, how it was asked for, and by which
-    // version.
+    // Identical runs can have different metadata: the name, the invocation and the tool version.
     let came_out_otherwise = described.iter().any(|(name, ..)| is_of_end(name));
     let same = !parts && !came_out_otherwise;
     let same = (!(same && is_open)).then_some(same);
@@ -212,10 +211,7 @@ fn told(equal: usize, before: &[TraceEvent], a: &Shown, b: &Shown) -> (DiffResul
         );
     }
     if described_left_out > 0 {
-        let _ = writeln!(
-            text,
-            "and {described_left_out} more lines of what the traces say of their runs"
-        );
+        let _ = writeln!(text, "and {described_left_out} more lines of differing metadata");
     }
     for (which, sentence) in [("first", &a.cut_short), ("second", &b.cut_short)] {
         if let Some(sentence) = sentence {
@@ -247,7 +243,7 @@ fn told(equal: usize, before: &[TraceEvent], a: &Shown, b: &Shown) -> (DiffResul
         let others = if described.is_empty() {
             ""
         } else {
-            "; only what the files say of themselves differs"
+            "; only the metadata differs"
         };
         let _ = writeln!(
             text,
@@ -270,10 +266,10 @@ fn told(equal: usize, before: &[TraceEvent], a: &Shown, b: &Shown) -> (DiffResul
     (result, text)
 }
 
-/// The fields of a footer that are compared: how a run came out.
+/// The footer fields that are compared. They describe the run's outcome.
 const END: [&str; 3] = ["verdict", "digest", "end"];
 
-/// Whether a name is of one of those fields, or within it.
+/// Returns whether `name` is one of the [`END`] fields or is nested in one.
 fn is_of_end(name: &str) -> bool {
     let field = name.split(['.', ':']).next().unwrap_or_default();
     END.contains(&field)
@@ -283,9 +279,9 @@ fn json_of(event: &TraceEvent) -> Value {
     serde_json::to_value(event).expect("a trace event is JSON")
 }
 
-/// What of the headers and the footers differs, leaf by leaf; of texts that both have, line by line.
-fn described(a: &Shown, b: &Shown) -> Vec<(String, Value, Value)> {
-    let whole = |trace: &Shown| {
+/// Compares the headers and footers leaf by leaf. Multi-line strings present in both are compared line by line.
+fn described(a: &TraceExcerpt, b: &TraceExcerpt) -> Vec<(String, Value, Value)> {
+    let whole = |trace: &TraceExcerpt| {
         let mut all = BTreeMap::new();
         let header = serde_json::to_value(&trace.header).expect("a header is JSON");
         let footer = json!({ "verdict": trace.footer.verdict, "digest": trace.footer.digest, "end": trace.footer.end });
@@ -316,7 +312,7 @@ fn described(a: &Shown, b: &Shown) -> Vec<(String, Value, Value)> {
     changed
 }
 
-/// A value; of a text of many lines, how many they are.
+/// Replaces a multi-line string with its line count, and leaves other values unchanged.
 fn summed_up(value: &Value) -> Value {
     match value.as_str().map(|text| text.lines().count()) {
         Some(lines) if lines > 1 => format!("({lines} lines)").into(),
@@ -324,7 +320,7 @@ fn summed_up(value: &Value) -> Value {
     }
 }
 
-/// The paths of a document to its values.
+/// Flattens a JSON value into a map from dotted paths to leaves.
 fn leaves(path: &str, value: &Value, all: &mut BTreeMap<String, Value>) {
     let deeper = |name: &str| {
         if path.is_empty() {
@@ -362,8 +358,8 @@ fn differing(one: &Value, other: &Value) -> Vec<String> {
         .collect()
 }
 
-/// The last equal events, then those of either side, in columns.
-fn side_by_side(before: &[TraceEvent], a: &Shown, b: &Shown) -> String {
+/// Renders the last equal events and then the events of each side, in columns.
+fn side_by_side(before: &[TraceEvent], a: &TraceExcerpt, b: &TraceExcerpt) -> String {
     let mut rows = vec![];
     let mut add = |mark: &'static str, style: Style, events: &[TraceEvent]| {
         rows.extend(events.iter().map(|event| (mark, style, cells(event))));
@@ -395,7 +391,7 @@ fn side_by_side(before: &[TraceEvent], a: &Shown, b: &Shown) -> String {
     text
 }
 
-/// Number, time, place, kind, cause and the rest of an event.
+/// Returns an event's sequence number, time, location, kind, cause and remaining fields.
 fn cells(event: &TraceEvent) -> [String; 6] {
     let mut fields = event.fields.to_map();
     let mut kind = cut(&event.kind, NAME);
@@ -414,7 +410,7 @@ fn cells(event: &TraceEvent) -> [String; 6] {
 
 fn words(fields: &Map<String, Value>) -> String {
     let words = fields.iter().map(|(name, value)| format!("{name}={value}"));
-    // More fields than fit are not looked at.
+    // Skip the fields that cannot fit anyway.
     cut(&words.take(DETAIL).collect::<Vec<_>>().join(" "), DETAIL)
 }
 
@@ -424,7 +420,7 @@ fn brief(value: &Value) -> String {
         .map_or_else(|| cut(&value.to_string(), DETAIL), |text| cut(text, DETAIL))
 }
 
-/// At most so many characters on one line: what a file says must not lay out the page.
+/// Truncates `text` to `most` characters on one line, so that file contents cannot disturb the layout.
 fn cut(text: &str, most: usize) -> String {
     let mut shown: String = text
         .chars()
@@ -437,8 +433,7 @@ fn cut(text: &str, most: usize) -> String {
     shown
 }
 
-/// Whether a character is not shown itself but changes how others are: control characters, and what turns the direction
-/// of writing.
+/// Returns whether `c` is a control character or changes the text direction.
 fn is_layout(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -452,7 +447,7 @@ fn digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> (DiffR
         .collect();
     let equal = runs.len() - differing.len();
     let mut text = String::new();
-    let shown = |digest: Option<&String>| digest.map_or("(not there)".to_owned(), |digest| digest[..16].to_owned());
+    let shown = |digest: Option<&String>| digest.map_or("(missing)".to_owned(), |digest| digest[..16].to_owned());
     let names: Vec<String> = differing.iter().take(LISTED).map(|run| cut(run, DETAIL)).collect();
     let width = names.iter().map(|run| run.chars().count()).max().unwrap_or(0);
     for (run, name) in differing.iter().zip(&names) {

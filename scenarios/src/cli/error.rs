@@ -1,7 +1,7 @@
-//! What can go wrong with a command before there is a verdict, and the exit code of each.
+//! Errors that stop a command before it reaches a verdict, and their exit codes.
 
 use super::exit;
-use crate::capsule::{CapsuleError, MakingError};
+use crate::capsule::{CapsuleError, CaptureError};
 use crate::program;
 use crate::scenario::{Place, ScenarioError, UnknownScenario};
 use crate::system::UnknownBug;
@@ -11,134 +11,136 @@ use simulator::trace::format::TraceError;
 use std::io;
 use std::path::PathBuf;
 
-/// Why a command was not carried out.
+/// The reason a command could not be completed.
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
-    /// The scenario is invalid, by its text or by a `--set`.
+    /// The scenario file or a `--set` override is invalid.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
-    /// No built-in scenario is called that.
+    /// No built-in scenario has this name.
     #[error(transparent)]
     UnknownScenario(#[from] UnknownScenario),
-    /// No planted bug is called that.
+    /// No planted bug has this name.
     #[error("{0}; `{p} list bugs` shows them", p = program::name())]
     UnknownBug(#[from] UnknownBug),
-    /// No system of this program is called that.
+    /// No system in this program has this name.
     #[error(transparent)]
     UnknownSystem(#[from] crate::system::UnknownSystem),
     /// A file cannot be read.
     #[error("{}: cannot be read: {error}; check the path and its permissions", path.display())]
     Unreadable {
-        /// The file.
+        /// The file being read.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// A file or folder to write to cannot be made.
+    /// An output file or directory cannot be created.
     #[error("{}: cannot be created: {error}; choose a path that can be written", path.display())]
     NotCreatable {
-        /// The file or folder.
+        /// The file or directory being created.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// Writing broke off.
-    #[error("{}: cannot be written: {error}; there is no new file, and an older one is as it was", path.display())]
+    /// A write failed partway.
+    #[error("{}: cannot be written: {error}; no new file was created, and any existing one is unchanged", path.display())]
     Unwritable {
-        /// The file.
+        /// The file being written.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// Nothing could be added to a file.
-    #[error("{}: nothing can be added to it: {error}", path.display())]
+    /// Appending to a file failed.
+    #[error("{}: cannot be appended to: {error}", path.display())]
     NotAdded {
-        /// The file.
+        /// The file being appended to.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// A scenario file is no text or too long.
+    /// A file is unusable, for example because it is not text or is too long.
     #[error("{}: {what}", path.display())]
     BadFile {
-        /// The file.
+        /// The rejected file.
         path: PathBuf,
-        /// What is wrong, and what to do.
+        /// The problem and how to fix it.
         what: String,
     },
     /// A trace is invalid.
     #[error("{}: {error}", path.display())]
     Trace {
-        /// The file.
+        /// The trace file.
         path: PathBuf,
-        /// What is wrong.
+        /// The problem with the trace.
         error: Box<TraceError>,
     },
     /// A capsule is invalid.
     #[error("{}: {error}", path.display())]
     Capsule {
-        /// The file.
+        /// The capsule file.
         path: PathBuf,
-        /// What is wrong.
+        /// The problem with the capsule.
         error: Box<CapsuleError>,
     },
-    /// A seed makes no capsule.
+    /// A capsule cannot be created from a seed.
     #[error("seed {seed}: {error}")]
     NoCapsule {
-        /// The seed.
+        /// The seed, formatted for display.
         seed: String,
-        /// What stands in the way.
-        error: Box<MakingError>,
+        /// The underlying error.
+        error: Box<CaptureError>,
     },
     /// A history is invalid.
     #[error("{path}: {error}")]
     History {
-        /// The file.
+        /// The history file, or `-` for standard input.
         path: String,
-        /// What is wrong.
+        /// The problem with the history.
         error: Box<HistoryError>,
     },
     /// A history does not fit the model, or the model is unknown.
     #[error(transparent)]
     Check(#[from] CheckError),
-    /// Something on the command line that is neither.
+    /// Any other usage error.
     #[error("{0}")]
     Usage(String),
-    /// The database of a queue cannot be opened, or holds something else.
+    /// The queue database cannot be opened or does not hold a queue.
     #[cfg(feature = "queue")]
     #[error("{0}")]
     BadDatabase(String),
-    /// The database of a queue failed while it was used.
+    /// The queue database failed during use.
     #[cfg(feature = "queue")]
     #[error("{0}")]
     Database(String),
-    /// Nothing to run.
+    /// There is nothing to run.
     #[error("{0}")]
     Nothing(String),
-    /// A process of our own cannot be started.
-    #[error("no process can be started for this: {0}")]
+    /// A child process cannot be started.
+    #[error("cannot start a child process: {0}")]
     NoProcess(io::Error),
-    /// What goes with a failure could not be made.
-    #[error("{signature}: not all of its trace, page and smallest capsule could be made: {why}; the failure stands")]
+    /// A failure's artifacts could not be created.
+    #[error(
+        "{signature}: not all of its artifacts (trace, page, smallest capsule) could be created: {why}; the failure stands"
+    )]
     NotKept {
-        /// The failure's.
+        /// The failure's signature.
         signature: String,
-        /// What stood in the way.
+        /// A description of the cause.
         why: String,
     },
-    /// Standard output broke.
+    /// Writing to standard output failed.
     #[error("standard output cannot be written: {0}")]
     Stdout(io::Error),
-    /// Signals cannot be caught.
+    /// Signal handlers cannot be installed.
     #[error("Ctrl-C and other signals cannot be caught: {0}")]
     Signal(io::Error),
-    /// A panic that nobody caught closer to it.
-    #[error("squall itself panicked, as told above: a fault of the tool, and no word about the code under test")]
+    /// A panic reached the top level.
+    #[error("squall itself panicked (see above): this is a bug in the tool and says nothing about the code under test")]
     OurPanic,
 }
 
 impl CliError {
-    /// The code to exit with.
+    /// Returns the process exit code for this error.
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Scenario(error) if matches!(error.place(), Place::Override(_)) => exit::USAGE,
@@ -154,8 +156,8 @@ impl CliError {
             | Self::Trace { .. }
             | Self::Capsule { .. }
             | Self::History { .. }
-            | Self::Check(CheckError::Misfit(_)) => exit::BAD_FILE,
-            Self::NoCapsule { error, .. } if matches!(**error, MakingError::Scenario(_)) => exit::USAGE,
+            | Self::Check(CheckError::Mismatch(_)) => exit::BAD_FILE,
+            Self::NoCapsule { error, .. } if matches!(**error, CaptureError::Scenario(_)) => exit::USAGE,
             #[cfg(feature = "queue")]
             Self::BadDatabase(_) => exit::BAD_FILE,
             #[cfg(feature = "queue")]

@@ -1,7 +1,6 @@
-//! Whether a capsule's run ended as it should, and what continuous integration is told of it: shared by `replay` and
-//! `corpus verify`.
+//! Checks whether a capsule's run ended as expected, and reports it to CI. Shared by `replay` and `corpus verify`.
 
-use super::ci::{Case, Failed};
+use super::ci::{Case, CaseFailure};
 use super::exit;
 use super::subject::quoted;
 use crate::capsule::{Capsule, Comparison, Expectation, Outcome};
@@ -11,7 +10,7 @@ use clap::ValueEnum;
 
 /// How a capsule's run must end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub enum Expect {
+pub enum ExpectedOutcome {
     /// With the capsule's failure
     Fail,
     /// Without a failure
@@ -20,7 +19,7 @@ pub enum Expect {
     Same,
 }
 
-impl From<Expectation> for Expect {
+impl From<Expectation> for ExpectedOutcome {
     fn from(verdict: Expectation) -> Self {
         match verdict {
             Expectation::Fail => Self::Fail,
@@ -29,8 +28,8 @@ impl From<Expectation> for Expect {
     }
 }
 
-impl Expect {
-    /// As it is written.
+impl ExpectedOutcome {
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Fail => "fail",
@@ -39,7 +38,7 @@ impl Expect {
         }
     }
 
-    /// What is wrong with a run that ended so, and the code to exit with; none if it ended as expected.
+    /// Returns the failure and exit code for a run that missed this expectation, or `None` if it met it.
     pub fn missed(self, comparison: &Comparison, ended: Option<&Failure>) -> Option<(Failure, u8)> {
         let said = comparison.recorded_signature.as_deref().unwrap_or("pass");
         match self {
@@ -66,9 +65,9 @@ impl Expect {
     }
 }
 
-/// The case of a capsule that lies in `file`.
+/// Builds the CI test case for the capsule in `file`.
 pub fn case(capsule: &Capsule, file: &str, comparison: &Comparison, missed: Option<&Failure>) -> Case {
-    let failed = |failure: &Failure| Failed {
+    let failed = |failure: &Failure| CaseFailure {
         failure: failure.clone(),
         seed: Some(capsule.origin.seed.clone()),
         replay: Some(format!("{} replay {}", program::name(), quoted(file))),

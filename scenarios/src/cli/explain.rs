@@ -1,13 +1,13 @@
-//! `squall explain`: a failure in words.
+//! `squall explain`: describes a failure in prose.
 
 use super::output::{self, BAD, DIM, GOOD, indented, labelled, width, wrapped};
 use super::signals;
-use super::when::{self, Effort, Whose};
+use super::when::{self, ForkBudget, ForkSource};
 use super::{Done, Global, exit, kept, replay, run, seed, sweep};
 use crate::cli::error::CliError;
-use crate::explain::{self, Columns, Explanation, NoSuchEvent, NodeThen, Question, Sentence};
-use crate::timeline::state::Tells;
-use crate::timeline::{Timeline, seconds as time};
+use crate::explain::{self, Columns, Explanation, NoSuchEvent, NodeSummary, Question, Sentence};
+use crate::timeline::state::ReportedState;
+use crate::timeline::{Timeline, seconds};
 use anstream::adapter::strip_str;
 use clap::Args;
 use serde::Serialize;
@@ -17,60 +17,59 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const EXAMPLES: &str = "\
-Without options: what was violated, the state of every node then, how it came to that, and the last events of each node.
+By default, shows the violation, the state of every node at that moment, how it happened, and the last events of each node.
 
 Examples:
   squall explain target/squall/failures/read-freshness--stale-read/trace.jsonl.zst
   squall explain small.capsule.json
-  squall explain trace.jsonl --at 4182         the same, of another moment
+  squall explain trace.jsonl --at 4182         explain a different moment
   squall explain trace.jsonl --why 4182        the causes of one event, back to the first
   squall explain trace.jsonl --columns --legend --last 20
-  squall explain trace.jsonl --when            from which moment on it could no longer be avoided";
+  squall explain trace.jsonl --when            when the failure became inevitable";
 
-/// How many of the last events of each node stand in the columns, if nobody says.
+/// The default number of recent events shown per node.
 const LAST: usize = 6;
 
 /// Arguments of `squall explain`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExplainArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
-    /// a failure
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
     /// Explain this event instead of the failure
     #[arg(long, value_name = "SEQ")]
     at: Option<u64>,
-    /// Only the chain of causes of this event, back to the first
+    /// Show only the causal chain of this event, back to its root
     #[arg(long, value_name = "SEQ", conflicts_with_all = ["at", "columns"])]
     why: Option<u64>,
-    /// Fork the run at moments before the failure, follow random futures of each, and say from when on all of them fail
+    /// Find when the failure became inevitable, by forking the run at earlier moments and following random futures
     #[arg(long, conflicts_with_all = ["at", "why", "columns"])]
     when: bool,
-    /// With --when: how many futures of each moment
+    /// With --when: number of futures per moment
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
     futures: u32,
-    /// With --when: begin no future after this time
+    /// With --when: stop starting futures after this long
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = seed::parse_time, requires = "when")]
     time: Duration,
     /// With --when: how much later than the run itself a future may fail, in simulated time
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = seed::parse_time, requires = "when")]
     within: Duration,
-    /// With --when: threads; as many as there are processors if not given
+    /// With --when: number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), requires = "when")]
     jobs: Option<u16>,
-    /// Only the last events of each node, in columns
+    /// Show only the last events of each node, in columns
     #[arg(long)]
     columns: bool,
-    /// Say what the marks in the columns mean
+    /// Explain the symbols in the columns
     #[arg(long)]
     legend: bool,
-    /// How many of the last events of each node stand in the columns
+    /// Number of recent events to show per node
     #[arg(long, value_name = "EVENTS", default_value_t = LAST as u16, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     last: u16,
 }
 
-/// Carries out `squall explain`.
+/// Runs `squall explain`.
 pub fn explain(args: &ExplainArgs, global: &Global) -> Done {
     let trace = run::trace_of(&args.trace)?;
     let timeline = Timeline::new(&trace);
@@ -79,7 +78,7 @@ pub fn explain(args: &ExplainArgs, global: &Global) -> Done {
     }
     if let Some(seq) = args.why {
         let (chain, more) = explain::why(&timeline, seq).map_err(|error| wrong("--why", &error))?;
-        let why = Why {
+        let why = WhyResult {
             schema: "squall-why/1",
             chain,
             more,
@@ -103,8 +102,8 @@ pub fn explain(args: &ExplainArgs, global: &Global) -> Done {
     Ok(exit::PASSED)
 }
 
-/// A trace in words, for a file.
-pub fn told(trace: &Trace) -> String {
+/// Renders the explanation of a trace as plain text for a file.
+pub fn plain_text(trace: &Trace) -> String {
     let question = Question { at: None, last: LAST };
     let explanation = explain::explain(&Timeline::new(trace), question).expect("no event was asked for");
     let whole = text(&explanation) + &columns(&explanation.columns, true);
@@ -114,23 +113,23 @@ pub fn told(trace: &Trace) -> String {
 fn inevitable(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> Done {
     let Some(failed_at) = explain::failed_at(timeline) else {
         let why = timeline.cut_short().unwrap_or_else(|| "this run passed".to_owned());
-        return Err(CliError::Usage(format!("--when asks of a failure, and {why}")));
+        return Err(CliError::Usage(format!("--when needs a failure, but {why}")));
     };
     let header = &timeline.trace.header;
-    let whose = match replay::capsule_of(&args.trace, header)? {
-        Some(capsule) => Whose::Capsule(Box::new(capsule)),
+    let fork_source = match replay::capsule_of(&args.trace, header)? {
+        Some(capsule) => ForkSource::Capsule(Box::new(capsule)),
         None => {
             let (subject, seed) = replay::recorded(&args.trace, header)?;
-            Whose::of_seed(subject, seed)?
+            ForkSource::of_seed(subject, seed)?
         }
     };
-    let effort = Effort {
+    let effort = ForkBudget {
         futures: args.futures,
         time: args.time,
         slack: u64::try_from(args.within.as_nanos()).unwrap_or(u64::MAX),
         jobs: args.jobs.map_or_else(sweep::processors, usize::from),
     };
-    let when = when::when(&whose, timeline, failed_at, effort, global)?;
+    let when = when::when(&fork_source, timeline, failed_at, effort, global)?;
     output::result(global, &when, || when.text())?;
     Ok(signals::ended_early().unwrap_or(exit::PASSED))
 }
@@ -139,18 +138,18 @@ fn wrong(option: &str, error: &NoSuchEvent) -> CliError {
     CliError::Usage(format!("{option}: {error}"))
 }
 
-/// The document of `squall explain --why`.
+/// The JSON output of `squall explain --why`.
 #[derive(Debug, Serialize)]
-struct Why {
+struct WhyResult {
     /// `squall-why/1`.
     schema: &'static str,
-    /// First cause first.
+    /// The causal chain, earliest cause first.
     chain: Vec<Sentence>,
-    /// Whether it goes back further.
+    /// Whether the chain goes back further than shown.
     more: bool,
 }
 
-impl Why {
+impl WhyResult {
     fn text(&self) -> String {
         let more = if self.more { "… and what caused that\n" } else { "" };
         format!("{more}{}", sentences(&self.chain))
@@ -163,13 +162,13 @@ fn text(explanation: &Explanation) -> String {
         let _ = writeln!(
             text,
             "\n{DIM}The nodes{DIM:#} at {}, event {}",
-            time(moment.t),
+            seconds(moment.t),
             moment.seq
         );
         text += &nodes(&explanation.nodes, explanation.tells);
         text += &indented(&explanation.remarks.join("\n"), 2);
     }
-    let _ = writeln!(text, "\n{DIM}How it came to this{DIM:#}");
+    let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
     if explanation.story_left_out > 0 {
         let _ = writeln!(text, "  ({} earlier events are left out)", explanation.story_left_out);
     }
@@ -178,7 +177,7 @@ fn text(explanation: &Explanation) -> String {
     text
 }
 
-/// What was violated, and in which run.
+/// Renders the heading, which names the run and the violation.
 fn head(explanation: &Explanation) -> String {
     let mut text = String::new();
     let run = format!("{}  {}", explanation.seed, explanation.scenario);
@@ -215,15 +214,15 @@ fn head(explanation: &Explanation) -> String {
     text
 }
 
-/// Each line wrapped for itself.
+/// Wraps each line separately.
 fn paragraphs(text: &str, width: usize) -> String {
     let lines: Vec<String> = text.lines().flat_map(|line| wrapped(line, width)).collect();
     lines.join("\n")
 }
 
-/// A node a line, with what the nodes of this trace tell of themselves.
-fn nodes(nodes: &[NodeThen], tells: Tells) -> String {
-    let log = |node: &NodeThen| {
+/// Renders one row per node, with the state that the nodes in this trace report.
+fn nodes(nodes: &[NodeSummary], tells: ReportedState) -> String {
+    let log = |node: &NodeSummary| {
         let spans = node.log.iter().flat_map(|log| &log.spans).map(|(term, first, last)| {
             let term = if *term == 0 { "?".to_owned() } else { format!("T{term}") };
             if first == last {
@@ -239,15 +238,15 @@ fn nodes(nodes: &[NodeThen], tells: Tells) -> String {
     };
     let dash = || "–".to_owned();
     let number = |number: Option<u64>| number.map_or_else(dash, |number| number.to_string());
-    let of_log = |node: &NodeThen, of: &dyn Fn(&explain::LogThen) -> u64| number(node.log.as_ref().map(of));
-    let stand = |node: &NodeThen| format!("{}{}", node.stand, if node.paused { ", paused" } else { "" });
-    let vote = |node: &NodeThen| {
+    let of_log = |node: &NodeSummary, of: &dyn Fn(&explain::LogSummary) -> u64| number(node.log.as_ref().map(of));
+    let stand = |node: &NodeSummary| format!("{}{}", node.stand, if node.paused { ", paused" } else { "" });
+    let vote = |node: &NodeSummary| {
         let vote = node.elected.as_ref().and_then(|elected| elected.vote);
         vote.map_or_else(dash, |vote| format!("n{vote}"))
     };
-    type Cell<'c> = Box<dyn Fn(&NodeThen) -> String + 'c>;
-    // A column's name, whether this trace has something to say in it, and what.
-    let role = if tells.words || !tells.roles { "stand" } else { "role" };
+    type Cell<'c> = Box<dyn Fn(&NodeSummary) -> String + 'c>;
+    // Each column has a name, a flag for whether this trace has data for it, and a cell renderer.
+    let role = if tells.words || !tells.roles { "state" } else { "role" };
     let all: [(&str, bool, Cell<'_>); 9] = [
         ("  node", true, Box::new(|node| format!("  {}", node.node))),
         (role, true, Box::new(stand)),
@@ -271,7 +270,7 @@ fn nodes(nodes: &[NodeThen], tells: Tells) -> String {
     table.text()
 }
 
-/// At most so many characters, up to the end of a word.
+/// Truncates `text` to at most `most` characters at a word boundary.
 fn cut(text: &str, most: usize) -> String {
     if text.chars().count() <= most {
         return text.to_owned();
@@ -281,10 +280,10 @@ fn cut(text: &str, most: usize) -> String {
     format!("{words} …")
 }
 
-/// One line or more for each: when, which event, where, what.
+/// Renders each sentence with its time, event number and location, wrapped as needed.
 pub fn sentences(sentences: &[Sentence]) -> String {
     let widest = |text: &dyn Fn(&Sentence) -> String| sentences.iter().map(|one| text(one).len()).max().unwrap_or(0);
-    let (times, seqs) = (widest(&|one| time(one.t)), widest(&|one| one.seq.to_string()));
+    let (times, seqs) = (widest(&|one| seconds(one.t)), widest(&|one| one.seq.to_string()));
     let places = widest(&|one| one.place.clone());
     let indent = times + seqs + places + 9;
     let mut text = String::new();
@@ -293,7 +292,7 @@ pub fn sentences(sentences: &[Sentence]) -> String {
         let _ = writeln!(
             text,
             "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {:<places$}  {}",
-            time(one.t),
+            seconds(one.t),
             one.seq,
             one.place,
             lines.join(&format!("\n{:indent$}", ""))
@@ -302,7 +301,7 @@ pub fn sentences(sentences: &[Sentence]) -> String {
     text
 }
 
-/// One line for each: when, which event, the cell of its node, what.
+/// Renders one line per event: the time, the event number, a cell in its node's column, and a description.
 fn columns(columns: &Columns, legend: bool) -> String {
     let mut text = String::new();
     if legend {
@@ -311,7 +310,12 @@ fn columns(columns: &Columns, legend: bool) -> String {
     let cells = columns.lines.iter().map(|line| line.cell.chars().count());
     let cell = cells.chain(columns.nodes.iter().map(String::len)).max().unwrap_or(1);
     let (times, seqs) = (
-        columns.lines.iter().map(|line| time(line.t).len()).max().unwrap_or(0),
+        columns
+            .lines
+            .iter()
+            .map(|line| seconds(line.t).len())
+            .max()
+            .unwrap_or(0),
         columns
             .lines
             .iter()
@@ -337,7 +341,7 @@ fn columns(columns: &Columns, legend: bool) -> String {
         let _ = writeln!(
             text,
             "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {}  {}",
-            time(line.t),
+            seconds(line.t),
             line.seq,
             cells.join("  "),
             cut(&line.text, room)

@@ -1,78 +1,78 @@
-//! `squall explore`: a search by states, by few strikes, or by seeds alone.
+//! `squall explore`: searches for failures by state coverage, by injecting a few faults, or by random seeds.
 
 use super::error::CliError;
 use super::output::{self, BAD, GOOD, grouped, span};
 use super::signals::{self, interruption};
 use super::subject::{Changes, Subject, quoted};
 use super::sweep::processors;
-use super::{Done, Global, ProgressStyle, artefacts, exit, seed};
+use super::{Done, Global, ProgressMode, artefacts, exit, seed};
 use crate::TOOL;
 use crate::capsule::Capsule;
-use crate::explore::{Candidate, Exploration, ExplorationReport, Found, Progress, Strategy, explore as search};
+use crate::explore::{Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy};
 use crate::program;
 use crate::scenario::Scenario;
 use crate::verdict::Failure;
 use clap::Args;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle as BarStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use std::fmt::Write as _;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// What is explored when nothing is named.
+/// The default scenario.
 const DEFAULT: &str = "gusts";
-/// How long, when neither runs nor a time are given.
+/// The time limit if neither `--runs` nor `--time` is given.
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
-/// Where capsules go when no folder is given; made only if there are any.
+/// The default directory for capsules. It is created only if there are any.
 const OUT_DEFAULT: &str = "target/squall";
 
 const EXAMPLES: &str = "\
 Examples:
-  squall explore                                   a minute, guided by the states that are reached
+  squall explore                                   a minute, guided by state coverage
   squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
-  squall explore --bug R1 --strategy pct           few strikes at random times
-  squall explore --time 10m --max-fail 0           all that ten minutes find";
+  squall explore --bug R1 --strategy pct           a few faults at random times
+  squall explore --time 10m --max-fail 0           every failure found in ten minutes";
 
 /// Arguments of `squall explore`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExploreArgs {
-    /// Built-in scenarios or paths to .toml files; `gusts`, in which each seed draws its own, if none are named
+    /// Built-in scenarios or paths to .toml files (default: `gusts`, where each seed draws its own configuration)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// How runs are chosen: random, pct or coverage
     #[arg(long, value_name = "STRATEGY", default_value = "coverage", value_parser = parse_strategy)]
     strategy: Strategy,
-    /// The first seed, of runs and of the choices
+    /// The first seed, for both the runs and the search's choices
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = seed::parse, allow_negative_numbers = true)]
     seed: u64,
-    /// Make so many runs
+    /// Number of runs
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Start nothing after this time; 60s if neither this nor --runs is given
+    /// Stop starting runs after this long (default: 60s, unless --runs is given)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     time: Option<Duration>,
-    /// Threads; as many as there are processors if not given
+    /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// Stop after so many distinct failure signatures; 0 for never
+    /// Stop after this many distinct failure signatures; 0 for no limit
     #[arg(long, value_name = "N", default_value_t = 1)]
     max_fail: usize,
-    /// The folder for the capsules of failures; target/squall, and only if something fails, if not given
+    /// Directory for failure capsules (default: target/squall, created only if something fails)
     #[arg(long, value_name = "DIR", env = "SQUALL_OUT")]
     out: Option<PathBuf>,
     #[command(flatten)]
     changes: Changes,
 }
 
-/// Reads the name of a strategy.
+/// Parses the name of a strategy.
 pub fn parse_strategy(text: &str) -> Result<Strategy, String> {
     let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
     named.ok_or_else(|| "write random, pct or coverage".to_owned())
 }
 
-/// Carries out `squall explore`.
+/// Runs `squall explore`.
 pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
     let names = match &args.scenarios[..] {
         [] => &[DEFAULT.to_owned()][..],
@@ -94,10 +94,10 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
     let bar = bar(global, &exploration);
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
     let mut failures = Vec::new();
-    let report = search(&exploration, &interrupted, |progress, found| {
-        // Each is written down as soon as it is there: what its replay line names must not get lost.
+    let report = crate::explore::explore(&exploration, &interrupted, |progress, found| {
+        // Save each failure right away, so that the file in its replay command cannot be lost.
         for found in &found[failures.len()..] {
-            let failed = Failed::new(found, &subjects, out);
+            let failed = ExploreFailure::new(found, &subjects, out);
             let tell = || {
                 output::found(
                     global,
@@ -127,11 +127,11 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
 }
 
 fn bar(global: &Global, exploration: &Exploration<'_>) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
     draws.then(|| {
         let target = ProgressDrawTarget::stderr_with_hz(5);
         let bar = ProgressBar::with_draw_target(None, target);
-        let style = BarStyle::with_template("{wide_bar} {msg}  ETA {eta}");
+        let style = ProgressStyle::with_template("{wide_bar} {msg}  ETA {eta}");
         bar.set_style(style.expect("the template is a constant"));
         bar.set_length(match (exploration.runs, exploration.time) {
             (Some(runs), _) => runs,
@@ -142,7 +142,7 @@ fn bar(global: &Global, exploration: &Exploration<'_>) -> Option<ProgressBar> {
     })
 }
 
-fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: Progress) {
+fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: ExplorationProgress) {
     let Some(bar) = bar else { return };
     let elapsed = u64::try_from(progress.elapsed.as_millis()).unwrap_or(u64::MAX);
     bar.set_position(if exploration.runs.is_some() {
@@ -158,7 +158,7 @@ fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: Pro
     ));
 }
 
-/// The document of `squall explore`.
+/// The JSON output of `squall explore`.
 #[derive(Debug, Serialize)]
 struct ExploreResult {
     /// `squall-explore/1`.
@@ -169,33 +169,33 @@ struct ExploreResult {
     strategy: Strategy,
     seed: String,
     runs: u64,
-    /// Runs whose faults the search made.
+    /// The number of runs whose faults the search generated.
     steered: u64,
-    /// Runs that reached new states; with coverage only.
+    /// The number of runs that reached new states (coverage strategy only).
     with_news: u64,
-    /// Abstract states; with coverage only.
+    /// The number of abstract states (coverage strategy only).
     states: usize,
     events: u64,
     failed: u64,
     wall_ns: u128,
     cpu_ns: Option<u128>,
-    failures: Vec<Failed>,
+    failures: Vec<ExploreFailure>,
 }
 
 /// All failures of one signature.
 #[derive(Debug, Serialize)]
-struct Failed {
+struct ExploreFailure {
     failure: Failure,
     count: u64,
     scenario: String,
     seed: String,
-    /// The file that holds the run, where the search made its faults.
+    /// The capsule of the run, if the search generated its faults.
     capsule: Option<PathBuf>,
     replay: String,
 }
 
-impl Failed {
-    fn new(found: &Found, subjects: &[Subject], out: &Path) -> Self {
+impl ExploreFailure {
+    fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path) -> Self {
         let Candidate { scenario, seed: of, .. } = found.candidate;
         let subject = &subjects[scenario];
         let write = || -> Result<PathBuf, CliError> {
@@ -208,7 +208,7 @@ impl Failed {
         };
         let (capsule, replay) = match found.candidate.plan {
             None => (None, subject.replay_line(of)),
-            Some(_) => match output::spared(write) {
+            Some(_) => match output::catch_panic(write) {
                 Ok(path) => {
                     let replay = format!(
                         "{} replay {} --expect fail",
@@ -218,7 +218,7 @@ impl Failed {
                     (Some(path), replay)
                 }
                 Err(error) => {
-                    output::lost(&error);
+                    output::warn(&error);
                     (
                         None,
                         "none: its capsule could not be written; the same exploration finds it again".to_owned(),
@@ -238,7 +238,7 @@ impl Failed {
 }
 
 impl ExploreResult {
-    fn new(exploration: &Exploration<'_>, report: &ExplorationReport, failures: Vec<Failed>) -> Self {
+    fn new(exploration: &Exploration<'_>, report: &ExplorationReport, failures: Vec<ExploreFailure>) -> Self {
         let gravest = failures.iter().map(|failed| failed.failure.kind).max();
         Self {
             schema: "squall-explore/1",
@@ -285,7 +285,7 @@ impl ExploreResult {
             .map_or_else(String::new, |cpu| format!(", {} CPU", span(cpu)));
         let _ = writeln!(
             text,
-            "; {} of {} runs with faults that the search made\n{} wall{cpu}, {} events",
+            "; {} of {} runs with faults generated by the search\n{} wall{cpu}, {} events",
             grouped(self.steered),
             grouped(self.runs),
             span(self.wall_ns),

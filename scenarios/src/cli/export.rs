@@ -1,4 +1,4 @@
-//! `squall export`: a trace in the formats of other tools.
+//! `squall export`: converts a trace to the formats of other tools.
 
 use super::error::CliError;
 use super::files::{Draft, TraceReader};
@@ -26,23 +26,22 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExportArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
-    /// a failure
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
-    /// The format
+    /// The output format
     #[arg(long, value_enum, value_name = "FORMAT")]
-    to: To,
-    /// Where it goes, compressed if the name ends in .zst; to standard output if it is `-` or not given
+    to: ExportFormat,
+    /// Output file, compressed if the name ends in .zst (default: `-`, standard output)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// For edn, the key whose history is meant
+    /// With edn: the key whose history to export
     #[arg(long)]
     key: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum To {
+enum ExportFormat {
     Perfetto,
     Shiviz,
     Jsonl,
@@ -52,21 +51,21 @@ enum To {
 }
 
 impl ExportArgs {
-    /// The file that it goes to; `None` for standard output.
+    /// Returns the output file, or `None` for standard output.
     fn file(&self) -> Option<&Path> {
         self.output.as_deref().filter(|path| *path != Path::new("-"))
     }
 }
 
-/// Carries out `squall export`.
+/// Runs `squall export`.
 pub fn export(args: &ExportArgs, global: &Global) -> Done {
     let format = match args.to {
-        To::Perfetto => Format::Perfetto,
-        To::Shiviz => Format::Shiviz,
-        To::Jsonl => Format::Jsonl,
-        To::Csv => Format::Csv,
-        To::Edn => Format::Edn,
-        To::Mermaid => Format::Mermaid,
+        ExportFormat::Perfetto => Format::Perfetto,
+        ExportFormat::Shiviz => Format::Shiviz,
+        ExportFormat::Jsonl => Format::Jsonl,
+        ExportFormat::Csv => Format::Csv,
+        ExportFormat::Edn => Format::Edn,
+        ExportFormat::Mermaid => Format::Mermaid,
     };
     if args.key.is_some() && format != Format::Edn {
         return Err(CliError::Usage(
@@ -77,8 +76,8 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
         return line_by_line(args, format, global);
     }
     let trace = run::trace_of(&args.trace)?;
-    tell_cut_short(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
-    // Made in memory first: what a trace does not have is known before a file is touched.
+    report_truncation(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
+    // Render in memory first, so that missing trace data is reported before any file is touched.
     let mut text = Vec::new();
     export::write(&trace, format, args.key.as_deref(), &mut text).map_err(|error| match error {
         ExportError::Io(error) => CliError::Stdout(error),
@@ -97,9 +96,9 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
     Ok(exit::PASSED)
 }
 
-/// Writes what needs one event at a time, while the trace is read.
+/// Streams the formats that need only one event at a time.
 fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
-    let mut trace = run::reader_of(&args.trace)?.however_cut();
+    let mut trace = run::reader_of(&args.trace)?.allow_truncated();
     let Some(path) = args.file() else {
         let mut out = output::pieces();
         let written = lines(&mut trace, format, &mut out).and_then(|last| {
@@ -107,14 +106,14 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
             Ok(last)
         });
         return match written {
-            // A reader that went away has seen enough.
-            Err(Broken::Write(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
-            Err(Broken::Read(error)) => Err(error),
+            // A broken pipe just means that the reader has seen enough.
+            Err(StreamError::Write(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
+            Err(StreamError::Read(error)) => Err(error),
             Ok(last) => {
-                tell_cut_short(footer(&trace), last, global);
+                report_truncation(footer(&trace), last, global);
                 Ok(exit::PASSED)
             }
-            Err(Broken::Write(_)) => Ok(exit::PASSED),
+            Err(StreamError::Write(_)) => Ok(exit::PASSED),
         };
     };
     let mut writing = Draft::create(path)?.begin()?;
@@ -122,34 +121,34 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
         Ok(last) => {
             let path = writing.finish()?;
             output::notice(global, &format_args!("{}", path.display()));
-            tell_cut_short(footer(&trace), last, global);
+            report_truncation(footer(&trace), last, global);
             Ok(exit::PASSED)
         }
-        Err(Broken::Read(error)) => Err(error),
-        Err(Broken::Write(error)) => Err(writing.failed(error)),
+        Err(StreamError::Read(error)) => Err(error),
+        Err(StreamError::Write(error)) => Err(writing.failed(error)),
     }
 }
 
-/// Why lines do not come through.
-enum Broken {
+/// An error on either side of a streaming export.
+enum StreamError {
     Read(CliError),
     Write(io::Error),
 }
 
-impl From<CliError> for Broken {
+impl From<CliError> for StreamError {
     fn from(error: CliError) -> Self {
         Self::Read(error)
     }
 }
 
-impl From<io::Error> for Broken {
+impl From<io::Error> for StreamError {
     fn from(error: io::Error) -> Self {
         Self::Write(error)
     }
 }
 
-/// Says where a trace ends that is cut short.
-fn tell_cut_short(footer: &TraceFooter, last: Option<u64>, global: &Global) {
+/// Reports where a truncated trace ends.
+fn report_truncation(footer: &TraceFooter, last: Option<u64>, global: &Global) {
     if let Some(sentence) = timeline::cut_short(footer, last) {
         output::notice(global, &sentence);
     }
@@ -159,8 +158,8 @@ fn footer(trace: &TraceReader) -> &TraceFooter {
     trace.footer().expect("it was read to its end")
 }
 
-/// Writes them; the number of the last event.
-fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result<Option<u64>, Broken> {
+/// Writes all lines and returns the sequence number of the last event.
+fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result<Option<u64>, StreamError> {
     let mut last = None;
     if format == Format::Csv {
         export::csv_head(out)?;
@@ -177,7 +176,7 @@ fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result
         out.write_all(b"\n")?;
     }
     last = trace.last_seq();
-    // One that is missing stays missing.
+    // A missing footer stays missing.
     let footer = footer(trace);
     if !footer.is_missing() {
         format::write_line(&mut &mut *out, footer)?;

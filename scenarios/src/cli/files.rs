@@ -1,12 +1,12 @@
-//! What the command line reads and writes: scenarios, traces, histories. A name that ends in `.zst` is written
-//! compressed; what is read may be compressed whatever its name.
+//! File I/O for scenarios, traces and histories. Output is compressed if its name ends in `.zst`. Input may be
+//! compressed regardless of its name.
 
 use super::error::CliError;
 use super::output;
 use crate::capsule::{BYTES_MAX, Capsule};
 use crate::program;
 use crate::scenario::MAX_TEXT;
-use crate::whole::Whole;
+use crate::whole::AtomicFile;
 use checker::history::{Format, History, HistoryError, Keys, OperationId, jsonl};
 use checker::linearizability::Witness;
 use flate2::bufread::MultiGzDecoder;
@@ -18,31 +18,31 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-/// The fastest level of zstd: traces shrink more than tenfold at any.
+/// The fastest zstd level. Traces shrink more than tenfold at any level.
 const LEVEL: i32 = 1;
-/// How a file begins that zstd has compressed.
+/// The zstd magic number.
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// How a file begins that gzip has compressed.
+/// The gzip magic number.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
-/// The most events of a trace that is held in memory.
+/// The maximum number of events in an in-memory trace.
 const TRACE_EVENTS_MAX: usize = 1 << 22;
-/// The most bytes of its events.
+/// The maximum total size of those events, in bytes.
 const TRACE_BYTES_MAX: usize = 1 << 30;
-/// From this size on, in bytes, a history deserves a notice.
+/// The size in bytes at which reading a history prints a notice.
 pub const LARGE_HISTORY: u64 = 64 << 20;
 
 fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "zst")
 }
 
-/// The text of a scenario file.
+/// Reads the text of a scenario file.
 pub fn scenario(path: &Path) -> Result<String, CliError> {
     let bad = |what: String| CliError::BadFile {
         path: path.to_owned(),
         what,
     };
     let mut bytes = Vec::new();
-    // One byte more than may be, so that longer files are refused by the parser's own bound.
+    // Read one byte past the limit, so that the parser's own bound rejects longer files.
     let read = open(path)?.take(MAX_TEXT as u64 + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::Unreadable {
         path: path.to_owned(),
@@ -70,7 +70,7 @@ fn open(path: &Path) -> Result<File, CliError> {
     })
 }
 
-/// Reads a file, and moves `bar` along. What is compressed begins so, whatever its name.
+/// Opens a file whose reads advance `bar`. Compression is detected by magic number, not by name.
 fn reader(path: &Path, bar: Option<&ProgressBar>) -> Result<Box<dyn BufRead + Send>, CliError> {
     let file: Box<dyn Read + Send> = match bar {
         Some(bar) => Box::new(bar.wrap_read(open(path)?)),
@@ -79,7 +79,7 @@ fn reader(path: &Path, bar: Option<&ProgressBar>) -> Result<Box<dyn BufRead + Se
     unpacked(file, path)
 }
 
-/// What comes from `path`, as it was before it was compressed.
+/// Wraps `file` in a decompressor if it is compressed.
 fn unpacked(file: Box<dyn Read + Send>, path: &Path) -> Result<Box<dyn BufRead + Send>, CliError> {
     let unreadable = |error| CliError::Unreadable {
         path: path.to_owned(),
@@ -89,18 +89,18 @@ fn unpacked(file: Box<dyn Read + Send>, path: &Path) -> Result<Box<dyn BufRead +
     let start = file.fill_buf().map_err(unreadable)?;
     if start.starts_with(&ZSTD) {
         let decoder = zstd::Decoder::with_buffer(file).map_err(unreadable)?;
-        Ok(Box::new(BufReader::new(Unpacking(decoder))))
+        Ok(Box::new(BufReader::new(Decompressor(decoder))))
     } else if start.starts_with(&GZIP) {
-        Ok(Box::new(BufReader::new(Unpacking(MultiGzDecoder::new(file)))))
+        Ok(Box::new(BufReader::new(Decompressor(MultiGzDecoder::new(file)))))
     } else {
         Ok(Box::new(file))
     }
 }
 
-/// What is compressed, as it was. Its errors say that it is compressed, for nobody knows it from the name.
-struct Unpacking<R>(R);
+/// A decompressing reader whose errors mention the compression, since the file name may not reveal it.
+struct Decompressor<R>(R);
 
-impl<R: Read> Read for Unpacking<R> {
+impl<R: Read> Read for Decompressor<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0.read(buffer).map_err(|error| {
             let what = format!("the file is compressed, and damaged or cut short ({error})");
@@ -109,10 +109,10 @@ impl<R: Read> Read for Unpacking<R> {
     }
 }
 
-/// Reads a trace into memory, its long messages abbreviated, and one that is cut short as far as it goes.
+/// Reads a trace into memory, abbreviating long messages. A truncated trace is read as far as it goes.
 pub fn trace(path: &Path) -> Result<Trace, CliError> {
-    let mut trace = TraceReader::open(path)?.however_cut().abbreviating();
-    let mut held = Held::default();
+    let mut trace = TraceReader::open(path)?.allow_truncated().abbreviating();
+    let mut held = TraceBuffer::default();
     while let Some(event) = trace.next_event()? {
         held.take(event);
         if held.is_too_long {
@@ -124,44 +124,43 @@ pub fn trace(path: &Path) -> Result<Trace, CliError> {
     Ok(Trace { header, events, footer })
 }
 
-/// How long a trace is, or may be.
+/// The length of a trace, or a limit on it.
 #[derive(Clone, Copy, Debug)]
 pub struct Length {
-    /// Events.
     pub events: usize,
-    /// Bytes of their lines.
+    /// The total size of the event lines.
     pub bytes: usize,
 }
 
 impl Length {
-    /// What is held in memory at most.
+    /// The limit for an in-memory trace.
     pub const HELD: Self = Self {
         events: TRACE_EVENTS_MAX,
         bytes: TRACE_BYTES_MAX,
     };
 
-    /// Whether neither number is above that of `most`.
+    /// Returns whether neither count exceeds `most`.
     pub fn is_within(self, most: Self) -> bool {
         self.events <= most.events && self.bytes <= most.bytes
     }
 }
 
-/// The events of a trace that is held in memory, as many as the bounds allow.
-pub struct Held {
+/// A bounded in-memory buffer of trace events.
+pub struct TraceBuffer {
     events: Vec<TraceEvent>,
     bytes: usize,
     most: Length,
     is_too_long: bool,
 }
 
-impl Default for Held {
+impl Default for TraceBuffer {
     fn default() -> Self {
         Self::of(Length::HELD)
     }
 }
 
-impl Held {
-    /// Holds so many at most.
+impl TraceBuffer {
+    /// Creates a buffer with the given limit.
     pub fn of(most: Length) -> Self {
         Self {
             events: Vec::new(),
@@ -171,7 +170,7 @@ impl Held {
         }
     }
 
-    /// Takes an event, unless there are too many.
+    /// Adds an event unless that would exceed the limit.
     pub fn take(&mut self, event: TraceEvent) {
         let bytes = self.bytes + event.fields.line().map_or(0, str::len);
         let length = Length {
@@ -185,13 +184,13 @@ impl Held {
         }
     }
 
-    /// All events of the trace of `path`, if they fitted.
+    /// Returns all events, or an error that names `path` if they did not fit.
     pub fn events(self, path: &Path) -> Result<Vec<TraceEvent>, CliError> {
         if !self.is_too_long {
             return Ok(self.events);
         }
         let what = format!(
-            "the trace is longer than what is held in memory, which is {} events and {} bytes; \
+            "the trace exceeds the in-memory limit of {} events and {} bytes; \
              `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl` take any length",
             self.most.events,
             self.most.bytes,
@@ -227,12 +226,12 @@ impl TraceReader {
         })
     }
 
-    /// What was run.
+    /// Returns the header, which describes the run.
     pub fn header(&self) -> &TraceHeader {
         self.reader.header()
     }
 
-    /// As it is, but for long messages, of which [`TraceReader::next_event`] gives the beginnings.
+    /// Makes [`TraceReader::next_event`] abbreviate long messages.
     pub fn abbreviating(self) -> Self {
         Self {
             reader: self.reader.abbreviating(),
@@ -240,35 +239,35 @@ impl TraceReader {
         }
     }
 
-    /// With an end also where it is cut short, and a footer that stands for the missing one.
-    pub fn however_cut(self) -> Self {
+    /// Makes the reader accept a truncated trace and substitute a placeholder for its footer.
+    pub fn allow_truncated(self) -> Self {
         Self {
-            reader: self.reader.however_cut(),
+            reader: self.reader.allow_truncated(),
             ..self
         }
     }
 
-    /// The next event; `None` after the last.
+    /// Returns the next event, or `None` at the end.
     pub fn next_event(&mut self) -> Result<Option<TraceEvent>, CliError> {
         self.reader.next_event().map_err(|error| bad_trace(&self.path, error))
     }
 
-    /// The line of the next event; `None` after the last.
+    /// Returns the raw line of the next event, or `None` at the end.
     pub fn next_line(&mut self) -> Result<Option<&str>, CliError> {
         self.reader.next_line().map_err(|error| bad_trace(&self.path, error))
     }
 
-    /// The number of the last event that was read.
+    /// Returns the sequence number of the last event read.
     pub fn last_seq(&self) -> Option<u64> {
         self.reader.last_seq()
     }
 
-    /// How it ended; known once there is no event left.
+    /// Returns the footer once all events have been read.
     pub fn footer(&self) -> Option<&TraceFooter> {
         self.reader.footer()
     }
 
-    /// Reads what is left: the header, and the footer that only a whole trace has.
+    /// Skips the remaining events and returns the header and the footer, which only a complete trace has.
     pub fn ends(mut self) -> Result<(TraceHeader, TraceFooter), CliError> {
         while self.next_line()?.is_some() {}
         Ok(self.reader.ends())
@@ -282,7 +281,7 @@ pub fn capsule(path: &Path) -> Result<Capsule, CliError> {
         what,
     };
     let mut bytes = Vec::new();
-    // One byte more than may be, so that longer files are known.
+    // Read one byte past the limit to detect longer files.
     let read = reader(path, None)?.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::Unreadable {
         path: path.to_owned(),
@@ -301,12 +300,12 @@ pub fn capsule(path: &Path) -> Result<Capsule, CliError> {
     })
 }
 
-/// Whether a file is named as a capsule: traces and histories are JSON Lines.
+/// Returns whether the path has a capsule's extension. Traces and histories are JSON Lines.
 pub fn is_capsule(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "json")
 }
 
-/// Reads a history, with its keys where `keys` says, and moves `bar` along; `-` is standard input.
+/// Reads a history, locating its keys according to `keys` and advancing `bar`. `-` is standard input.
 pub fn history(name: &str, bar: Option<&ProgressBar>, keys: Keys) -> Result<(History, Format), CliError> {
     let wrong = |error: HistoryError| CliError::History {
         path: name.to_owned(),
@@ -324,7 +323,7 @@ pub fn witness(path: &Path, history: &History) -> Result<Witness, CliError> {
         path: path.to_owned(),
         what,
     };
-    // More than any witness of this history takes, were each number on a line of its own.
+    // This exceeds the size of any witness for this history, even with one number per line.
     let bytes_max = WITNESS_BYTES + WITNESS_BYTES_PER_OPERATION * history.len() as u64;
     let mut limited = reader(path, None)?.take(bytes_max + 1);
     let file: Result<WitnessFile, _> = serde_json::from_reader(&mut limited);
@@ -336,20 +335,20 @@ pub fn witness(path: &Path, history: &History) -> Result<Witness, CliError> {
     }
     let file = file.map_err(|error| {
         bad(format!(
-            "this is no witness: {error}; write one with `{} check --witness FILE`",
+            "this is not a witness: {error}; write one with `{} check --witness FILE`",
             program::name()
         ))
     })?;
     if file.schema != WITNESS_SCHEMA {
         return Err(bad(format!(
-            "the schema is {:?}, and {WITNESS_SCHEMA:?} is what can be read",
+            "the schema is {:?}, but only {WITNESS_SCHEMA:?} is supported",
             file.schema
         )));
     }
     let id = |index: usize| {
         let unknown = || {
             bad(format!(
-                "operation {index} is not in the history; is the witness of another one?"
+                "operation {index} is not in the history; is the witness for a different history?"
             ))
         };
         history.id(index).ok_or_else(unknown)
@@ -359,7 +358,7 @@ pub fn witness(path: &Path, history: &History) -> Result<Witness, CliError> {
     Ok(Witness::from_orders(orders))
 }
 
-/// Most bytes of a witness: so many, and so many for each operation of the history.
+/// The size limit of a witness is this base plus an allowance per operation.
 const WITNESS_BYTES: u64 = 64 << 10;
 const WITNESS_BYTES_PER_OPERATION: u64 = 64;
 
@@ -371,40 +370,42 @@ const WITNESS_SCHEMA: &str = "squall-witness/1";
 struct WitnessFile {
     /// `squall-witness/1`.
     schema: String,
-    /// For each key, the operations in the order in which they took effect: lines of the history from 0.
+    /// For each key, the operations in the order they took effect, as zero-based lines of the history.
     orders: Vec<Vec<usize>>,
 }
 
-/// A file that is yet to be written: what cannot be made is known before anything runs, and an old file stays as it is
-/// until the new one is whole.
+/// A file that is yet to be written. Creating it early reveals a bad path before anything runs, and an existing file
+/// stays intact until the new one is complete.
 #[derive(Debug)]
-pub struct Draft(Whole);
+pub struct Draft(AtomicFile);
 
 impl Draft {
-    /// Begins a file.
+    /// Creates a draft for `path`.
     ///
     /// # Errors
-    /// When none can be made there.
+    /// Fails if no file can be created there.
     pub fn create(path: &Path) -> Result<Self, CliError> {
-        Whole::create(path).map(Self).map_err(|error| CliError::NotCreatable {
-            path: path.to_owned(),
-            error,
-        })
+        AtomicFile::create(path)
+            .map(Self)
+            .map_err(|error| CliError::NotCreatable {
+                path: path.to_owned(),
+                error,
+            })
     }
 
-    /// Begins a file that goes with a verdict, if one was asked for: if it cannot be made that is said, and the command
-    /// does without.
+    /// Creates the draft of an optional file that accompanies a verdict. An error is reported, and the command
+    /// continues without the file.
     pub fn beside(path: Option<&Path>) -> Option<Self> {
         let path = path?;
-        output::spared(|| Self::create(path))
-            .map_err(|error| output::lost(&error))
+        output::catch_panic(|| Self::create(path))
+            .map_err(|error| output::warn(&error))
             .ok()
     }
 
-    /// Writes all of it, compressed if its name says so.
+    /// Writes the whole file, compressed if its name ends in `.zst`.
     ///
     /// # Errors
-    /// When it cannot be written to its end: then there is no new file.
+    /// Fails if the write cannot be completed, in which case no new file appears.
     pub fn write(self, content: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<PathBuf, CliError> {
         let mut writing = self.begin()?;
         match content(&mut writing) {
@@ -413,26 +414,26 @@ impl Draft {
         }
     }
 
-    /// Begins to write it piece by piece, compressed if its name says so.
-    pub fn begin(self) -> Result<Writing, CliError> {
+    /// Starts writing incrementally, compressed if the name ends in `.zst`.
+    pub fn begin(self) -> Result<DraftWriter, CliError> {
         let Self(file) = self;
         let path = file.path().to_owned();
         let out = BufWriter::new(file);
         let out = if is_compressed(&path) {
             match zstd::Encoder::new(out, LEVEL) {
-                Ok(encoder) => Out::Compressed(encoder),
+                Ok(encoder) => FileEncoder::Compressed(encoder),
                 Err(error) => return Err(CliError::Unwritable { path, error }),
             }
         } else {
-            Out::Plain(out)
+            FileEncoder::Plain(out)
         };
-        Ok(Writing { path, out })
+        Ok(DraftWriter { path, out })
     }
 
-    /// Writes what is read, as it is: of a file that is compressed already, say.
+    /// Copies `from` verbatim, for example when it is already compressed.
     ///
     /// # Errors
-    /// When it cannot be read or written to its end; then there is no new file.
+    /// Fails if the copy cannot be completed, in which case no new file appears.
     pub fn copy(self, from: &mut impl Read) -> Result<PathBuf, CliError> {
         let mut whole = self.0;
         let path = whole.path().to_owned();
@@ -464,47 +465,47 @@ impl Draft {
     }
 }
 
-/// A file under way. Nobody sees it before [`Writing::finish`].
-pub struct Writing {
+/// A file being written. It is not visible until [`DraftWriter::finish`].
+pub struct DraftWriter {
     path: PathBuf,
-    out: Out,
+    out: FileEncoder,
 }
 
-enum Out {
-    Plain(BufWriter<Whole>),
-    Compressed(zstd::Encoder<'static, BufWriter<Whole>>),
+enum FileEncoder {
+    Plain(BufWriter<AtomicFile>),
+    Compressed(zstd::Encoder<'static, BufWriter<AtomicFile>>),
 }
 
-impl Writing {
-    /// Writes what is left, and puts the file into its place; its path.
+impl DraftWriter {
+    /// Flushes the file, moves it into place and returns its path.
     pub fn finish(self) -> Result<PathBuf, CliError> {
         let whole = match self.out {
-            Out::Plain(out) => Ok(out),
-            Out::Compressed(encoder) => encoder.finish(),
+            FileEncoder::Plain(out) => Ok(out),
+            FileEncoder::Compressed(encoder) => encoder.finish(),
         };
         let file = whole.and_then(|out| out.into_inner().map_err(io::IntoInnerError::into_error));
-        file.and_then(Whole::commit)
+        file.and_then(AtomicFile::commit)
             .map_err(|error| CliError::Unwritable { path: self.path, error })
     }
 
-    /// What to say of a file of which a piece could not be written.
+    /// Abandons the file and wraps the write error.
     pub fn failed(self, error: io::Error) -> CliError {
         CliError::Unwritable { path: self.path, error }
     }
 }
 
-impl Write for Writing {
+impl Write for DraftWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.out {
-            Out::Plain(out) => out.write(bytes),
-            Out::Compressed(encoder) => encoder.write(bytes),
+            FileEncoder::Plain(out) => out.write(bytes),
+            FileEncoder::Compressed(encoder) => encoder.write(bytes),
         }
     }
 
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.out {
-            Out::Plain(out) => out.flush(),
-            Out::Compressed(encoder) => encoder.flush(),
+            FileEncoder::Plain(out) => out.flush(),
+            FileEncoder::Compressed(encoder) => encoder.flush(),
         }
     }
 }

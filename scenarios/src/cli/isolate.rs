@@ -1,18 +1,16 @@
-//! Processes of our own: for runs that may harm theirs (`--isolate`), and for what is made of a failure once it has
-//! been found.
+//! Child processes for runs that may crash or hang (`--isolate`), and for writing the artifacts of a failure.
 //!
-//! Both are this very binary, under a command that is not for people. Owns the arguments of `--isolate`, that command,
-//! and how a sweep has a failure kept: whatever happens to the process that makes trace, page and smallest capsule, the
-//! sweep and its verdict stand.
+//! Both kinds run this same binary with the hidden `worker` command. Whatever happens to the process that writes the
+//! trace, the page and the smallest capsule, the sweep and its verdict are unaffected.
 
 use super::artefacts;
 use super::error::CliError;
 use super::journal::Header;
 use super::output;
-use super::shrink::{self, Smallest};
+use super::shrink::{self, ShrinkSummary};
 use super::signals;
 use super::subject::Subject;
-use super::{Done, Global, ProgressStyle, exit, seed};
+use super::{Done, Global, ProgressMode, exit, seed};
 use crate::shrink::Options;
 use crate::sweep::isolate::{Isolation, Limits, PROCESS, one, work};
 use crate::sweep::{Group, Seeds, Sweep};
@@ -27,20 +25,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
-/// How often a signal is looked for while a failure is being kept.
+/// The interval for polling signals while a failure is being saved.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Whether runs get processes of their own, and what each may use.
+/// Options for process isolation and per-run resource limits.
 #[derive(Args, Clone, Debug, Default)]
 pub struct IsolateArgs {
-    /// Make each run in a process of its own: an abort, a stack overflow, a loop without end or too much memory is a
-    /// failure of that seed alone (`process/aborted`, `process/timeout`, …)
+    /// Execute each run in its own process, so that an abort, stack overflow, infinite loop or memory blowup fails only
+    /// that seed (`process/aborted`, `process/timeout`, …)
     #[arg(long)]
     isolate: bool,
-    /// With --isolate: processor time that a run may use, and ten times as much by the clock; 60s if not given
+    /// With --isolate: CPU time limit per run; the wall-clock limit is ten times as long (default: 60s)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time, requires = "isolate")]
     run_time: Option<Duration>,
-    /// With --isolate: memory that a run may use, in address space (512MiB, 2GiB); 4GiB if not given
+    /// With --isolate: address space limit per run, such as 512MiB or 2GiB (default: 4GiB)
     #[arg(long, value_name = "SIZE", value_parser = parse_memory, requires = "isolate")]
     run_memory: Option<u64>,
 }
@@ -55,7 +53,7 @@ impl IsolateArgs {
     }
 }
 
-/// The options that say the same again, with a space before each.
+/// Formats `limits` as command-line options, each preceded by a space.
 pub fn options_of(limits: Limits) -> String {
     let mut line = " --isolate".to_owned();
     if limits.time != Limits::DEFAULT.time {
@@ -67,7 +65,7 @@ pub fn options_of(limits: Limits) -> String {
     line
 }
 
-/// The least that a run can be given.
+/// The minimum memory limit of a run, in bytes.
 const MEMORY_LEAST: u64 = 64 << 20;
 
 fn parse_memory(text: &str) -> Result<u64, String> {
@@ -77,12 +75,12 @@ fn parse_memory(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "a run needs at least 64MiB".to_owned())
 }
 
-/// How the workers of a sweep are started.
+/// Returns the configuration for starting a sweep's worker processes.
 ///
 /// # Errors
-/// When this binary does not know where it is.
+/// Fails if the path of the current executable is unknown.
 pub fn isolation(header: &Header, limits: Limits) -> Result<Isolation, CliError> {
-    let brief = Brief {
+    let brief = WorkerConfig {
         header: header.clone(),
         memory: limits.memory,
     };
@@ -95,14 +93,15 @@ pub fn isolation(header: &Header, limits: Limits) -> Result<Isolation, CliError>
 }
 
 fn json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("texts and numbers are JSON")
+    serde_json::to_string(value).expect("strings and numbers are JSON")
 }
 
-/// How a seed harms the process that it runs in; `None` if it does not, or is not to be isolated.
+/// Runs a seed in a child process and returns its process-level failure. Returns `None` if there is none or isolation
+/// is off.
 ///
 /// # Errors
-/// When this binary does not know where it is.
-pub fn harmful(subject: &Subject, of: u64) -> Result<Option<Failure>, CliError> {
+/// Fails if the path of the current executable is unknown.
+pub fn process_failure(subject: &Subject, of: u64) -> Result<Option<Failure>, CliError> {
     let Some(limits) = subject.isolated else {
         return Ok(None);
     };
@@ -122,57 +121,58 @@ pub fn harmful(subject: &Subject, of: u64) -> Result<Option<Failure>, CliError> 
     Ok(failure.filter(|failure| failure.property == PROCESS))
 }
 
-/// Arguments of the command that is not for people.
+/// Arguments of the hidden `squall worker` command.
 #[derive(Args, Debug)]
 pub struct WorkerArgs {
     #[command(subcommand)]
-    what: What,
+    what: WorkerCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
-    /// Make runs, as told on standard input
+enum WorkerCommand {
+    /// Execute the runs requested on standard input
     Run,
-    /// Keep a failure, as told on standard input
+    /// Save the failure described on standard input
     Keep,
 }
 
 impl WorkerArgs {
-    /// Whether signals do to it what they do to any process: how it ends says something of the run.
+    /// Returns whether the worker keeps the default signal handlers, because the way it exits is part of the run's
+    /// result.
     pub fn is_bare(&self) -> bool {
-        matches!(self.what, What::Run)
+        matches!(self.what, WorkerCommand::Run)
     }
 }
 
-/// What the workers of a sweep are told first.
+/// The first message that a sweep sends to each worker.
 #[derive(Serialize, Deserialize)]
-struct Brief {
+struct WorkerConfig {
     header: Header,
     memory: u64,
 }
 
-/// Carries out `squall worker`.
+/// Runs `squall worker`.
 pub fn worker(args: &WorkerArgs, global: &Global) -> Done {
     end_with_the_parent();
     match args.what {
-        What::Run => run(),
-        What::Keep => keep(global),
+        WorkerCommand::Run => run(),
+        WorkerCommand::Keep => keep(global),
     }
 }
 
-/// Nobody is left to whom its answers would mean anything.
+/// Makes this process die with its parent, the only consumer of its results.
 fn end_with_the_parent() {
     #[cfg(target_os = "linux")]
     {
         use rustix::process::{Signal, set_parent_process_death_signal};
-        // Without it, the end of its standard input ends it too, once its run is over.
+        // If this fails, EOF on standard input still ends the worker after its current run.
         let _ = set_parent_process_death_signal(Some(Signal::KILL));
     }
 }
 
 fn run() -> Done {
     let mut stdin = BufReader::new(io::stdin());
-    let brief: Brief = told(&mut stdin)?;
+    let brief: WorkerConfig = read_request(&mut stdin)?;
     limit(brief.memory);
     let subjects = brief.header.subjects()?;
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
@@ -190,17 +190,17 @@ fn run() -> Done {
     Ok(exit::PASSED)
 }
 
-fn told<T: for<'a> Deserialize<'a>>(stdin: &mut impl BufRead) -> Result<T, CliError> {
+fn read_request<T: for<'a> Deserialize<'a>>(stdin: &mut impl BufRead) -> Result<T, CliError> {
     let mut line = String::new();
     stdin.read_line(&mut line).map_err(CliError::NoProcess)?;
     serde_json::from_str(&line).map_err(|error| {
         CliError::Usage(format!(
-            "this command is for squall itself, which tells it on standard input what to do: {error}"
+            "this command is for squall itself, which sends it instructions on standard input: {error}"
         ))
     })
 }
 
-/// Limits the memory of this process; where the system has no such limit, there is none.
+/// Limits this process's memory on platforms that support it.
 fn limit(memory: u64) {
     #[cfg(unix)]
     {
@@ -210,42 +210,42 @@ fn limit(memory: u64) {
             maximum: Some(most),
         };
         let _ = setrlimit(Resource::As, to(memory));
-        // A run that dies is run again to be looked at; its memory is of no use.
+        // No core dumps: a run that dies can be rerun for inspection.
         let _ = setrlimit(Resource::Core, to(0));
     }
     #[cfg(not(unix))]
     let _ = memory;
 }
 
-/// What is to be made of a failure.
+/// A request to write a failure's artifacts.
 #[derive(Serialize, Deserialize)]
-struct Order {
+struct SaveRequest {
     header: Header,
     group: Group,
     seed: u64,
     out: PathBuf,
-    /// Time and threads of making it smaller; none if that is not wanted.
+    /// The time limit and thread count for shrinking, or `None` to skip it.
     shrink: Option<(Duration, usize)>,
     limits: Option<Limits>,
 }
 
-/// What has been made of it, a line for each as soon as it is there.
+/// A reply from the worker, sent as one line as soon as each result is ready.
 #[derive(Serialize, Deserialize)]
-enum Made {
+enum SaveReply {
     Artefacts(PathBuf),
-    Shrunk(Smallest),
+    Shrunk(ShrinkSummary),
 }
 
-/// Makes what there is to see of a failure, and makes it smaller: both in a process of their own.
-pub fn kept(
+/// Writes a failure's artifacts and shrinks it, both in a child process.
+pub fn save_failure(
     global: &Global,
     subject: &Subject,
     (group, of): (&Group, u64),
     out: &Path,
     (shrink, interrupted): (Option<&Options>, &AtomicBool),
-) -> (Option<PathBuf>, Option<Smallest>) {
+) -> (Option<PathBuf>, Option<ShrinkSummary>) {
     let shrink = shrink.filter(|_| group.failure.property != PROCESS && !interrupted.load(Ordering::Relaxed));
-    let order = Order {
+    let order = SaveRequest {
         header: Header::new(std::slice::from_ref(subject), &Seeds::List(vec![of]), (0, 0), None),
         group: group.clone(),
         seed: of,
@@ -256,7 +256,7 @@ pub fn kept(
     let mut made = (None, None);
     let lost = |why: String| {
         let signature = group.failure.signature.clone();
-        output::lost(&CliError::NotKept { signature, why });
+        output::warn(&CliError::NotKept { signature, why });
     };
     match ask(global, &order, interrupted, &mut made) {
         Ok(None) => {}
@@ -266,12 +266,12 @@ pub fn kept(
     made
 }
 
-/// Has an order carried out; what ended it before its end, if anything did.
+/// Runs a request in a child process. Returns the reason if the child ended abnormally.
 fn ask(
     global: &Global,
-    order: &Order,
+    order: &SaveRequest,
     interrupted: &AtomicBool,
-    made: &mut (Option<PathBuf>, Option<Smallest>),
+    made: &mut (Option<PathBuf>, Option<ShrinkSummary>),
 ) -> io::Result<Option<String>> {
     let mut command = Command::new(std::env::current_exe()?);
     command
@@ -282,9 +282,9 @@ fn ask(
         command.arg("--quiet");
     }
     command.arg("--progress").arg(match global.progress {
-        ProgressStyle::Auto => "auto",
-        ProgressStyle::Plain => "plain",
-        ProgressStyle::None => "none",
+        ProgressMode::Auto => "auto",
+        ProgressMode::Plain => "plain",
+        ProgressMode::None => "none",
     });
     super::pass_on_faults(global, &mut command);
     #[cfg(unix)]
@@ -292,7 +292,7 @@ fn ask(
     let was_interrupted = interrupted.load(Ordering::Relaxed);
     let mut child = command.spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
-        // One that is dead already has said so in its status.
+        // If the child is already dead, its exit status reports that.
         let _ = writeln!(stdin, "{}", json(order));
     }
     let (sender, lines) = sync_channel(1);
@@ -309,9 +309,9 @@ fn ask(
     loop {
         match lines.recv_timeout(TICK) {
             Ok(line) => match serde_json::from_str(&line) {
-                Ok(Made::Artefacts(path)) => made.0 = Some(path),
-                Ok(Made::Shrunk(smallest)) => made.1 = Some(smallest),
-                // Something that the code under test has printed.
+                Ok(SaveReply::Artefacts(path)) => made.0 = Some(path),
+                Ok(SaveReply::Shrunk(smallest)) => made.1 = Some(smallest),
+                // Output from the code under test.
                 Err(_) => {}
             },
             Err(RecvTimeoutError::Disconnected) => break,
@@ -332,7 +332,7 @@ fn interrupt(child: &Child) {
         use rustix::process::{Pid, Signal, kill_process};
         let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
         if let Some(pid) = pid {
-            // One that has just ended needs no signal.
+            // The child may have just exited.
             let _ = kill_process(pid, Signal::TERM);
         }
     }
@@ -341,14 +341,14 @@ fn interrupt(child: &Child) {
 }
 
 fn keep(global: &Global) -> Done {
-    // From here on a signal ends the search for something smaller, and not what is being written.
+    // From here on, a signal stops the shrinking but lets file writes finish.
     let interrupted = signals::interruption();
-    let order: Order = told(&mut BufReader::new(io::stdin()))?;
+    let order: SaveRequest = read_request(&mut BufReader::new(io::stdin()))?;
     let mut subjects = order.header.subjects()?;
     let mut subject = subjects.remove(0);
     subject.isolated = order.limits;
     let written = artefacts::write_failure(&order.out, &subject, &order.group, order.seed)?;
-    say(&Made::Artefacts(written.folder.clone()))?;
+    say(&SaveReply::Artefacts(written.folder.clone()))?;
     let mut smallest = None;
     if let Some((time, jobs)) = order.shrink {
         let options = Options {
@@ -359,14 +359,14 @@ fn keep(global: &Global) -> Done {
         let shrunk = shrink::in_sweep(global, &subject, order.seed, &written.folder, (&options, &interrupted));
         if let Some(shrunk) = shrunk {
             smallest = Some(shrunk.capsule.clone());
-            say(&Made::Shrunk(shrunk))?;
+            say(&SaveReply::Shrunk(shrunk))?;
         }
     }
     artefacts::show_smaller(global, &written, smallest.as_deref());
     Ok(exit::PASSED)
 }
 
-fn say(made: &Made) -> Result<(), CliError> {
+fn say(made: &SaveReply) -> Result<(), CliError> {
     let mut out = io::stdout().lock();
     writeln!(out, "\n{}", json(made))
         .and_then(|()| out.flush())

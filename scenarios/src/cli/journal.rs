@@ -1,9 +1,8 @@
-//! The journal of a sweep: `journal.jsonl` in its folder, from which `squall sweep --resume DIR` goes on.
+//! The journal of a sweep, `journal.jsonl`, from which `squall sweep --resume DIR` continues.
 //!
-//! The first line says what is swept; each line after that is a [`Record`]. A line is written in one piece, and one
-//! that tells of a failure is on the disk before anybody is told. The last line may be torn, by a kill or a full disk,
-//! and is dropped. A journal of another sweep, or of another build, is refused: its counts would be added to runs that
-//! have nothing to do with them.
+//! The first line describes the sweep, and each later line is a [`Record`]. Each line is written in one piece, and a
+//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. A journal from
+//! a different sweep or build is rejected, because its counts would be added to unrelated runs.
 
 use super::error::CliError;
 use super::output::{self, notice};
@@ -14,9 +13,9 @@ use crate::program;
 use crate::scenario;
 use crate::sweep::isolate::Limits;
 use crate::sweep::journal::{Record, Took};
-use crate::sweep::{Begun, Seeds};
+use crate::sweep::{Seeds, SweepState};
 use crate::system;
-use crate::whole::{self, Appended};
+use crate::whole::{self, AppendFile};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fs::{File, TryLockError};
@@ -25,53 +24,52 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-/// The name of the file.
 const NAME: &str = "journal.jsonl";
-/// What becomes of the journal of a sweep that did not end, when another sweep is begun in its folder.
+/// The new name of an unfinished journal when another sweep starts in its directory.
 const PREVIOUS: &str = "journal.previous.jsonl";
 /// The schema of the first line.
 const SCHEMA: &str = "squall-journal/1";
-/// Longest line, in bytes.
+/// The maximum line length, in bytes.
 const LINE_MAX: u64 = 64 << 20;
 
-/// What a sweep is: the first line of its journal.
+/// The first line of a journal, which defines the sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Header {
     /// `squall-journal/1`.
     schema: String,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     tool: String,
-    /// The hash of the binary: another one may run the same seeds otherwise.
+    /// The hash of the binary. A different build may run the same seeds differently.
     build: String,
-    /// The scenarios.
-    scenarios: Vec<Swept>,
-    /// The seeds of each.
+    /// The scenarios being swept.
+    scenarios: Vec<JournalScenario>,
+    /// The seeds to run for each scenario.
     pub seeds: Seeds,
-    /// All seeds of the sweep that this is a shard of.
+    /// The seeds of the whole sweep, if this is a shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub whole: Option<Seeds>,
     /// The planted bug's id.
     bug: Option<String>,
-    /// Every so many seeds run twice.
+    /// One in this many seeds is run twice.
     pub verify_every: u64,
-    /// After so many signatures it ends.
+    /// The sweep stops after this many distinct failure signatures.
     pub max_fail: usize,
-    /// Whether runs have processes of their own, and the limits of each.
+    /// The per-run limits, if each run has its own process.
     pub isolated: Option<Limits>,
-    /// Whether failures are made smaller at the end. Another choice makes no other sweep.
+    /// Whether failures are shrunk at the end. This is not part of the sweep's identity.
     pub shrinks: bool,
 }
 
 /// A scenario of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-struct Swept {
-    /// As it was named: a built-in name or a path.
+struct JournalScenario {
+    /// The built-in name or path, as given on the command line.
     name: String,
-    /// As it was run, overrides applied.
+    /// The scenario as TOML, with overrides applied.
     toml: String,
-    /// The hash of that.
+    /// The hash of `toml`.
     hash: String,
-    /// The overrides.
+    /// The `--set` overrides.
     set: Vec<(String, String)>,
 }
 
@@ -79,7 +77,8 @@ fn hash(bytes: &[u8]) -> String {
     format!("{:016x}", xxh3_64(bytes))
 }
 
-/// The hash of this binary; the same text for all if it cannot be read. A binary may be large, so it is read in pieces.
+/// Returns the hash of this binary, or `unknown` if it cannot be read. The binary may be large, so it is read in
+/// chunks.
 pub fn build() -> String {
     static BUILD: OnceLock<String> = OnceLock::new();
     let hashed = || -> io::Result<String> {
@@ -98,7 +97,7 @@ pub fn build() -> String {
 }
 
 impl Header {
-    /// Of a sweep that is about to begin.
+    /// Creates the header of a new sweep.
     pub fn new(
         subjects: &[Subject],
         seeds: &Seeds,
@@ -107,7 +106,7 @@ impl Header {
     ) -> Self {
         let swept = |subject: &Subject| {
             let toml = subject.scenario.to_toml();
-            Swept {
+            JournalScenario {
                 name: subject.name.clone(),
                 hash: hash(toml.as_bytes()),
                 toml,
@@ -132,14 +131,14 @@ impl Header {
         }
     }
 
-    /// What it says is swept.
+    /// Loads the subjects that the header describes.
     ///
     /// # Errors
-    /// When a scenario of it is none.
+    /// Fails if a scenario is invalid.
     pub fn subjects(&self) -> Result<Vec<Subject>, CliError> {
         let known = super::system().known;
-        let subject = |swept: &Swept| {
-            // A swarm has its overrides applied again to what a seed draws.
+        let subject = |swept: &JournalScenario| {
+            // A swarm reapplies the overrides to the configuration that each seed draws.
             let scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
             let bug = self
                 .bug
@@ -158,18 +157,18 @@ impl Header {
         self.scenarios.iter().map(subject).collect()
     }
 
-    /// The first thing in which a sweep is another one than this.
+    /// Describes the first difference between this sweep and `other`.
     fn difference(&self, other: &Self) -> Option<String> {
         let names = |header: &Self| {
             let names: Vec<&str> = header.scenarios.iter().map(|swept| &*swept.name).collect();
             names.join(", ")
         };
         if names(self) != names(other) {
-            return Some(format!("of the scenarios {}, and not {}", names(other), names(self)));
+            return Some(format!("of the scenarios {}, not {}", names(other), names(self)));
         }
         let mut pairs = self.scenarios.iter().zip(&other.scenarios);
         if let Some((swept, _)) = pairs.find(|(one, other)| one.hash != other.hash || one.set != other.set) {
-            return Some(format!("of another scenario `{}`: its settings are others", swept.name));
+            return Some(format!("of the scenario `{}` with different settings", swept.name));
         }
         let bug = |header: &Self| header.bug.clone().unwrap_or_else(|| "none".to_owned());
         let seeds = |header: &Self| match &header.seeds {
@@ -192,15 +191,15 @@ impl Header {
             ("with --isolate", &isolated),
         ];
         if self.seeds != other.seeds && seeds(self) == seeds(other) {
-            return Some("of other seeds".to_owned());
+            return Some("of different seeds".to_owned());
         }
         let differs = all.into_iter().find(|(_, of)| of(self) != of(other));
-        differs.map(|(what, of)| format!("{what} {}, and not {}", of(other), of(self)))
+        differs.map(|(what, of)| format!("{what} {}, not {}", of(other), of(self)))
     }
 }
 
 impl Header {
-    /// The first thing, apart from its seeds, in which another sweep differs from this one.
+    /// Describes the first difference between this sweep and `other`, ignoring seeds.
     pub fn apart_from_seeds(&self, other: &Self) -> Option<String> {
         let same_seeds = Self {
             seeds: self.seeds.clone(),
@@ -209,12 +208,12 @@ impl Header {
         self.difference(&same_seeds)
     }
 
-    /// How many runs it has if nothing ends it early; `None` where there are as many as there is time for.
+    /// Returns the planned number of runs, or `None` if only time limits the sweep.
     pub fn runs(&self) -> Option<u64> {
         self.seeds.runs(self.scenarios.len())
     }
 
-    /// The line that makes such a sweep, without its seeds.
+    /// Returns the command line for this sweep, without its seeds.
     pub fn line(&self) -> String {
         let mut line = format!("{} sweep", program::name());
         let builtin = super::system().scenarios.iter().map(|builtin| builtin.name);
@@ -238,16 +237,15 @@ impl Header {
     }
 }
 
-/// What a journal says.
+/// The contents of a journal.
 #[derive(Debug)]
-pub struct Kept {
-    /// What is swept.
+pub struct JournalContents {
     pub header: Header,
-    /// How far it is.
-    pub begun: Begun,
-    /// What it took, if it has ended.
+    /// The progress so far.
+    pub begun: SweepState,
+    /// The time spent, if the sweep has ended.
     pub took: Option<Took>,
-    /// Its length without a torn last line, in bytes.
+    /// The file's length in bytes, excluding a torn last line.
     length: u64,
 }
 
@@ -255,20 +253,20 @@ pub struct Kept {
 #[derive(Debug)]
 pub struct Journal {
     path: PathBuf,
-    /// `None` once it could not be written.
-    file: Option<Appended>,
+    /// `None` after a write error.
+    file: Option<AppendFile>,
 }
 
 impl Journal {
-    /// Begins the journal of a sweep in a folder. If that cannot be done it is said, and the sweep goes on without.
+    /// Creates a sweep's journal in a directory. An error is reported, and the sweep continues without a journal.
     pub fn begin(folder: &Path, header: &Header, global: &Global) -> Self {
         let path = folder.join(NAME);
-        let file = output::spared(|| Self::begun(folder, &path, header, global));
-        let file = file.map_err(|error| output::lost(&error)).ok();
+        let file = output::catch_panic(|| Self::begun(folder, &path, header, global));
+        let file = file.map_err(|error| output::warn(&error)).ok();
         Self { path, file }
     }
 
-    fn begun(folder: &Path, path: &Path, header: &Header, global: &Global) -> Result<Appended, CliError> {
+    fn begun(folder: &Path, path: &Path, header: &Header, global: &Global) -> Result<AppendFile, CliError> {
         let unwritable = |error| CliError::NotAdded {
             path: path.to_owned(),
             error,
@@ -282,7 +280,7 @@ impl Journal {
                 notice(
                     global,
                     &format_args!(
-                        "{} is of a sweep that did not end: kept as {}",
+                        "{} is from a sweep that did not end: kept as {}",
                         path.display(),
                         previous.display()
                     ),
@@ -291,43 +289,42 @@ impl Journal {
         }
         let line = line_of(header);
         whole::write(path, line.as_bytes()).map_err(unwritable)?;
-        let file = Appended::open(path).map_err(unwritable)?;
+        let file = AppendFile::open(path).map_err(unwritable)?;
         file.file().try_lock().map_err(|error| busy(path, error))?;
         Ok(file)
     }
 
-    /// Takes up the journal in a folder: what it is of, and how far it is. `wanted` is what the command line says is
-    /// swept, if it says so.
+    /// Reopens the journal in a directory and returns it with its header and the progress so far.
     ///
     /// # Errors
-    /// When there is none, it cannot be read, or it is of another sweep or another build.
-    pub fn resume(folder: &Path) -> Result<(Self, Header, Begun), CliError> {
+    /// Fails if the journal is missing, unreadable, locked, or from a different build.
+    pub fn resume(folder: &Path) -> Result<(Self, Header, SweepState), CliError> {
         let path = folder.join(NAME);
         let unreadable = |error| CliError::Unreadable {
             path: path.clone(),
             error,
         };
-        // Opened first: two may not go on at once.
+        // Open and lock before reading, so that two processes cannot resume at once.
         if !path.exists() {
             return Err(none_in(folder));
         }
-        let file = Appended::open(&path).map_err(unreadable)?;
+        let file = AppendFile::open(&path).map_err(unreadable)?;
         file.file().try_lock().map_err(|error| busy(&path, error))?;
-        let Kept {
+        let JournalContents {
             header, begun, length, ..
         } = read(&path)?;
-        // What is torn at the end is not to be continued.
+        // Drop a torn last line before appending.
         file.file().set_len(length).map_err(unreadable)?;
         let file = Some(file);
         Ok((Self { path, file }, header, begun))
     }
 
-    /// What the journal in a folder says, of a sweep that is over or was killed; `None` if that came before it said
-    /// anything.
+    /// Reads the journal of a finished or killed sweep. Returns `None` if the sweep was killed before it wrote its
+    /// header.
     ///
     /// # Errors
-    /// When there is no such folder, or the journal cannot be read or is of another build.
-    pub fn kept(folder: &Path) -> Result<Option<Kept>, CliError> {
+    /// Fails if the directory does not exist, or if the journal is unreadable or from a different build.
+    pub fn contents(folder: &Path) -> Result<Option<JournalContents>, CliError> {
         let path = folder.join(NAME);
         if !path.exists() {
             return if folder.is_dir() {
@@ -342,26 +339,27 @@ impl Journal {
         read(&path).map(Some)
     }
 
-    /// Whether a sweep is the one that a journal is of.
+    /// Checks that the journal belongs to the `wanted` sweep.
     ///
     /// # Errors
-    /// When it is not, with the first difference.
+    /// Returns the first difference if it does not.
     pub fn refuse_another(&self, header: &Header, wanted: &Header) -> Result<(), CliError> {
         match wanted.difference(header) {
             None => Ok(()),
             Some(difference) => Err(CliError::BadFile {
                 path: self.path.clone(),
                 what: format!(
-                    "it is the journal of another sweep, {difference}; leave out what it says itself, or begin anew with --out"
+                    "it is the journal of a different sweep, {difference}; omit the arguments that it records, or \
+                     start over with --out"
                 ),
             }),
         }
     }
 
-    /// Adds a record. If that cannot be done it is said once, and the sweep goes on.
+    /// Appends a record. A write error is reported once, and the sweep continues.
     pub fn add(&mut self, record: &Record) {
         let Some(file) = &mut self.file else { return };
-        let added = output::spared(|| {
+        let added = output::catch_panic(|| {
             let line = line_of(record);
             let mut added = file.add(line.as_bytes());
             if record.is_finding() {
@@ -372,20 +370,20 @@ impl Journal {
         });
         if let Err(error) = added {
             self.file = None;
-            output::lost(&error);
+            output::warn(&error);
         }
     }
 }
 
 pub fn line_of(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("a journal's lines are JSON: their keys are texts") + "\n"
+    serde_json::to_string(value).expect("a journal's lines are JSON: their keys are strings") + "\n"
 }
 
 pub fn busy(path: &Path, error: TryLockError) -> CliError {
     match error {
         TryLockError::WouldBlock => CliError::BadFile {
             path: path.to_owned(),
-            what: "another squall is writing to it: choose another, or wait for its end".to_owned(),
+            what: "another squall is writing to it: choose a different path, or wait for it to finish".to_owned(),
         },
         TryLockError::Error(error) => CliError::NotAdded {
             path: path.to_owned(),
@@ -394,7 +392,7 @@ pub fn busy(path: &Path, error: TryLockError) -> CliError {
     }
 }
 
-/// Whether a sweep has ended by itself, so that its journal is of no more use.
+/// Returns whether the sweep ended normally, so that its journal is no longer needed.
 fn has_ended(file: File) -> bool {
     let mut last = String::new();
     for line in BufReader::new(file).lines() {
@@ -423,11 +421,11 @@ fn first_line_is_torn(path: &Path) -> Result<bool, CliError> {
 fn none_in(folder: &Path) -> CliError {
     CliError::BadFile {
         path: folder.to_owned(),
-        what: format!("there is no {NAME} in it: name the --out folder of a sweep"),
+        what: format!("there is no {NAME} in it: pass the --out directory of a sweep"),
     }
 }
 
-fn read(path: &Path) -> Result<Kept, CliError> {
+fn read(path: &Path) -> Result<JournalContents, CliError> {
     let bad = |number: u64, what: String| CliError::BadFile {
         path: path.to_owned(),
         what: format!("line {number}: {what}"),
@@ -438,7 +436,7 @@ fn read(path: &Path) -> Result<Kept, CliError> {
     };
     let mut reader = BufReader::new(File::open(path).map_err(unreadable)?);
     let (mut number, mut length, mut took) = (0, 0, None);
-    let mut head: Option<(Header, Begun)> = None;
+    let mut head: Option<(Header, SweepState)> = None;
     loop {
         let mut line = Vec::new();
         number += 1;
@@ -456,13 +454,13 @@ fn read(path: &Path) -> Result<Kept, CliError> {
         match &mut head {
             None => {
                 let header = header(&line).map_err(|what| bad(number, what))?;
-                let begun = Begun::new(header.scenarios.len());
+                let begun = SweepState::new(header.scenarios.len());
                 head = Some((header, begun));
             }
             Some((_, begun)) => {
                 let record = serde_json::from_slice(&line)
-                    .map_err(|error| bad(number, format!("it is no record of a sweep: {error}")))?;
-                // One that is taken up again after its end has another.
+                    .map_err(|error| bad(number, format!("invalid sweep record: {error}")))?;
+                // A sweep that is resumed after its end gets a new end record.
                 took = match &record {
                     Record::End(took) => Some(*took),
                     _ => None,
@@ -472,38 +470,37 @@ fn read(path: &Path) -> Result<Kept, CliError> {
         }
     }
     match head {
-        Some((header, begun)) => Ok(Kept {
+        Some((header, begun)) => Ok(JournalContents {
             header,
             begun,
             took,
             length,
         }),
-        None => Err(bad(
-            1,
-            "it is cut off: nothing of the sweep was written down".to_owned(),
-        )),
+        None => Err(bad(1, "it is cut off: nothing of the sweep was recorded".to_owned())),
     }
 }
 
-/// The first line, of this very build.
+/// Parses the first line and checks that this build wrote it.
 pub fn header(line: &[u8]) -> Result<Header, String> {
     #[derive(Deserialize)]
     struct Writer {
         schema: String,
         tool: String,
     }
-    let no_journal = |error| format!("this is no journal of a sweep: {error}");
+    let no_journal = |error| format!("this is not a sweep journal: {error}");
     let writer: Writer = serde_json::from_slice(line).map_err(no_journal)?;
     if writer.schema != SCHEMA || writer.tool != TOOL {
         return Err(format!(
-            "it was written by {} as {}, and this is {TOOL} with {SCHEMA}: resume it with that version",
+            "it was written by {} as {}, but this is {TOOL} with {SCHEMA}: resume it with that version",
             writer.tool, writer.schema
         ));
     }
     let header: Header = serde_json::from_slice(line).map_err(no_journal)?;
     if header.build != build() {
         return Err(
-            "it was written by another build of squall, whose runs may be others: use that binary, or sweep these seeds again".to_owned(),
+            "it was written by a different build of squall, whose runs may differ: use that binary, or sweep these \
+             seeds again"
+                .to_owned(),
         );
     }
     if header

@@ -1,19 +1,18 @@
-//! What a folder stands for where a file is asked for: of a failure that a sweep kept, its smallest capsule or else its
-//! trace.
+//! Resolves a failure directory given in place of a file to its smallest capsule, or else to its trace.
 
 use super::seed;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use std::path::{Path, PathBuf};
 
-/// What is looked for in a failure's folder, the most useful first.
+/// The files to look for in a failure directory, most useful first.
 const FILES: [&str; 3] = ["capsule.json", "trace.jsonl.zst", "trace.jsonl"];
 
-/// Reads the path of a capsule or trace, or that of a folder in which a sweep kept just one failure.
+/// Parses the path of a capsule, a trace, or a directory that holds exactly one saved failure.
 pub fn parser() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(file_of)
 }
 
-/// The same for an argument that may be a seed.
+/// Like [`parser`], for an argument that may also be a seed.
 pub fn parse_or_seed(text: &str) -> Result<String, String> {
     let path = Path::new(text);
     if seed::parse(text).is_ok() || !path.exists() {
@@ -23,7 +22,7 @@ pub fn parse_or_seed(text: &str) -> Result<String, String> {
 }
 
 fn file_of(path: PathBuf) -> Result<PathBuf, String> {
-    // The report of a sweep lies beside what the sweep kept.
+    // A sweep's results file is next to its `failures` directory.
     let folder = match path.file_name() {
         Some(name) if name == "results.json" => path.parent().unwrap_or(Path::new(".")).join("failures"),
         _ => path.clone(),
@@ -37,20 +36,20 @@ fn file_of(path: PathBuf) -> Result<PathBuf, String> {
     let failures = Some(folder.join("failures")).filter(|failures| failures.is_dir());
     let mut kept = failures_in(&failures.unwrap_or(folder));
     match kept.len() {
-        0 => Err("no failure is kept in this folder: name a trace or a capsule".to_owned()),
+        0 => Err("no failure is saved in this directory: name a trace or a capsule".to_owned()),
         1 => Ok(kept.remove(0)),
         count => {
             let shown: Vec<String> = kept.iter().take(3).map(|file| file.display().to_string()).collect();
             let more = if count > shown.len() { ", …" } else { "" };
             Err(format!(
-                "{count} failures are kept there; name one: {}{more}",
+                "{count} failures are saved there; name one: {}{more}",
                 shown.join(", ")
             ))
         }
     }
 }
 
-/// The file of each failure below a folder, by name.
+/// Returns the best file of each failure under a directory, sorted by name.
 fn failures_in(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let files = entries.filter_map(|entry| {
@@ -89,7 +88,7 @@ mod tests {
         std::fs::write(of("b").join("trace.jsonl"), "").unwrap();
         let refused = file_of(dir.path().to_owned()).unwrap_err();
         assert!(
-            refused.starts_with("2 failures are kept there; name one: "),
+            refused.starts_with("2 failures are saved there; name one: "),
             "{refused}"
         );
         assert!(file_of(tempfile::tempdir().unwrap().path().to_owned()).is_err());

@@ -1,14 +1,14 @@
-//! `squall list`: what there is to choose from.
+//! `squall list`: lists the available scenarios, models, properties and so on.
 
 use super::error::CliError;
 use super::output::{self, Table, width, wrapped};
-use super::subject::{Changes, Subject as Chosen};
+use super::subject::{Changes, Subject};
 use super::{Done, Global, exit, operations};
 use crate::expectation::tags;
 use crate::knobs::knobs;
 use crate::recovery::RECOVERS;
 use crate::run::LINEARIZABLE;
-use crate::scenario::{self, Key};
+use crate::scenario::{self, SchemaKey};
 use crate::system;
 use checker::models::MODELS;
 use checker::properties::{PROPERTIES, PropertyInfo};
@@ -22,50 +22,50 @@ use std::collections::BTreeMap;
 pub struct ListArgs {
     /// What to list
     #[arg(value_enum)]
-    what: Subject,
+    what: ListTopic,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Subject {
+enum ListTopic {
     /// The built-in scenarios
     Scenarios,
-    /// What scenarios have to do with, for `squall sweep --tag`, and which have it
+    /// The tags for `squall sweep --tag`, and the scenarios that have each
     Tags,
     /// The models that a history can be checked against
     Models,
-    /// The properties that every run is held against
+    /// The properties that every run is checked against
     Properties,
-    /// The classes of faults, and what is counted of each
+    /// The fault classes, and what is counted for each
     Faults,
     /// Every key of a scenario file, with its bounds and default
     Settings,
-    /// The situations that a run may reach, for `[expect] reach` and for faults that strike `when` one is reached
+    /// The situations that a run may reach, for `[expect] reach` and for a fault's `when` trigger
     Situations,
     /// The planted bugs of this build
     Bugs,
-    /// The systems under test of this program, the one first that is meant where none is named
+    /// The systems under test in this program, default first
     Systems,
-    /// The operations of histories: what each takes, how it is answered, which models know it, and a line with it
+    /// The operations in histories, each with its arguments, responses, models and an example line
     Operations,
 }
 
-/// One line of a list: the document of `squall list` is an array of these.
+/// One element of the JSON array that `squall list` prints.
 #[derive(Debug, Serialize)]
 struct Item {
     /// The name to use.
     name: String,
-    /// What it is.
+    /// A description of the item.
     about: String,
     /// Paper, thesis or specification, for properties.
     #[serde(skip_serializing_if = "Option::is_none")]
     source: Option<&'static str>,
-    /// What in a scenario sets it off, for faults.
+    /// For a fault, the scenario settings that enable it.
     #[serde(skip_serializing_if = "Option::is_none")]
     knobs: Option<&'static str>,
-    /// The models that know it, for operations; those that it serves, for systems.
+    /// The models that support an operation, or that a system serves.
     #[serde(skip_serializing_if = "Option::is_none")]
     models: Option<Vec<&'static str>>,
-    /// A line of a history, for operations.
+    /// For an operation, an example history line.
     #[serde(skip_serializing_if = "Option::is_none")]
     example: Option<String>,
 }
@@ -83,39 +83,39 @@ impl Item {
     }
 }
 
-/// Carries out `squall list`.
+/// Runs `squall list`.
 pub fn list(args: &ListArgs, global: &Global) -> Done {
     let items = match args.what {
-        Subject::Scenarios => super::system()
+        ListTopic::Scenarios => super::system()
             .scenarios
             .iter()
             .map(|of| Item::new(of.name, of.about.clone()))
             .collect(),
-        Subject::Tags => tagged()?,
-        Subject::Models => MODELS.iter().map(|model| Item::new(model.name, model.about)).collect(),
-        Subject::Properties => properties(),
-        Subject::Faults => FaultClass::ALL
+        ListTopic::Tags => tagged()?,
+        ListTopic::Models => MODELS.iter().map(|model| Item::new(model.name, model.about)).collect(),
+        ListTopic::Properties => properties(),
+        ListTopic::Faults => FaultClass::ALL
             .iter()
             .map(|class| Item {
                 knobs: Some(knobs(*class)),
                 ..Item::new(class.name(), class.about())
             })
             .collect(),
-        Subject::Settings => settings(),
-        Subject::Situations => super::system()
+        ListTopic::Settings => settings(),
+        ListTopic::Situations => super::system()
             .situations
             .iter()
             .map(|situation| Item::new(situation.name(), situation.about()))
             .collect(),
-        Subject::Bugs => return super::bugs::list(global),
-        Subject::Systems => systems(),
-        Subject::Operations => operations::all()
+        ListTopic::Bugs => return super::bugs::list(global),
+        ListTopic::Systems => systems(),
+        ListTopic::Operations => operations::all()
             .into_iter()
-            .map(|told| Item {
-                models: Some(told.models.clone()),
+            .map(|doc| Item {
+                models: Some(doc.models.clone()),
                 ..Item {
-                    example: Some(told.example.clone()),
-                    ..Item::new(told.info.name, told.about())
+                    example: Some(doc.example.clone()),
+                    ..Item::new(doc.info.name, doc.about())
                 }
             })
             .collect(),
@@ -127,7 +127,7 @@ pub fn list(args: &ListArgs, global: &Global) -> Done {
 /// Each tag with the built-in scenarios that have it.
 fn tagged() -> Result<Vec<Item>, CliError> {
     let mut tagged: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for subject in Chosen::load_all(&[], &Changes::default())? {
+    for subject in Subject::load_all(&[], &Changes::default())? {
         for tag in tags(&subject.scenario) {
             tagged.entry(tag).or_default().push(subject.name.clone());
         }
@@ -136,7 +136,7 @@ fn tagged() -> Result<Vec<Item>, CliError> {
     Ok(tagged.into_iter().map(item).collect())
 }
 
-/// The systems, the one that is meant where none is named first.
+/// Lists the systems, default first.
 fn systems() -> Vec<Item> {
     let said = |system: &'static system::Info| {
         let models: Vec<&'static str> = system.models.iter().map(|model| model.name()).collect();
@@ -161,7 +161,7 @@ fn systems() -> Vec<Item> {
 /// Each key of a scenario, with its form and default.
 fn settings() -> Vec<Item> {
     let known = &super::system().known;
-    let said = |key: Key| {
+    let said = |key: SchemaKey| {
         let default = match key.default.as_str() {
             "" => String::new(),
             default => format!("; default {default}"),
@@ -208,7 +208,7 @@ fn text(items: &[Item]) -> String {
                 .iter()
                 .flat_map(|knobs| wrapped(&format!("set by {knobs}"), width() - names - 2)),
         );
-        // A line to be copied stays one.
+        // Examples are not wrapped, so that they can be copied.
         lines.extend(item.example.clone());
         for (line, part) in lines.into_iter().enumerate() {
             table.row([if line == 0 { item.name.as_str() } else { "" }, &part]);

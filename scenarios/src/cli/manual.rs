@@ -1,5 +1,4 @@
-//! `squall completions` and `squall man`: what a shell and a reader of manuals need, made from the arguments
-//! themselves.
+//! `squall completions` and `squall man`: generates shell completions and man pages from the argument definitions.
 
 use super::files::Draft;
 use super::output::{self, notice};
@@ -26,7 +25,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = SHELLS)]
 pub struct CompletionsArgs {
-    /// The shell
+    /// The shell to generate completions for
     #[arg(value_enum)]
     shell: Shell,
 }
@@ -35,12 +34,12 @@ pub struct CompletionsArgs {
 #[derive(Args, Debug)]
 #[command(after_help = PAGES)]
 pub struct ManArgs {
-    /// Write the page of every command into this folder, which is made if it is not there
+    /// Write a page for every command into this directory, creating it if needed
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
-/// Carries out `squall completions`.
+/// Runs `squall completions`.
 pub fn completions(args: &CompletionsArgs) -> Done {
     let mut script = Vec::new();
     clap_complete::generate(
@@ -53,14 +52,14 @@ pub fn completions(args: &CompletionsArgs) -> Done {
     Ok(exit::PASSED)
 }
 
-/// The arguments, with all names that there are for those that take one.
+/// Adds the known scenario, bug and system names as completion candidates.
 fn with_names(command: Command, shell: Shell) -> Command {
     let system = super::system();
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
     let systems: Vec<&'static str> = crate::system::all().into_iter().map(|system| system.name).collect();
     let names = |arg: &str| match arg {
-        // Here Zsh would offer nothing but the names, and a scenario may be a file.
+        // Zsh would then offer only these names, but a scenario can also be a file.
         "scenario" | "scenarios" if shell != Shell::Zsh => Some(scenarios.clone()),
         "bug" => Some(bugs.clone()),
         "system" => Some(systems.clone()),
@@ -77,7 +76,7 @@ fn with_names(command: Command, shell: Shell) -> Command {
     })
 }
 
-/// Carries out `squall man`.
+/// Runs `squall man`.
 pub fn man(args: &ManArgs, global: &Global) -> Done {
     let mut whole = super::command();
     whole.build();
@@ -94,7 +93,7 @@ pub fn man(args: &ManArgs, global: &Global) -> Done {
     Ok(exit::PASSED)
 }
 
-/// The pages of a command and of those below it, each with its name.
+/// Returns the name and man page of a command and of each of its subcommands.
 fn pages(command: &Command, name: &str) -> Vec<(String, Vec<u8>)> {
     let mut all = vec![(name.to_owned(), page(command.clone()))];
     let below = command.get_subcommands().filter(|below| below.get_name() != "help");
@@ -108,7 +107,7 @@ fn page(command: Command) -> Vec<u8> {
     let mut page = Vec::new();
     Man::new(command)
         .render(&mut page)
-        .expect("a vector takes all that is written");
+        .expect("writing to a vector does not fail");
     page
 }
 
@@ -146,7 +145,7 @@ mod tests {
             for command in Cli::command().get_subcommands() {
                 assert!(script.contains(command.get_name()), "{shell}: {}", command.get_name());
             }
-            // The others complete no values.
+            // The other shells do not complete values.
             if matches!(shell, Shell::Bash | Shell::Zsh | Shell::Fish) {
                 assert!(script.contains("L2"), "{shell}: the planted bugs");
             }

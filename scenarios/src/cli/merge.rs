@@ -1,23 +1,23 @@
-//! `squall merge`: one report of the sweeps that several machines have made, complete or not.
+//! `squall merge`: combines the sweeps of several machines, complete or not, into one report.
 
 use super::ci::{self, Reports};
 use super::error::CliError;
-use super::journal::{Journal, Kept};
-use super::shrink::Smallest;
+use super::journal::{Journal, JournalContents};
+use super::shrink::ShrinkSummary;
 use super::signals::interruption;
 use super::subject::Subject;
-use super::sweep::{self, Kept as KeptFailure, ShrinkArgs};
+use super::sweep::{self, AutoShrinkArgs, SavedFailure};
 use super::{Done, Global, artefacts, isolate, output, seed};
 use crate::program;
-use crate::sweep::merge::{Merged, Part};
+use crate::sweep::merge::{MergedSweep, SweepPart};
 use crate::sweep::{Group, Seeds};
 use clap::Args;
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
-Each folder is that of a sweep with --out. They must have the same scenarios, settings and build, and other seeds; a folder that is there
-twice, from a job that was started again, counts once. What is missing is named with the line that makes it.
+Each DIR is the --out directory of a sweep. All must have the same scenarios, settings and build, but different seeds. A shard that appears
+twice because its job was restarted counts once. Missing seeds are listed with the command that runs them.
 
 Examples:
   squall sweep --seeds 0..100000 --shard 1/4 --out shard-1      on the first of four machines
@@ -28,36 +28,36 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct MergeArgs {
-    /// Folders of sweeps
+    /// Output directories of the sweeps
     #[arg(value_name = "DIR", required = true)]
     folders: Vec<PathBuf>,
-    /// Where report.html, results.json and what is kept of failures go
+    /// Directory for report.html, results.json and failure artifacts
     #[arg(long, value_name = "DIR", default_value = "target/squall")]
     out: PathBuf,
     #[command(flatten)]
-    shrink: ShrinkArgs,
+    shrink: AutoShrinkArgs,
     #[command(flatten)]
     reports: Reports,
 }
 
-/// A sweep in a folder.
-struct Shard {
+/// One shard's output directory and journal.
+struct ShardOutput {
     folder: PathBuf,
     first: u64,
     count: u64,
-    kept: Kept,
+    kept: JournalContents,
 }
 
-impl Shard {
-    /// What is in a folder; `None` if it was left before anything was written down.
+impl ShardOutput {
+    /// Reads a shard's directory. Returns `None` if the sweep stopped before writing anything.
     fn read(folder: &Path) -> Result<Option<Self>, CliError> {
-        let Some(kept) = Journal::kept(folder)? else {
+        let Some(kept) = Journal::contents(folder)? else {
             return Ok(None);
         };
         let Seeds::Range { first, count } = kept.header.seeds else {
             return Err(CliError::BadFile {
                 path: folder.to_owned(),
-                what: "its seeds are a list, and only ranges can be put together".to_owned(),
+                what: "its seeds are a list, and only ranges can be merged".to_owned(),
             });
         };
         Ok(Some(Self {
@@ -68,7 +68,7 @@ impl Shard {
         }))
     }
 
-    /// The seeds, for a message.
+    /// Formats the seed range for messages.
     fn seeds(&self) -> String {
         format!("{}+{}", seed::shown(self.first), self.count)
     }
@@ -81,13 +81,13 @@ impl Shard {
         u128::from(self.first) + u128::from(self.count)
     }
 
-    /// What is missing of it: it was killed, or a limit ended it before its last run.
+    /// Describes why the shard is incomplete, if it was killed or a limit stopped it early.
     fn missing(&self) -> Option<String> {
         if self.kept.took.is_none() {
             let folder = super::subject::quoted(&self.folder.display().to_string());
             let program = program::name();
             return Some(format!(
-                "{} did not end: `{program} sweep --resume {folder}` goes on with it",
+                "{} did not end: `{program} sweep --resume {folder}` resumes it",
                 self.folder.display()
             ));
         }
@@ -97,7 +97,7 @@ impl Shard {
             Some(all) if made < all => Some(format!(
                 "{folder} ended after {made} of its {all} runs (--time or --max-fail)"
             )),
-            // It was to run until its time was up.
+            // The shard was meant to run until its time limit.
             None if self.kept.begun.is_over(header.max_fail) => Some(format!(
                 "{folder} ended after {made} runs (--max-fail), before its time was up"
             )),
@@ -106,28 +106,25 @@ impl Shard {
     }
 }
 
-/// Carries out `squall merge`.
+/// Runs `squall merge`.
 pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     let drafts = args.reports.drafts();
     let mut shards = Vec::with_capacity(args.folders.len());
     let mut empty = Vec::new();
     for folder in &args.folders {
-        match Shard::read(folder)? {
+        match ShardOutput::read(folder)? {
             Some(shard) => shards.push(shard),
-            None => empty.push(format!(
-                "{}: it has no journal of a sweep, and is left out",
-                folder.display()
-            )),
+            None => empty.push(format!("{}: it has no sweep journal and is skipped", folder.display())),
         }
     }
     if shards.is_empty() {
         return Err(CliError::Nothing(
-            "no folder has a sweep in it that has begun".to_owned(),
+            "no directory holds a sweep that has started".to_owned(),
         ));
     }
     of_one_sweep(&shards)?;
-    // Of a job that ran twice, what went farthest.
-    let farthest = |shard: &Shard| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
+    // If a job ran twice, keep the attempt that got furthest.
+    let farthest = |shard: &ShardOutput| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
     shards.sort_by_key(|shard| (shard.first, shard.count, farthest(shard)));
     let found: Vec<Group> = shards
         .iter()
@@ -136,7 +133,7 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
         .collect();
     shards.dedup_by_key(|shard| (shard.first, shard.count));
     let mut missing = missing(&shards)?;
-    // Shards know the seeds of the whole. Without that, nobody can tell that an empty folder stood for nothing more.
+    // Shards record the full seed range. Without it, an empty directory might stand for missing seeds.
     if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
         empty.iter().for_each(|line| output::notice(global, line));
     } else {
@@ -145,11 +142,11 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     }
     let subjects = shards[0].kept.header.subjects()?;
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let mut merged = Merged::new(scenarios.len());
-    for Shard { kept, .. } in &shards {
+    let mut merged = MergedSweep::new(scenarios.len());
+    for ShardOutput { kept, .. } in &shards {
         merged.add(
             &kept.header.seeds,
-            Part {
+            SweepPart {
                 begun: kept.begun.clone(),
                 took: kept.took,
             },
@@ -162,7 +159,7 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     let keep = |subject: &Subject, group: &Group, of: u64| {
         kept(&shards, group, of, &args.out).unwrap_or_else(|| {
             sweep::announce(global, &subjects, std::slice::from_ref(group));
-            isolate::kept(
+            isolate::save_failure(
                 global,
                 subject,
                 (group, of),
@@ -179,24 +176,24 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     Ok(result.exit_code)
 }
 
-/// Adds those of all failures ever `found` that the merged parts do not show, and says so.
-pub fn rescue(global: &Global, merged: &mut Merged, found: &[Group]) {
+/// Adds and reports each failure in `found` that the merged parts do not contain.
+pub fn rescue(global: &Global, merged: &mut MergedSweep, found: &[Group]) {
     for group in found.iter().filter(|group| merged.rescue(group)) {
         let signature = &group.failure.signature;
         output::notice(
             global,
-            &format_args!("{signature}: no result that counts shows this failure, so it is added as one more run"),
+            &format_args!("{signature}: no merged result shows this failure, so it is added as one more run"),
         );
     }
 }
 
-/// Whether all are parts of one sweep.
-fn of_one_sweep(shards: &[Shard]) -> Result<(), CliError> {
+/// Checks that all shards belong to the same sweep.
+fn of_one_sweep(shards: &[ShardOutput]) -> Result<(), CliError> {
     let first = &shards[0];
     for shard in &shards[1..] {
         if let Some(difference) = first.kept.header.apart_from_seeds(&shard.kept.header) {
             return Err(CliError::Usage(format!(
-                "{} and {} are no parts of one sweep: the second is one {difference}",
+                "{} and {} are not parts of one sweep: the second is a sweep {difference}",
                 first.folder.display(),
                 shard.folder.display()
             )));
@@ -205,21 +202,21 @@ fn of_one_sweep(shards: &[Shard]) -> Result<(), CliError> {
     Ok(())
 }
 
-/// What is missing beside the shards and in them, each with how it is made.
+/// Lists the gaps around and within the shards, with the commands that fill them.
 ///
 /// # Errors
-/// When two have some of their seeds in common.
-fn missing(shards: &[Shard]) -> Result<Vec<String>, CliError> {
+/// Fails if the seeds of two shards overlap.
+fn missing(shards: &[ShardOutput]) -> Result<Vec<String>, CliError> {
     let mut all = Vec::new();
     let mut gap = |from: u128, to: u128| {
         let first = u64::try_from(from).unwrap_or(u64::MAX);
         let seeds = format!("{}+{}", seed::shown(first), to - from);
         let line = shards[0].kept.header.line();
         all.push(format!(
-            "no folder has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` makes them"
+            "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them"
         ));
     };
-    // The sweep that they are shards of may begin before the first of them and end after the last.
+    // The whole sweep may start before the first shard and end after the last.
     let wholes = || {
         shards
             .iter()
@@ -251,11 +248,11 @@ fn missing(shards: &[Shard]) -> Result<Vec<String>, CliError> {
     if let Some(end) = wholes().map(|(_, end)| end).max().filter(|end| *end > last.end()) {
         gap(last.end(), end);
     }
-    all.extend(shards.iter().filter_map(Shard::missing));
+    all.extend(shards.iter().filter_map(ShardOutput::missing));
     Ok(all)
 }
 
-/// Where a range of seeds begins, and the seed after its last.
+/// Returns the start and exclusive end of a seed range.
 fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
     match *seeds {
         Seeds::Range { first, count } => Some((u128::from(first), u128::from(first) + u128::from(count))),
@@ -263,10 +260,10 @@ fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
     }
 }
 
-/// What a shard has kept of a failure, copied into the folder of the whole; `None` if it was killed before that.
-fn kept(shards: &[Shard], group: &Group, of: u64, out: &Path) -> Option<KeptFailure> {
+/// Copies a failure's artifacts from its shard to `out`. Returns `None` if the shard was killed before saving them.
+fn kept(shards: &[ShardOutput], group: &Group, of: u64, out: &Path) -> Option<SavedFailure> {
     let name = artefacts::folder_name(&group.failure.signature);
-    let has = |shard: &&Shard| shard.kept.begun.groups().iter().any(|known| known.seed == Some(of));
+    let has = |shard: &&ShardOutput| shard.kept.begun.groups().iter().any(|known| known.seed == Some(of));
     let shard = shards.iter().find(has)?;
     let (from, to) = (
         shard.folder.join("failures").join(&name),
@@ -276,20 +273,20 @@ fn kept(shards: &[Shard], group: &Group, of: u64, out: &Path) -> Option<KeptFail
     if !from.is_dir() || !shard.folder.join("results.json").is_file() {
         return None;
     }
-    Some(match output::spared(|| artefacts::copy(&from, &to)) {
+    Some(match output::catch_panic(|| artefacts::copy(&from, &to)) {
         Ok(()) => (
             Some(to.clone()),
             smallest(shard, group).map(|smallest| smallest.moved(&to)),
         ),
         Err(error) => {
-            output::lost(&error);
+            output::warn(&error);
             (Some(from), smallest(shard, group))
         }
     })
 }
 
-/// What a shard made a failure smaller to.
-fn smallest(shard: &Shard, group: &Group) -> Option<Smallest> {
+/// Reads a failure's shrink result from a shard's `results.json`.
+fn smallest(shard: &ShardOutput, group: &Group) -> Option<ShrinkSummary> {
     #[derive(Deserialize)]
     struct Results {
         failures: Vec<Failure>,
@@ -297,7 +294,7 @@ fn smallest(shard: &Shard, group: &Group) -> Option<Smallest> {
     #[derive(Deserialize)]
     struct Failure {
         signature: String,
-        shrunk: Option<Smallest>,
+        shrunk: Option<ShrinkSummary>,
     }
     let text = std::fs::read_to_string(shard.folder.join("results.json")).ok()?;
     let results: Results = serde_json::from_str(&text).ok()?;

@@ -1,8 +1,7 @@
-//! The command line: what it takes, and which code it exits with.
+//! The command line: argument parsing, dispatch and exit codes.
 //!
-//! Owns the arguments and the way from a command to an exit code. Each command has a module of its own; what they share
-//! is in `subject` (which scenario, with which changes), `seed` (the ways to write seeds), `output` (the formats),
-//! `files` (what is read and written) and `error`. Results go to standard output and nothing else does.
+//! Each command has its own module. Shared code is in `subject` (scenario selection and overrides), `seed` (seed
+//! syntax), `output` (formats), `files` (file I/O) and `error`. Standard output carries results and nothing else.
 
 mod artefacts;
 mod bugs;
@@ -56,7 +55,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-/// The system that is meant where a file does not say: `--system`, or the program's first.
+/// Returns the system to use when a file names none: `--system`, or else the program's first.
 fn system() -> &'static Info {
     SYSTEM.get().copied().unwrap_or_else(system::default)
 }
@@ -65,19 +64,19 @@ static SYSTEM: OnceLock<&'static Info> = OnceLock::new();
 
 /// Exit codes that are not verdicts; those are in `FailureKind::exit_code`.
 mod exit {
-    /// All that ran passed.
+    /// Everything passed.
     pub const PASSED: u8 = 0;
-    /// A file could not be written to its end, or something else went wrong that is nobody's input.
+    /// An error that was not caused by the input, such as a failed write.
     pub const TROUBLE: u8 = 1;
-    /// The command line is wrong.
+    /// The command line is invalid.
     pub const USAGE: u8 = 2;
-    /// A file is wrong: it cannot be read or made, or its content is invalid.
+    /// A file cannot be read or created, or its content is invalid.
     pub const BAD_FILE: u8 = 3;
     /// Nothing was selected to run.
     pub const NOTHING: u8 = 4;
     /// The tool itself panicked.
     pub const OUR_PANIC: u8 = crate::verdict::OUR_PANIC;
-    /// What was expected to fail did not fail so.
+    /// An expected failure was not reproduced.
     pub const NOT_REPRODUCED: u8 = 97;
     /// Ctrl-C; other signals have codes of their own.
     pub const INTERRUPTED: u8 = 130;
@@ -85,29 +84,29 @@ mod exit {
 
 const EXIT_CODES: &str = "\
 Examples:
-  squall sweep --time 60s                          a minute of every built-in scenario; what fails goes to target/squall
+  squall sweep --time 60s                          a minute of every built-in scenario; failures go to target/squall
   squall run leader-isolation --seed 1 --bug L2 --trace stale.jsonl.zst
-  squall explain stale.jsonl.zst                   what went wrong, and how it came to that
-  squall view stale.jsonl.zst --open               the same to look at
+  squall explain stale.jsonl.zst                   what went wrong, and how it happened
+  squall view stale.jsonl.zst --open               the same in a browser
 
 Exit codes:
-  0    all that ran passed
-  1    trouble that is nobody's input (a disk ran full)
-  2    the command line is wrong
-  3    a file is wrong: unreadable, not to be created, or with invalid content
+  0    everything passed
+  1    internal error, not caused by the input (such as a full disk)
+  2    invalid command line
+  3    a file cannot be read or created, or its content is invalid
   4    nothing was selected to run
-  70   squall itself panicked: a fault of the tool, and no word about the code under test
-  97   a capsule's failure is gone, or has become another
+  70   squall itself panicked: a bug in the tool, which says nothing about the code under test
+  97   a capsule's failure is gone or has changed
   98   inconclusive: a checker gave up, or something expected never happened
   100  a safety violation
   101  a panic in the code under test
   102  a liveness violation
-  103  non-determinism: one seed, two runs
+  103  non-determinism: one seed gave two different runs
   130  interrupted by Ctrl-C; what was found so far has been written
-  143  the same by SIGTERM, and 129 by SIGHUP
+  143  likewise for SIGTERM (129 for SIGHUP)
 
-A failure is printed the moment it is found. What cannot be written beside the verdict (traces, pages, reports, standard output itself)
-is a warning on standard error, and changes neither the verdict nor the code. Files appear whole or not at all.";
+A failure is printed the moment it is found. An error writing traces, pages, reports or even standard output
+is a warning on standard error, and changes neither the verdict nor the exit code. Files are written atomically.";
 
 /// Deterministic simulation testing for consensus: one seed is one run.
 #[derive(Debug, Parser)]
@@ -116,13 +115,13 @@ struct Cli {
     #[command(flatten)]
     global: Global,
     #[command(subcommand)]
-    command: Command,
+    command: CliCommand,
 }
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Global options")]
 struct Global {
-    /// How results are written: for people, as one JSON document, or for continuous integration
+    /// Output format: text, a single JSON document, or a CI report
     #[arg(
         long,
         global = true,
@@ -131,11 +130,11 @@ struct Global {
         env = "SQUALL_FORMAT",
         value_name = "FORMAT"
     )]
-    format: Format,
-    /// Say nothing but results and errors
+    format: OutputFormat,
+    /// Print only results and errors
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     quiet: bool,
-    /// Say more: counters at zero, failures as they are found
+    /// Print more: zero counters, and details of failures as they are found
     #[arg(short, long, global = true)]
     verbose: bool,
     /// When to use colours; `auto` respects NO_COLOR and CLICOLOR_FORCE
@@ -158,27 +157,26 @@ struct Global {
         env = "SQUALL_PROGRESS",
         value_name = "HOW"
     )]
-    progress: ProgressStyle,
-    /// The system under test, where a file does not name it (`squall list systems`); the first of them if it is left
-    /// out
+    progress: ProgressMode,
+    /// The system under test, unless a file names it (default: the first in `squall list systems`)
     #[arg(long, global = true, value_name = "NAME")]
     system: Option<String>,
-    /// For tests: lets the n-th call that writes something fail
+    /// For tests: make the n-th write call fail
     #[cfg(feature = "bugs")]
     #[arg(long, global = true, hide = true, value_name = "HOW:N")]
     inject: Option<Injected>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum Format {
+enum OutputFormat {
     #[default]
     Human,
     Json,
-    /// A summary in Markdown; of run, sweep, campaign run, replay, corpus verify and bugs
+    /// A Markdown summary (run, sweep, campaign run, replay, corpus verify and bugs)
     Markdown,
-    /// JUnit XML; of run, sweep, campaign run, replay and corpus verify
+    /// JUnit XML (run, sweep, campaign run, replay and corpus verify)
     Junit,
-    /// Annotations of GitHub; of run, sweep, campaign run, replay and corpus verify
+    /// GitHub annotations (run, sweep, campaign run, replay and corpus verify)
     Github,
 }
 
@@ -191,7 +189,7 @@ enum Color {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum ProgressStyle {
+enum ProgressMode {
     #[default]
     Auto,
     Plain,
@@ -199,53 +197,53 @@ enum ProgressStyle {
 }
 
 #[derive(Debug, Subcommand)]
-enum Command {
+enum CliCommand {
     /// Run one seed of a scenario and check everything
     Run(run::RunArgs),
     /// Run many seeds of many scenarios on all cores
     Sweep(sweep::SweepArgs),
-    /// Run a capsule or a trace's run again, and compare
+    /// Rerun a capsule or a trace and compare the result
     Replay(replay::ReplayArgs),
-    /// Put the sweeps of several machines together
+    /// Merge the sweeps of several machines
     Merge(merge::MergeArgs),
-    /// Sweep night after night: new seeds each time, and what failed before
+    /// Sweep nightly, running new seeds and retrying known failures
     Campaign(campaign::CampaignArgs),
     /// Sweep on many machines
     Fleet(fleet::FleetArgs),
-    /// Say in words what a failed run did wrong, and how it came to that
+    /// Explain what went wrong in a failed run and how it happened
     Explain(explain::ExplainArgs),
-    /// Make a failure smaller, as long as it stays the same
+    /// Shrink a run while preserving its failure
     Shrink(shrink::ShrinkArgs),
-    /// Keep capsules in a folder, and replay them
+    /// Manage and replay a directory of capsules
     Corpus(corpus::CorpusArgs),
-    /// Make one HTML page of a trace
+    /// Render a trace as a single HTML page
     View(view::ViewArgs),
-    /// Turn a trace into the format of another tool
+    /// Convert a trace to another tool's format
     Export(export::ExportArgs),
-    /// Compare two traces, or two files of digests, up to where they part
+    /// Find where two traces or two digest files diverge
     Diff(diff::DiffArgs),
     /// Check a recorded history against a model
     Check(check::CheckArgs),
-    /// Search by states: run what reaches new ones again, with other faults
+    /// Search by coverage: vary the faults of runs that reach new states
     Explore(explore::ExploreArgs),
     /// Measure how long it takes to find the planted bugs
     Bugs(bugs::BugsArgs),
-    /// List what there is to choose from
+    /// List scenarios, models, properties, faults and more
     List(list::ListArgs),
-    /// Write a file to begin with
+    /// Create a file from a template
     New(new::NewArgs),
-    /// Print a format as JSON Schema
+    /// Print the JSON Schema of a file format
     Schema(schema::SchemaArgs),
-    /// Print the completions of a shell
+    /// Print shell completions
     Completions(manual::CompletionsArgs),
     /// Print or write the manual pages
     Man(manual::ManArgs),
-    /// For squall itself
+    /// For internal use
     #[command(hide = true)]
     Worker(isolate::WorkerArgs),
 }
 
-/// The command line under this program's name.
+/// Builds the clap command under this program's name.
 fn command() -> clap::Command {
     let name = program::name();
     match program::told() {
@@ -254,8 +252,7 @@ fn command() -> clap::Command {
     }
 }
 
-/// A text with examples, in which a scenario and planted bugs that this program's system does not have are some that it
-/// has.
+/// Replaces the scenario and planted bugs in help examples if this program's system does not have them.
 fn with_own_names(text: &str, system: &Info) -> String {
     let mut text = text.to_owned();
     let has = |scenario: &str| system.scenarios.iter().any(|builtin| builtin.name == scenario);
@@ -270,7 +267,7 @@ fn with_own_names(text: &str, system: &Info) -> String {
     text
 }
 
-/// A command and those below it, with this program's name in what they say of commands.
+/// Substitutes this program's name in the help of a command and its subcommands.
 fn renamed(mut command: clap::Command) -> clap::Command {
     let said = |text: Option<&clap::builder::StyledStr>| {
         let text = text.map(|text| text.ansi().to_string());
@@ -297,20 +294,21 @@ fn renamed(mut command: clap::Command) -> clap::Command {
     command.mut_subcommands(renamed)
 }
 
-/// A sweep goes on in its own folder, so `--resume` and `--out` exclude each other; a folder that the environment names
-/// yields.
+/// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the
+/// environment is simply ignored.
 fn refuse_two_folders(matches: &clap::ArgMatches) {
     let Some(("sweep", sweep)) = matches.subcommand() else {
         return;
     };
     let is_said = |name| sweep.value_source(name) == Some(clap::parser::ValueSource::CommandLine);
     if is_said("resume") && is_said("out") {
-        let text = "--resume DIR goes on in that folder: leave --out away";
+        let text = "--resume DIR continues in that directory: omit --out";
         command().error(clap::error::ErrorKind::ArgumentConflict, text).exit();
     }
 }
 
-/// Reads the command line, carries it out, and tells the exit code. The systems of this program have been registered.
+/// Parses the command line, runs the command and returns the exit code. The program's systems must already be
+/// registered.
 pub fn main() -> ExitCode {
     program::started_as(std::env::args_os().next().as_deref());
     let matches = command().get_matches();
@@ -320,17 +318,17 @@ pub fn main() -> ExitCode {
         return ended(&global, false, || own.run(arguments, &global));
     }
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    let is_bare = matches!(&cli.command, Command::Worker(args) if args.is_bare());
-    ended(&cli.global, is_bare, || carried_out(&cli))
+    let is_bare = matches!(&cli.command, CliCommand::Worker(args) if args.is_bare());
+    ended(&cli.global, is_bare, || dispatch(&cli))
 }
 
-/// Carries out a command under these options, and tells the exit code. A bare one does not listen to signals.
+/// Runs a command with the global options and returns the exit code. With `is_bare`, installs no signal handlers.
 fn ended(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> ExitCode {
     if let Some(name) = &global.system {
         match system::find(name) {
             Ok(system) => _ = SYSTEM.set(system),
             Err(error) => {
-                output::complain(&CliError::UnknownSystem(error));
+                output::print_error(&CliError::UnknownSystem(error));
                 return ExitCode::from(exit::USAGE);
             }
         }
@@ -351,11 +349,11 @@ fn ended(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> Ex
         fault::inject(fault);
     }
     let done = done.and_then(|()| {
-        let carried_out = catch_unwind(AssertUnwindSafe(carry_out));
-        carried_out.unwrap_or(Err(CliError::OurPanic))
+        let result = catch_unwind(AssertUnwindSafe(carry_out));
+        result.unwrap_or(Err(CliError::OurPanic))
     });
     let code = done.unwrap_or_else(|error| {
-        output::complain(&error);
+        output::print_error(&error);
         error.exit_code()
     });
     #[cfg(feature = "bugs")]
@@ -365,7 +363,7 @@ fn ended(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> Ex
     ExitCode::from(code)
 }
 
-/// A fault that is injected into this process is injected into those that it starts, too.
+/// Forwards `--inject` to a child process.
 fn pass_on_faults(global: &Global, command: &mut std::process::Command) {
     #[cfg(feature = "bugs")]
     if let Some(fault) = global.inject {
@@ -374,31 +372,31 @@ fn pass_on_faults(global: &Global, command: &mut std::process::Command) {
     let _ = (global, command);
 }
 
-fn carried_out(cli: &Cli) -> Done {
+fn dispatch(cli: &Cli) -> Done {
     let global = &cli.global;
     match &cli.command {
         command if !command.writes(global.format) => Err(no_such_format()),
-        Command::Run(args) => run::run(args, global),
-        Command::Sweep(args) => sweep::sweep(args, global),
-        Command::Merge(args) => merge::merge(args, global),
-        Command::Campaign(args) => campaign::campaign(args, global),
-        Command::Fleet(args) => fleet::fleet(args, global),
-        Command::Replay(args) => replay::replay(args, global),
-        Command::Explain(args) => explain::explain(args, global),
-        Command::Shrink(args) => shrink::shrink(args, global),
-        Command::Corpus(args) => corpus::corpus(args, global),
-        Command::View(args) => view::view(args, global),
-        Command::Export(args) => export::export(args, global),
-        Command::Diff(args) => diff::diff(args, global),
-        Command::Check(args) => check::check(args, global),
-        Command::Explore(args) => explore::explore(args, global),
-        Command::Bugs(args) => bugs::bugs(args, global),
-        Command::List(args) => list::list(args, global),
-        Command::New(args) => new::new(args, global),
-        Command::Schema(args) => schema::schema(args, global),
-        Command::Completions(args) => manual::completions(args),
-        Command::Man(args) => manual::man(args, global),
-        Command::Worker(args) => isolate::worker(args, global),
+        CliCommand::Run(args) => run::run(args, global),
+        CliCommand::Sweep(args) => sweep::sweep(args, global),
+        CliCommand::Merge(args) => merge::merge(args, global),
+        CliCommand::Campaign(args) => campaign::campaign(args, global),
+        CliCommand::Fleet(args) => fleet::fleet(args, global),
+        CliCommand::Replay(args) => replay::replay(args, global),
+        CliCommand::Explain(args) => explain::explain(args, global),
+        CliCommand::Shrink(args) => shrink::shrink(args, global),
+        CliCommand::Corpus(args) => corpus::corpus(args, global),
+        CliCommand::View(args) => view::view(args, global),
+        CliCommand::Export(args) => export::export(args, global),
+        CliCommand::Diff(args) => diff::diff(args, global),
+        CliCommand::Check(args) => check::check(args, global),
+        CliCommand::Explore(args) => explore::explore(args, global),
+        CliCommand::Bugs(args) => bugs::bugs(args, global),
+        CliCommand::List(args) => list::list(args, global),
+        CliCommand::New(args) => new::new(args, global),
+        CliCommand::Schema(args) => schema::schema(args, global),
+        CliCommand::Completions(args) => manual::completions(args),
+        CliCommand::Man(args) => manual::man(args, global),
+        CliCommand::Worker(args) => isolate::worker(args, global),
     }
 }
 
@@ -406,9 +404,9 @@ fn no_such_format() -> CliError {
     CliError::Usage("this command has no such format; use --format human or json".to_owned())
 }
 
-impl Command {
-    /// Whether a command has results of this format.
-    fn writes(&self, format: Format) -> bool {
+impl CliCommand {
+    /// Returns whether the command supports this output format.
+    fn writes(&self, format: OutputFormat) -> bool {
         let is_for_ci = match self {
             Self::Run(_) | Self::Sweep(_) | Self::Merge(_) | Self::Replay(_) => true,
             Self::Corpus(args) => args.verifies(),
@@ -417,9 +415,9 @@ impl Command {
             _ => false,
         };
         match format {
-            Format::Human | Format::Json => true,
-            Format::Markdown => is_for_ci || matches!(self, Self::Bugs(_)),
-            Format::Junit | Format::Github => is_for_ci,
+            OutputFormat::Human | OutputFormat::Json => true,
+            OutputFormat::Markdown => is_for_ci || matches!(self, Self::Bugs(_)),
+            OutputFormat::Junit | OutputFormat::Github => is_for_ci,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `squall new`: a file to begin with.
+//! `squall new`: creates a file from a template.
 
 use super::error::CliError;
 use super::output;
@@ -9,34 +9,34 @@ use clap::{Args, Subcommand};
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-/// What a new scenario begins as.
+/// The template for a new scenario.
 pub const TEMPLATE: &str = include_str!("template.toml");
 
 /// Arguments of `squall new`.
 #[derive(Args, Debug)]
 pub struct NewArgs {
     #[command(subcommand)]
-    what: What,
+    what: NewCommand,
 }
 
 #[derive(Subcommand, Debug)]
-enum What {
-    /// Write a commented scenario to NAME.toml, which must not exist; to standard output without a name
+enum NewCommand {
+    /// Write a commented scenario to NAME.toml, which must not exist, or to standard output if no name is given
     Scenario {
         /// Lower-case letters, digits and single hyphens
         name: Option<String>,
     },
 }
 
-/// Carries out `squall new`.
+/// Runs `squall new`.
 pub fn new(args: &NewArgs, global: &Global) -> Done {
-    let What::Scenario { name } = &args.what;
+    let NewCommand::Scenario { name } = &args.what;
     let Some(name) = name else {
         output::result(global, &TEMPLATE, || TEMPLATE.to_owned())?;
         return Ok(exit::PASSED);
     };
     let text = TEMPLATE.replace("my-scenario", name);
-    // The name may be none.
+    // Parsing validates the name.
     crate::scenario::parse(name, &text, &[], &super::system().known)?;
     let path = PathBuf::from(format!("{name}.toml"));
     let written = whole::write_new(&path, text.as_bytes());

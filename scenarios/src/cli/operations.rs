@@ -1,35 +1,35 @@
-//! The operations of histories, as `squall list operations` and `squall schema history` tell them: from the checker's
-//! own table, with a line that the checker reads for each.
+//! Describes history operations for `squall list operations` and `squall schema history`. The data comes from the
+//! checker's own table, plus a valid example line for each operation.
 
 use checker::history::{History, OPERATIONS, OpInfo, OperationId, OwnedValue};
 use checker::models::{MODELS, Model, Visitor, visit};
 use serde_json::{Map, Value, json};
 
-/// An operation with what can be said of it.
-pub struct Told {
-    /// Its row.
+/// The documentation of one operation.
+pub struct OperationDoc {
+    /// The operation's row in the checker's table.
     pub info: &'static OpInfo,
-    /// The models that know it.
+    /// The models that support the operation.
     pub models: Vec<&'static str>,
-    /// A line of a history with it, answered.
+    /// An example history line, including the response.
     pub example: String,
 }
 
 /// All operations, in the order of the checker's table.
-pub fn all() -> Vec<Told> {
-    let told = |info: &'static OpInfo| {
+pub fn all() -> Vec<OperationDoc> {
+    let doc = |info: &'static OpInfo| {
         let example = example(info);
-        Told {
+        OperationDoc {
             info,
-            models: knowing(info),
+            models: supporting_models(info),
             example,
         }
     };
-    OPERATIONS.iter().map(told).collect()
+    OPERATIONS.iter().map(doc).collect()
 }
 
-impl Told {
-    /// What it takes and how it may be answered, in a line.
+impl OperationDoc {
+    /// Describes the arguments and possible responses in one line.
     pub fn about(&self) -> String {
         let takes = match self.info.arguments {
             [] => String::new(),
@@ -38,7 +38,7 @@ impl Told {
         let answers = [
             (self.info.answers_value, "a value (`output`)"),
             (self.info.answers_done, "yes or no (`ok`)"),
-            (self.info.answers_ok, "that it is done"),
+            (self.info.answers_ok, "an acknowledgement"),
         ];
         let answers: Vec<&str> = answers
             .iter()
@@ -46,14 +46,14 @@ impl Told {
             .map(|(_, answer)| *answer)
             .collect();
         format!(
-            "{takes}answered with {}; of {}",
+            "{takes}answered with {}; models: {}",
             answers.join(" or "),
             self.models.join(", ")
         )
     }
 }
 
-/// A line of JSON with this operation.
+/// Returns an example JSON line for this operation.
 fn example(info: &OpInfo) -> String {
     let output = match info.name {
         "txn" | "fetch" => json!(["a"]),
@@ -64,7 +64,7 @@ fn example(info: &OpInfo) -> String {
     answered(info, &output)
 }
 
-/// A line of JSON with this operation, answered with that value, if it is answered with one.
+/// Returns a JSON line for this operation, with `output` as its response if it returns a value.
 fn answered(info: &OpInfo, output: &Value) -> String {
     let argument = |name: &str| match (info.name, name) {
         ("txn", _) => json!([["r", 1]]),
@@ -86,7 +86,7 @@ fn answered(info: &OpInfo, output: &Value) -> String {
     ]);
     line.extend(info.arguments.iter().map(|name| ((*name).to_owned(), argument(name))));
     if info.answers_ok {
-        // Its having returned is all that there is to say.
+        // The return time is the whole response.
     } else if info.answers_value {
         line.insert("output".to_owned(), output.clone());
     } else {
@@ -96,9 +96,9 @@ fn answered(info: &OpInfo, output: &Value) -> String {
     Value::from(line).to_string()
 }
 
-/// The models that know an operation, whatever it is answered with: a read of a bank is answered otherwise than one of
-/// a counter.
-fn knowing(info: &OpInfo) -> Vec<&'static str> {
+/// Returns the models that support an operation. Several outputs are tried because, for example, a bank read returns a
+/// different type than a counter read.
+fn supporting_models(info: &OpInfo) -> Vec<&'static str> {
     let outputs = [json!("a"), json!(1), json!(["a"]), json!([["a", 9], ["b", 9]])];
     let lines = outputs.iter().map(|output| answered(info, output));
     let histories: Vec<History> = lines.filter_map(|line| History::read(line.as_bytes()).ok()).collect();
@@ -133,20 +133,20 @@ impl Visitor for Knows<'_> {
 pub fn json_schema() -> Value {
     let value = || json!({ "$ref": "#/$defs/value" });
     let time = |about: &str| json!({ "type": "integer", "minimum": 0, "description": about });
-    let of = |told: Told| {
-        let arguments: Map<String, Value> = told
+    let of = |doc: OperationDoc| {
+        let arguments: Map<String, Value> = doc
             .info
             .arguments
             .iter()
             .map(|name| ((*name).to_owned(), value()))
             .collect();
-        let mut then = json!({ "description": told.about(), "properties": arguments, "required": told.info.arguments });
-        let answers = [("output", told.info.answers_value), ("ok", told.info.answers_done)];
+        let mut then = json!({ "description": doc.about(), "properties": arguments, "required": doc.info.arguments });
+        let answers = [("output", doc.info.answers_value), ("ok", doc.info.answers_done)];
         for (name, _) in answers.into_iter().filter(|(_, may)| !may) {
             then["properties"][name] = false.into();
         }
-        then["examples"] = json!([serde_json::from_str::<Value>(&told.example).unwrap_or_default()]);
-        json!({ "if": { "properties": { "op": { "const": told.info.name } } }, "then": then })
+        then["examples"] = json!([serde_json::from_str::<Value>(&doc.example).unwrap_or_default()]);
+        json!({ "if": { "properties": { "op": { "const": doc.info.name } } }, "then": then })
     };
     let names: Vec<&str> = OPERATIONS.iter().map(|info| info.name).collect();
     json!({
@@ -156,15 +156,16 @@ pub fn json_schema() -> Value {
         "type": "object",
         "required": ["client", "op", "key", "call", "return"],
         "properties": {
-            "client": { "type": "integer", "minimum": 0, "description": "Who asked: a name of its own for each, as a number." },
+            "client": { "type": "integer", "minimum": 0, "description": "A number that identifies the client." },
             "op": { "enum": names },
-            "key": { "$ref": "#/$defs/value", "description": "The object that it is about; objects are checked one by one." },
-            "output": { "$ref": "#/$defs/value", "description": "The answer, where it is a value." },
-            "ok": { "type": "boolean", "description": "The answer, where it is yes or no. What was not done has changed nothing." },
-            "call": time("When it was called."),
+            "key": { "$ref": "#/$defs/value", "description": "The object operated on. Objects are checked \
+             independently." },
+            "output": { "$ref": "#/$defs/value", "description": "The response, if it is a value." },
+            "ok": { "type": "boolean", "description": "The response, if it is yes or no. A rejected operation has no effect." },
+            "call": time("The invocation time."),
             "return": {
                 "anyOf": [{ "type": "integer", "minimum": 0 }, { "type": "null" }],
-                "description": "When it returned; null for an unknown outcome, of which `output` and `ok` are left out.",
+                "description": "The response time; null for an unknown outcome, which has no `output` or `ok`.",
             },
         },
         "allOf": all().into_iter().map(of).collect::<Vec<_>>(),
@@ -187,12 +188,12 @@ mod tests {
 
     #[test]
     fn each_operation_has_a_line_that_the_checker_reads_and_a_model_that_knows_it() {
-        for told in all() {
-            let read = History::read(told.example.as_bytes());
-            assert!(read.is_ok(), "{}: {:?}", told.example, read.err());
-            assert!(!told.models.is_empty(), "{}", told.example);
+        for doc in all() {
+            let read = History::read(doc.example.as_bytes());
+            assert!(read.is_ok(), "{}: {:?}", doc.example, read.err());
+            assert!(!doc.models.is_empty(), "{}", doc.example);
         }
-        let models = |name: &str| all().into_iter().find(|told| told.info.name == name).unwrap().models;
+        let models = |name: &str| all().into_iter().find(|doc| doc.info.name == name).unwrap().models;
         assert_eq!(models("dequeue"), ["queue"]);
         assert!(
             models("cas").contains(&"cas-register") && !models("cas").contains(&"register"),

@@ -1,10 +1,11 @@
-//! How results look: JSON or text, tables, numbers for people. Owns every write to standard output.
+//! Formats results as JSON or text, including tables and numbers. Every write to standard output goes through this
+//! module.
 //!
-//! Two ways lead there. [`result`] is for commands whose only product is what they print: if that cannot be written
-//! they have failed. [`verdict`] is for those that judge: what they found stands, whether it can be printed or not.
+//! [`result`] is for commands whose only product is their output, and which fail if it cannot be written. [`verdict`]
+//! is for commands that reach a verdict, which stands even if it cannot be printed.
 
 use super::error::CliError;
-use super::{Format, Global, seed};
+use super::{Global, OutputFormat, seed};
 use crate::plain;
 use crate::whole::fault::{self, Call};
 use anstyle::{AnsiColor, Style};
@@ -13,20 +14,20 @@ use std::fmt::{Display, Write as _};
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// How wide text for people gets where it goes to no terminal, in columns.
+/// The text width in columns when the output is not a terminal.
 const WIDTH: usize = 100;
 /// The narrowest and the widest terminal that text is laid out for.
 const WIDTH_LEAST: usize = 60;
 const WIDTH_MOST: usize = 140;
 
-/// The style of what passed.
+/// The style for passes.
 pub const GOOD: Style = AnsiColor::Green.on_default().bold();
-/// The style of what failed.
+/// The style for failures.
 pub const BAD: Style = AnsiColor::Red.on_default().bold();
-/// The style of what is less important.
+/// The style for secondary text.
 pub const DIM: Style = Style::new().dimmed();
 
-/// How wide text for people gets, in columns: as wide as the terminal, and 100 where it goes elsewhere.
+/// Returns the text width in columns: the terminal's width within bounds, or 100 without a terminal.
 pub fn width() -> usize {
     let terminal = terminal_size::terminal_size_of(io::stdout());
     terminal.map_or(WIDTH, |(columns, _)| {
@@ -34,57 +35,57 @@ pub fn width() -> usize {
     })
 }
 
-/// Writes a result in the format that was asked for. A reader that went away is no error: it has seen enough.
+/// Writes a result in the requested format. A broken pipe is not an error.
 ///
 /// # Errors
-/// When standard output cannot be written.
+/// Fails if standard output cannot be written.
 pub fn result(global: &Global, json: &impl Serialize, human: impl FnOnce() -> String) -> Result<(), CliError> {
     put(&text_of(global, json, human))
 }
 
-/// Writes bytes of a format of its own to standard output, as they are.
+/// Writes bytes to standard output verbatim.
 ///
 /// # Errors
-/// When standard output cannot be written.
+/// Fails if standard output cannot be written.
 pub fn raw(bytes: &[u8]) -> Result<(), CliError> {
-    unless_gone(Out.write_all(bytes).and_then(|()| Out.flush()))
+    unless_gone(FallibleStdout.write_all(bytes).and_then(|()| FallibleStdout.flush()))
 }
 
-/// Writes a result that is a verdict, or what goes with one. If it cannot be printed, that and the verdict in one line
-/// are told on standard error; nothing of it changes how the command ends.
+/// Writes a result that carries a verdict. If that fails, prints the error and the one-line verdict to standard error.
+/// The exit code is unaffected.
 pub fn verdict(global: &Global, json: &impl Serialize, line: &str, human: impl FnOnce() -> String) {
     printed(line, || put(&text_of(global, json, human)));
 }
 
-/// As [`verdict`], of a format of its own.
+/// Like [`verdict`], for preformatted text.
 pub fn raw_verdict(line: &str, text: impl FnOnce() -> String) {
     printed(line, || raw(text().as_bytes()));
 }
 
 fn printed(line: &str, print: impl FnOnce() -> Result<(), CliError>) {
-    if let Err(error) = spared(print) {
-        lost(&error);
+    if let Err(error) = catch_panic(print) {
+        warn(&error);
         let _ = writeln!(anstream::stderr(), "{}", plain::output(line));
     }
 }
 
-/// Does what only goes with a verdict: a panic in it is an error like others.
+/// Runs work that must not affect the verdict, converting a panic into an error.
 ///
 /// # Errors
-/// As `decoration`, and when it panics.
-pub fn spared<T>(decoration: impl FnOnce() -> Result<T, CliError>) -> Result<T, CliError> {
+/// Fails if `decoration` fails or panics.
+pub fn catch_panic<T>(decoration: impl FnOnce() -> Result<T, CliError>) -> Result<T, CliError> {
     catch_unwind(AssertUnwindSafe(decoration)).unwrap_or(Err(CliError::OurPanic))
 }
 
-/// Writes a part of a result for people, ahead of the rest.
+/// Prints part of a text result ahead of the rest.
 pub fn ahead(text: &str) {
-    if spared(|| put(&plain::output(text))).is_err() {
+    if catch_panic(|| put(&plain::output(text))).is_err() {
         let _ = write!(anstream::stderr(), "{}", plain::output(text));
     }
 }
 
-/// Tells of a failure the moment it is found, whatever becomes of the command afterwards: with the results for people,
-/// and on standard error where those are one document.
+/// Reports a failure as soon as it is found, whatever happens to the command later. Text output goes to standard
+/// output. The other formats are a single document, so they use standard error.
 pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Display, replay: &str) {
     let seed = of.map_or_else(|| "(whole sweep)".to_owned(), seed::shown);
     let (scenario, failure) = (plain::line(scenario), failure.to_string());
@@ -93,7 +94,7 @@ pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Dis
         "{BAD}found{BAD:#} {seed}  {scenario}  {BAD}{failure}{BAD:#}\n      replay: {}\n",
         plain::line(replay)
     );
-    if global.format == Format::Human {
+    if global.format == OutputFormat::Human {
         ahead(&text);
     } else {
         let _ = write!(anstream::stderr(), "{}", plain::output(&text));
@@ -102,21 +103,25 @@ pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Dis
 
 fn text_of(global: &Global, json: &impl Serialize, human: impl FnOnce() -> String) -> String {
     match global.format {
-        Format::Json => serde_json::to_string_pretty(json).expect("results are JSON: their keys are texts") + "\n",
-        // The others are made by `ci`, for the commands that have them.
-        Format::Human | Format::Markdown | Format::Junit | Format::Github => plain::output(&human()),
+        OutputFormat::Json => {
+            serde_json::to_string_pretty(json).expect("results are JSON: their keys are strings") + "\n"
+        }
+        // `ci` renders the other formats for the commands that support them.
+        OutputFormat::Human | OutputFormat::Markdown | OutputFormat::Junit | OutputFormat::Github => {
+            plain::output(&human())
+        }
     }
 }
 
-/// Writes text to standard output, with its colours if somebody sees them.
+/// Writes text to standard output, stripping colours unless they are enabled.
 fn put(text: &str) -> Result<(), CliError> {
     let is_plain = anstream::AutoStream::choice(&io::stdout()) == anstream::ColorChoice::Never;
     let written = if is_plain {
-        Out.write_all(anstream::adapter::strip_str(text).to_string().as_bytes())
+        FallibleStdout.write_all(anstream::adapter::strip_str(text).to_string().as_bytes())
     } else {
-        Out.write_all(text.as_bytes())
+        FallibleStdout.write_all(text.as_bytes())
     };
-    unless_gone(written.and_then(|()| Out.flush()))
+    unless_gone(written.and_then(|()| FallibleStdout.flush()))
 }
 
 fn unless_gone(written: io::Result<()>) -> Result<(), CliError> {
@@ -126,10 +131,10 @@ fn unless_gone(written: io::Result<()>) -> Result<(), CliError> {
     }
 }
 
-/// Standard output, each write of which can be made to fail.
-struct Out;
+/// Standard output with fault injection on every write.
+struct FallibleStdout;
 
-impl Write for Out {
+impl Write for FallibleStdout {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         io::stdout().write(fault::gate_write(Call::Stdout, bytes)?)
     }
@@ -139,21 +144,21 @@ impl Write for Out {
     }
 }
 
-/// Standard output for what is written piece by piece, as it is.
+/// Returns buffered standard output for streaming raw data.
 pub fn pieces() -> io::BufWriter<io::StdoutLock<'static>> {
     io::BufWriter::new(io::stdout().lock())
 }
 
-/// Writes a line for a person to standard error, unless they want quiet.
+/// Prints a line to standard error unless `--quiet` is set.
 pub fn notice(global: &Global, text: &dyn Display) {
     if !global.quiet {
-        // Nobody can be told that standard error is gone.
+        // There is nowhere to report a failure of standard error.
         let _ = writeln!(anstream::stderr(), "{}", plain::output(&text.to_string()));
     }
 }
 
 /// Writes an error to standard error.
-pub fn complain(error: &CliError) {
+pub fn print_error(error: &CliError) {
     let _ = writeln!(
         anstream::stderr(),
         "{BAD}error{BAD:#}: {}",
@@ -161,8 +166,8 @@ pub fn complain(error: &CliError) {
     );
 }
 
-/// Tells what could not be done beside the verdict, which stands.
-pub fn lost(error: &CliError) {
+/// Prints an error that does not affect the verdict as a warning.
+pub fn warn(error: &CliError) {
     let _ = writeln!(
         anstream::stderr(),
         "{BAD}warning{BAD:#}: {}",
@@ -170,12 +175,12 @@ pub fn lost(error: &CliError) {
     );
 }
 
-/// A number with its noun.
+/// Formats a count with its noun, pluralized as needed.
 pub fn counted(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(count), if count == 1 { "" } else { "s" })
 }
 
-/// `1234567` as `1,234,567`.
+/// Formats `1234567` as `1,234,567`.
 pub fn grouped(number: impl Into<u128>) -> String {
     let digits = number.into().to_string();
     let mut text = String::with_capacity(digits.len() * 2);
@@ -188,7 +193,7 @@ pub fn grouped(number: impl Into<u128>) -> String {
     text
 }
 
-/// A count in at most six columns: `99999`, `1234k`, `1234M`; a dot for none.
+/// Formats a count in at most six columns: `99999`, `1234k`, `1234M`, or a dot for zero.
 pub fn compact(count: u64) -> String {
     match count {
         0 => "·".to_owned(),
@@ -198,7 +203,7 @@ pub fn compact(count: u64) -> String {
     }
 }
 
-/// A span of nanoseconds with one decimal, in the largest unit of which there are two.
+/// Formats nanoseconds with one decimal, in the largest unit that gives a value of at least two.
 pub fn span(ns: u128) -> String {
     const UNITS: [(u128, &str); 4] = [
         (86_400_000_000_000, "d"),
@@ -214,7 +219,7 @@ pub fn span(ns: u128) -> String {
     format!("{}.{} {name}", grouped(tenths / 10), tenths % 10)
 }
 
-/// Each line with `indent` spaces before it.
+/// Indents each non-empty line by `indent` spaces.
 pub fn indented(text: &str, indent: usize) -> String {
     text.lines()
         .map(|line| {
@@ -227,7 +232,7 @@ pub fn indented(text: &str, indent: usize) -> String {
         .collect()
 }
 
-/// Text broken at its spaces into lines of at most `width` columns; a longer word stays whole.
+/// Wraps text at spaces into lines of at most `width` columns. Longer words are not split.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {
@@ -242,7 +247,7 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// A label, and words that go on below each other when they do not fit beside it.
+/// Formats a label followed by items, wrapping with a hanging indent.
 pub fn labelled(label: &str, words: &[String]) -> String {
     const LABEL: usize = 12;
     let (mut text, mut column) = (format!("{label:<LABEL$}"), LABEL);
@@ -263,12 +268,12 @@ pub fn labelled(label: &str, words: &[String]) -> String {
     text
 }
 
-/// Columns that a text takes; all that is printed here is one column for each character.
+/// Returns the display width of `text`. Every character printed here is one column wide.
 fn columns(text: &str) -> usize {
     text.chars().count()
 }
 
-/// Lines of cells below a head, aligned: the first `left` columns to the left, the others to the right.
+/// A text table with a header. The first `left` columns are left-aligned and the rest right-aligned.
 #[derive(Debug)]
 pub struct Table {
     left: usize,
@@ -276,7 +281,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// A table with a head.
+    /// Creates a table with the given header.
     pub fn new<T: Into<String>>(left: usize, head: impl IntoIterator<Item = T>) -> Self {
         Self {
             left,
@@ -284,18 +289,18 @@ impl Table {
         }
     }
 
-    /// Adds a row, which has as many cells as the head.
+    /// Adds a row, which must have as many cells as the header.
     pub fn row<T: Into<String>>(&mut self, cells: impl IntoIterator<Item = T>) {
         let cells: Vec<String> = cells.into_iter().map(Into::into).collect();
         assert_eq!(
             cells.len(),
             self.rows[0].len(),
-            "every row of a table has the cells of its head"
+            "every row of a table has as many cells as its header"
         );
         self.rows.push(cells);
     }
 
-    /// The table as text.
+    /// Renders the table.
     pub fn text(&self) -> String {
         let all = 0..self.rows[0].len();
         let column_width = |column: usize| {

@@ -1,72 +1,72 @@
-//! Commands that a program has beside those of the engine: registered by its `main`, listed in `--help`, and carried
-//! out under the same global options, formats, signals and exit codes.
+//! Custom commands that a program adds to the engine's. They are registered by its `main`, appear in `--help`, and
+//! share the global options, formats, signal handling and exit codes.
 
 pub use super::output::{BAD, GOOD, grouped, span};
 pub use super::seed::{parse_size, parse_time};
 
 use super::output;
 use super::signals::{self, interruption};
-use super::{Done, Format, Global, exit};
+use super::{Done, Global, OutputFormat, exit};
 use crate::verdict::FailureKind;
 use clap::ArgMatches;
 use std::fmt::Display;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A command of a program's own.
+/// A custom subcommand of a program.
 #[derive(Clone, Copy, Debug)]
-pub struct OwnCommand {
-    /// Its name, its arguments, and what `--help` says of them.
+pub struct CustomCommand {
+    /// Builds the command's name, arguments and help text.
     pub arguments: fn() -> clap::Command,
-    /// Carries it out with what was given.
-    pub carry_out: fn(&ArgMatches, &Surroundings<'_>) -> Outcome,
+    /// Runs the command with the parsed arguments.
+    pub carry_out: fn(&ArgMatches, &CommandContext<'_>) -> CommandOutcome,
 }
 
-/// What a command may know of the program around it.
+/// The context that a custom command runs in.
 #[derive(Debug)]
-pub struct Surroundings<'a> {
+pub struct CommandContext<'a> {
     global: &'a Global,
     interrupted: &'a AtomicBool,
 }
 
-impl Surroundings<'_> {
-    /// Whether somebody wants the command to end: it ends soon, with what it has.
+impl CommandContext<'_> {
+    /// Returns whether a signal has arrived. The command should then stop soon and return its partial result.
     pub fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }
 
-    /// Says something beside the result, on standard error, unless the user wants it quiet.
+    /// Prints a line to standard error unless `--quiet` is set.
     pub fn notice(&self, text: &dyn Display) {
         output::notice(self.global, text);
     }
 }
 
-/// What came of a command.
+/// The result of a custom command.
 #[derive(Clone, Debug)]
-pub struct Outcome {
-    /// How it ended: the exit code.
+pub struct CommandOutcome {
+    /// The status that determines the exit code.
     pub ending: Ending,
     /// The result for `--format json`.
     pub json: serde_json::Value,
-    /// The result for people; may have colours.
+    /// The human-readable result, which may contain colours.
     pub text: String,
 }
 
-/// How a command of a program's own has ended.
+/// The exit status of a custom command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// Nothing is wrong.
+    /// The command found no problem.
     Passed,
-    /// Something that must never happen has happened.
+    /// The command found a safety violation.
     Violated,
-    /// It stopped before it could tell.
+    /// The command stopped before reaching a verdict.
     Inconclusive,
-    /// A signal ended it.
+    /// A signal stopped the command.
     Interrupted,
 }
 
 impl Ending {
-    /// The exit code.
+    /// Returns the process exit code.
     pub fn code(self) -> u8 {
         match self {
             Self::Passed => exit::PASSED,
@@ -77,42 +77,42 @@ impl Ending {
     }
 }
 
-static COMMANDS: OnceLock<Vec<OwnCommand>> = OnceLock::new();
+static COMMANDS: OnceLock<Vec<CustomCommand>> = OnceLock::new();
 
-/// Makes the commands of this program known, before the command line is read.
-pub(crate) fn register(commands: Vec<OwnCommand>) {
+/// Registers the program's custom commands. Call this before parsing the command line.
+pub(crate) fn register(commands: Vec<CustomCommand>) {
     COMMANDS.get_or_init(|| commands);
 }
 
-fn all() -> &'static [OwnCommand] {
+fn all() -> &'static [CustomCommand] {
     COMMANDS.get().map_or(&[], Vec::as_slice)
 }
 
-/// The engine's command line with the commands of this program.
+/// Adds the custom commands to the engine's command line.
 pub(super) fn added(engine: clap::Command) -> clap::Command {
     let own = all().iter().map(|own| (own.arguments)());
     engine.subcommands(own)
 }
 
-/// The command of this program that was called, with its arguments.
-pub(super) fn called(matches: &ArgMatches) -> Option<(&'static OwnCommand, &ArgMatches)> {
+/// Returns the invoked custom command and its arguments, if any.
+pub(super) fn called(matches: &ArgMatches) -> Option<(&'static CustomCommand, &ArgMatches)> {
     let (name, arguments) = matches.subcommand()?;
     let own = all().iter().find(|own| (own.arguments)().get_name() == name)?;
     Some((own, arguments))
 }
 
-impl OwnCommand {
-    /// Carries it out and writes the result.
+impl CustomCommand {
+    /// Runs the command and prints its result.
     pub(super) fn run(&self, arguments: &ArgMatches, global: &Global) -> Done {
-        if !matches!(global.format, Format::Human | Format::Json) {
+        if !matches!(global.format, OutputFormat::Human | OutputFormat::Json) {
             return Err(super::no_such_format());
         }
         let interrupted = interruption();
-        let surroundings = Surroundings {
+        let context = CommandContext {
             global,
             interrupted: &interrupted,
         };
-        let outcome = (self.carry_out)(arguments, &surroundings);
+        let outcome = (self.carry_out)(arguments, &context);
         let line = outcome.text.trim_end().lines().next_back().unwrap_or_default();
         output::verdict(global, &outcome.json, line, || outcome.text.clone());
         Ok(outcome.ending.code())

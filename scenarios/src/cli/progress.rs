@@ -1,41 +1,41 @@
-//! How a sweep's progress is shown, on standard error: a bar on a terminal, a line every ten seconds elsewhere.
+//! A sweep's progress on standard error: a bar on a terminal, or a line every ten seconds elsewhere.
 
 use super::journal::Journal;
 use super::output::{self, grouped};
 use super::subject::Subject;
-use super::{Global, ProgressStyle, results, seed};
+use super::{Global, ProgressMode, results, seed};
 use crate::sweep::journal::Record;
-use crate::sweep::{Group, Observer, Progress};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle as BarStyle};
+use crate::sweep::{Group, SweepObserver, SweepProgress};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::io::IsTerminal;
 use std::time::Duration;
 
-/// Pause between two lines where there is no terminal.
+/// The interval between progress lines when there is no terminal.
 pub const HEARTBEAT: Duration = Duration::from_secs(10);
 
 /// Shows progress and failures as they are found, and keeps the journal.
-pub struct Display<'a> {
+pub struct SweepDisplay<'a> {
     global: &'a Global,
     subjects: &'a [Subject],
     journal: Option<&'a mut Journal>,
     bar: Option<ProgressBar>,
     plain: bool,
     last_line: Duration,
-    /// When no further run starts.
+    /// The sweep's time limit.
     limit: Option<Duration>,
 }
 
-impl<'a> Display<'a> {
-    /// In the style that was asked for; what has to be kept goes to the journal. `limit` is the time that the sweep
-    /// has.
+impl<'a> SweepDisplay<'a> {
+    /// Creates a display in the requested style that also writes records to `journal`. `limit` is the sweep's time
+    /// limit.
     pub fn new(
         global: &'a Global,
         subjects: &'a [Subject],
         journal: Option<&'a mut Journal>,
         limit: Option<Duration>,
     ) -> Self {
-        let silent = global.quiet || global.progress == ProgressStyle::None;
-        let draws = !silent && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+        let silent = global.quiet || global.progress == ProgressMode::None;
+        let draws = !silent && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
         let bar = draws.then(|| ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5)));
         Self {
             global,
@@ -48,7 +48,7 @@ impl<'a> Display<'a> {
         }
     }
 
-    /// Takes the bar away.
+    /// Clears the progress bar.
     pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -56,8 +56,8 @@ impl<'a> Display<'a> {
     }
 }
 
-impl Observer for Display<'_> {
-    fn progress(&mut self, progress: &Progress) {
+impl SweepObserver for SweepDisplay<'_> {
+    fn progress(&mut self, progress: &SweepProgress) {
         if let Some(bar) = &self.bar {
             let by_runs = progress.total;
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
@@ -103,40 +103,40 @@ impl Observer for Display<'_> {
     }
 }
 
-/// A bar for reading a file of `bytes`; `None` where there is no terminal, or nobody wants one.
+/// Returns a progress bar for reading `bytes` bytes, or `None` if there is no terminal or bars are disabled.
 pub fn reading(global: &Global, bytes: u64) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
     let template = "{wide_bar} {bytes}/{total_bytes}  {bytes_per_sec}  ETA {eta}";
     draws.then(|| {
         let bar = ProgressBar::with_draw_target(Some(bytes), ProgressDrawTarget::stderr_with_hz(5));
-        bar.with_style(BarStyle::with_template(template).expect("the template is a constant"))
+        bar.with_style(ProgressStyle::with_template(template).expect("the template is a constant"))
     })
 }
 
-/// A bar for a search whose end nobody knows, where there is a terminal; and whether lines are to be written instead.
+/// Returns a progress bar for an open-ended search if there is a terminal, and whether to print plain lines instead.
 pub fn spinner(global: &Global) -> (Option<ProgressBar>, bool) {
-    let silent = global.quiet || global.progress == ProgressStyle::None;
-    let draws = !silent && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+    let silent = global.quiet || global.progress == ProgressMode::None;
+    let draws = !silent && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
     let template = "{bar:30} {msg}  {elapsed}";
     let bar = draws.then(|| {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5));
-        bar.with_style(BarStyle::with_template(template).expect("the template is a constant"))
+        bar.with_style(ProgressStyle::with_template(template).expect("the template is a constant"))
     });
     (bar, !silent && !draws)
 }
 
-/// How the bar of a sweep looks: it grows with the runs or, where there is no end to them, with the time.
-fn style(by_runs: bool) -> BarStyle {
+/// Returns the style of a sweep's bar, which tracks runs, or time if the runs are unbounded.
+fn style(by_runs: bool) -> ProgressStyle {
     let template = if by_runs {
         "{wide_bar} {human_pos}/{human_len} runs  {msg}  {eta} left"
     } else {
         "{wide_bar} {msg}  {eta} left"
     };
-    BarStyle::with_template(template).expect("the template is a constant")
+    ProgressStyle::with_template(template).expect("the template is a constant")
 }
 
-/// What the bar says beside itself.
-fn so_far(progress: &Progress, with_runs: bool) -> String {
+/// Formats the message next to the bar.
+fn so_far(progress: &SweepProgress, with_runs: bool) -> String {
     let runs = if with_runs {
         format!("{} runs  ", grouped(progress.done))
     } else {
@@ -147,7 +147,7 @@ fn so_far(progress: &Progress, with_runs: bool) -> String {
     format!("{runs}{}/s  {} failed", grouped(rate), grouped(progress.failed))
 }
 
-fn line(progress: &Progress) -> String {
+fn line(progress: &SweepProgress) -> String {
     let seconds = progress.elapsed.as_secs().max(1);
     let total = progress
         .total

@@ -1,7 +1,7 @@
-//! A trace that is written while its run goes on, so that its length costs no memory.
+//! Streams a trace to disk during the run, so that memory use does not depend on its length.
 
 use super::error::CliError;
-use super::files::{Draft, Length, Writing};
+use super::files::{Draft, DraftWriter, Length};
 use simulator::trace::format::{self, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use std::io::{self, Write};
@@ -9,21 +9,21 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// A trace under way. The run holds one end of it and whoever began it the other.
+/// A trace being written, shared between the run and its caller.
 ///
-/// What cannot be written does not stop the run: it is told by [`Recording::finish`], when the verdict is known.
+/// A write error does not stop the run. [`Recording::finish`] reports it once the verdict is known.
 pub struct Recording(Arc<Mutex<Shared>>);
 
 struct Shared {
     state: State,
-    /// How many events were told. A run that comes to no report of its own may have told some.
+    /// The number of events recorded. A run can record events without producing a report.
     events: u64,
-    /// The bytes of their lines.
+    /// The total size of the event lines.
     bytes: u64,
 }
 
 enum State {
-    Writing(Writing),
+    Writing(DraftWriter),
     Failed(CliError),
     Over,
 }
@@ -40,19 +40,19 @@ impl Recording {
         })))
     }
 
-    /// What takes the events of the run.
+    /// Returns a sink for the run's events.
     pub fn sink(&self) -> Box<dyn TraceSink> {
         Box::new(Sink(Arc::clone(&self.0)))
     }
 
-    /// How long it is so far.
+    /// Returns the length recorded so far.
     pub fn length(&self) -> Length {
         let shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let [events, bytes] = [shared.events, shared.bytes].map(|count| usize::try_from(count).unwrap_or(usize::MAX));
         Length { events, bytes }
     }
 
-    /// Ends the trace with its footer; the file's path.
+    /// Writes the footer and returns the file's path.
     pub fn finish(self, footer: &TraceFooter) -> Result<PathBuf, CliError> {
         let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let footer = TraceFooter {
@@ -69,9 +69,9 @@ impl Recording {
 }
 
 impl State {
-    fn write(&mut self, piece: impl FnOnce(&mut Writing) -> io::Result<()>) {
+    fn write(&mut self, piece: impl FnOnce(&mut DraftWriter) -> io::Result<()>) {
         let Self::Writing(writing) = self else { return };
-        // A panic in what writes is not one of the run, whose thread this is.
+        // This is the run's thread, but a panic in the writer must not be blamed on the run.
         let written = catch_unwind(AssertUnwindSafe(|| piece(writing)));
         let Err(error) = written.unwrap_or_else(|_| Err(io::Error::other("squall itself panicked"))) else {
             return;

@@ -1,8 +1,8 @@
-//! `squall replay`: a recorded run again, and whether it is the same.
+//! `squall replay`: reruns a recorded run and checks whether it is the same.
 
 use super::ci::{self, Suite};
 use super::error::CliError;
-use super::expected::{self, Expect};
+use super::expected::{self, ExpectedOutcome};
 use super::files::TraceReader;
 use super::output::{BAD, notice};
 use super::results::{self, RunResult};
@@ -11,9 +11,9 @@ use super::subject::{self, Changes, Subject};
 use super::{Done, Global, exit, files, kept, seed};
 use crate::capsule::{Capsule, Comparison, Size};
 use crate::program;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, guarded_with_sink};
 use crate::scenario;
-use crate::sweep::{attempt_recorded, parting};
+use crate::sweep::parting;
 use crate::system;
 use crate::verdict::FailureKind;
 use clap::Args;
@@ -23,16 +23,16 @@ use std::fmt::Write;
 use std::path::Path;
 
 const EXAMPLES: &str = "\
-A capsule is run again and compared with what it says: `reproduced` if it fails as it did, `gone` if it passes now, and `stale`
-if its digest is another, with the event from which on. The exit code is 0 if it ends as expected; else 97 (it should have
-failed so), the code of the failure (it should have passed) or 103 (it should have been the same).
+A capsule is rerun and compared with its recorded outcome: `reproduced` if it fails as before, `gone` if it passes now, and `stale`
+if its digest differs, with the point of divergence. The exit code is 0 if it ends as expected; else 97 (it should have
+failed as recorded), the code of the failure (it should have passed) or 103 (it should have been the same).
 
-A trace is run again as its header says: `same` if the digests are equal, and the exit code of its verdict; `different`
+A trace is rerun from its header: `same` if the digests are equal, and the exit code of its verdict; `different`
 with the first event that differs, and exit code 103. A seed is run as `squall run` does.
 
 Examples:
   squall replay target/squall/failures/linearizable--kv/capsule.json
-  squall replay bug.capsule.json --expect pass         is it mended?
+  squall replay bug.capsule.json --expect pass         is it fixed?
   squall replay target/squall/failures/linearizable--kv/trace.jsonl.zst
   squall replay 0x3f7 leader-isolation";
 
@@ -40,13 +40,13 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ReplayArgs {
-    /// A capsule (.capsule.json), a trace (compressed or not), the folder in which a sweep kept a failure, or a seed
+    /// A capsule (.capsule.json), a trace (optionally compressed), a failure directory from a sweep, or a seed
     #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = kept::parse_or_seed)]
     what: String,
-    /// How a capsule's run must end; as the capsule says if not given
+    /// How a capsule's run must end (default: as recorded in the capsule)
     #[arg(long, value_enum, value_name = "HOW")]
-    expect: Option<Expect>,
-    /// For a seed, the scenario: a built-in name or a path to a .toml file; storm if not given
+    expect: Option<ExpectedOutcome>,
+    /// With a seed: a built-in scenario or a path to a .toml file (default: storm)
     scenario: Option<String>,
     #[command(flatten)]
     outputs: Outputs,
@@ -54,42 +54,42 @@ pub struct ReplayArgs {
     changes: Changes,
 }
 
-/// What a trace's header says about its run, beside the seed: the key `run`.
+/// The `run` key of a trace header, which describes the run apart from its seed.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Recorded {
-    /// The scenario as it was named: a built-in name or a path.
+pub struct RunDescription {
+    /// The scenario's built-in name or path, as given on the command line.
     pub name: String,
-    /// The scenario as it was run, overrides applied.
+    /// The scenario as TOML, with overrides applied.
     pub toml: String,
-    /// The overrides.
+    /// The `--set` overrides.
     pub set: Vec<(String, String)>,
     /// The planted bug's id.
     pub bug: Option<String>,
-    /// The capsule, if the run is one's: its file.
+    /// The contents of the capsule, if the run came from one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capsule: Option<String>,
-    /// Where the capsule lay.
+    /// The capsule's path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
     /// The program that ran it, unless that is `squall`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// The system, where that program has to be told it.
+    /// The system, if that program needs `--system`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system: Option<String>,
 }
 
-/// Carries out `squall replay`.
+/// Runs `squall replay`.
 pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let path = Path::new(&args.what);
     let is_capsule = path.exists() && files::is_capsule(path);
     if args.expect.is_some() && !is_capsule {
         return Err(CliError::Usage(
-            "--expect is for capsules: a trace or a seed has nothing to be expected of".to_owned(),
+            "--expect is for capsules: a trace or a seed has no expected outcome".to_owned(),
         ));
     }
     if is_capsule {
-        alone(args, "a capsule")?;
+        reject_overrides(args, "a capsule")?;
         return capsule(&files::capsule(path)?, &args.what, args, global);
     }
     if let Ok(seed) = seed::parse(&args.what) {
@@ -97,13 +97,13 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
         return run::seeded(&Subject::load(name, &args.changes)?, seed, &args.outputs, global);
     }
     if !path.exists() {
-        let seed = seed::parse(&args.what).expect_err("it was no seed");
+        let seed = seed::parse(&args.what).expect_err("it is not a seed");
         return Err(CliError::Usage(format!(
             "`{}` is neither a file nor a seed: {seed}",
             args.what
         )));
     }
-    alone(args, "a trace")?;
+    reject_overrides(args, "a trace")?;
     let (header, footer) = TraceReader::open(path)?.ends()?;
     if let Some(of) = capsule_of(path, &header)? {
         return capsule(&of, &args.what, args, global);
@@ -116,7 +116,7 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts();
     let (report, mut result) = run::recorded(&subject, seed, &args.outputs, global);
     let same = result.digest == footer.digest;
-    result.comparison = Some(results::Comparison {
+    result.comparison = Some(results::ReplayComparison {
         same,
         recorded_digest: footer.digest,
         recorded_verdict: footer.verdict,
@@ -136,23 +136,23 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     })
 }
 
-/// What says itself what was run takes no other word for it.
-fn alone(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
+/// Rejects a scenario, `--set` or `--bug` for an input that already defines its run.
+fn reject_overrides(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
     if args.scenario.is_some() || !args.changes.set.is_empty() || args.changes.bug.is_some() {
         return Err(CliError::Usage(format!(
-            "{what} says itself what was run: leave the scenario, --set and --bug out, or give its seed instead"
+            "{what} already defines its run: omit the scenario, --set and --bug, or give its seed instead"
         )));
     }
     Ok(())
 }
 
-/// Carries out a capsule, and says what has become of it.
+/// Replays a capsule and reports the outcome.
 fn capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts();
     let (comparison, result) = run::recorded_capsule(capsule, file, &args.outputs, global);
     let expected = args.expect.unwrap_or_else(|| capsule.outcome.verdict.into());
     let missed = expected.missed(&comparison, result.ended());
-    let replayed = Replayed {
+    let replayed = ReplayResult {
         schema: "squall-replay/1",
         capsule: file,
         size: capsule.size(),
@@ -178,27 +178,25 @@ fn capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) ->
     Ok(missed.map_or(exit::PASSED, |(_, code)| code))
 }
 
-/// The document of `squall replay` of a capsule.
+/// The JSON output of `squall replay` for a capsule.
 #[derive(Debug, Serialize)]
-struct Replayed<'a> {
+struct ReplayResult<'a> {
     /// `squall-replay/1`.
     schema: &'static str,
-    /// The file.
+    /// The capsule's path.
     capsule: &'a str,
-    /// How large the capsule is.
     size: Size,
-    /// How it had to end: `fail`, `pass` or `same`.
+    /// The expected outcome: `fail`, `pass` or `same`.
     expected: &'static str,
-    /// Whether it did.
+    /// Whether the expectation was met.
     met: bool,
-    /// What has become of it.
+    /// The comparison of the replay with the recorded run.
     comparison: &'a Comparison,
-    /// The run.
     run: &'a RunResult,
 }
 
-impl Replayed<'_> {
-    /// What comes after the head of the run.
+impl ReplayResult<'_> {
+    /// Renders the text that follows the run's heading.
     fn rest(&self, all: bool) -> String {
         let mut text = self.run.rest(all);
         if let Some((same, differs)) = self.comparison.parts {
@@ -217,10 +215,10 @@ impl Replayed<'_> {
     }
 }
 
-/// The capsule in the header of a trace, if it is the trace of one.
+/// Returns the capsule embedded in a trace header, if there is one.
 ///
 /// # Errors
-/// When what the header says is no capsule.
+/// Fails if the embedded capsule is invalid.
 pub fn capsule_of(path: &Path, header: &TraceHeader) -> Result<Option<Capsule>, CliError> {
     let text = header
         .run
@@ -234,7 +232,7 @@ pub fn capsule_of(path: &Path, header: &TraceHeader) -> Result<Option<Capsule>, 
     })
 }
 
-/// Runs again what a trace tells, and says where it parts from it.
+/// Repeats a traced run and describes where it diverges from the trace.
 fn difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<String>, CliError> {
     let mut recorded = TraceReader::open(trace)?;
     let next = move || recorded.next_line().ok().flatten().map(str::to_owned);
@@ -243,14 +241,14 @@ fn difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<Strin
         ..RunOptions::default()
     };
     Ok(parting::of_run(next, |sink| {
-        attempt_recorded(&subject.scenario, seed, options, Some(sink));
+        guarded_with_sink(&subject.scenario, seed, options, Some(sink));
     }))
 }
 
-/// The run that a header describes, and its seed.
+/// Returns the subject and seed that a trace header describes.
 ///
 /// # Errors
-/// When the header does not say enough.
+/// Fails if the header is incomplete.
 pub fn recorded(path: &Path, header: &TraceHeader) -> Result<(Subject, u64), CliError> {
     let bad = |what: &str| CliError::BadFile {
         path: path.to_owned(),
@@ -259,12 +257,12 @@ pub fn recorded(path: &Path, header: &TraceHeader) -> Result<(Subject, u64), Cli
     let remedy = program::named("record the trace again, with `squall run … --trace`");
     let seed = header
         .seed()
-        .ok_or_else(|| bad(&format!("`seed` is no seed; {remedy}")))?;
+        .ok_or_else(|| bad(&format!("`seed` is invalid; {remedy}")))?;
     let run = header
         .run
         .clone()
         .ok_or_else(|| bad(&format!("`run` is missing, so the scenario is unknown; {remedy}")))?;
-    let run: Recorded = serde_json::from_value(run).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
+    let run: RunDescription = serde_json::from_value(run).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
     let source = format!(
         "scenario in the header of {}",
         path.file_name().unwrap_or_default().display()

@@ -1,6 +1,6 @@
-//! Results as data: the JSON documents of the command line, whose keys are stable, and what text and JSON share.
+//! The JSON output of the command line, whose keys are stable, and the code shared by text and JSON output.
 
-use super::ci::{Case, Failed, Suite};
+use super::ci::{Case, CaseFailure, Suite};
 use super::output::{BAD, GOOD, grouped, indented, labelled, span, width, wrapped};
 use super::seed;
 use super::subject::Subject;
@@ -9,7 +9,7 @@ use crate::expectation;
 use crate::plain;
 use crate::run::RunReport;
 use crate::scenario::Scenario;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::situations::Situations;
 use crate::swarm;
 use crate::system;
@@ -23,14 +23,14 @@ use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::PathBuf;
 
-/// One run: the document of `squall run` and `squall replay`.
+/// The JSON output of `squall run` and `squall replay` for one run.
 ///
-/// Times are nanoseconds of virtual time; seeds are texts, as JSON's numbers do not hold 64 bits everywhere.
+/// Times are nanoseconds of virtual time. Seeds are strings, because not every JSON parser handles 64-bit integers.
 #[derive(Debug, Serialize)]
 pub struct RunResult {
     /// `squall-run/1`.
     pub schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     pub tool: &'static str,
     /// The scenario's own name.
     pub scenario: String,
@@ -38,28 +38,28 @@ pub struct RunResult {
     pub seed: String,
     /// `pass` or `fail`.
     pub verdict: &'static str,
-    /// Why the run does not count as passed; null if it does.
+    /// The reason the run failed; null if it passed.
     pub failure: Option<Failure>,
-    /// How the run ended, where the scenario expects a violation: the failure that makes it pass.
+    /// The failure that makes the run pass, if the scenario expects a violation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<Failure>,
-    /// The line that does it again.
+    /// The command line that replays the run.
     pub replay: String,
-    /// What the seed drew from the scenario's choices, and the system's settings.
+    /// The parameters that the seed drew, and the system's settings.
     #[serde(rename = "draw")]
-    draw_told: Value,
+    draw_json: Value,
     #[serde(skip)]
-    draw: Draw,
-    /// Whether the nodes tell of a replicated log.
+    draw: Parameters,
+    /// Whether the nodes report a replicated log.
     #[serde(skip)]
     is_log: bool,
-    /// For a scenario with `[swarm]`, the scenario that the seed drew: a file of its own.
+    /// With `[swarm]`, the scenario that the seed drew, as a standalone file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drawn: Option<String>,
-    /// The same as the settings that differ from the scenario's own, and the faults.
+    /// The drawn settings that differ from the original scenario, and the faults.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub swarm: Vec<String>,
-    /// Whether a swarm drew them, and not the lists alone that stand for single values.
+    /// Whether a swarm drew the settings, rather than only lists of alternatives.
     #[serde(skip)]
     is_swarm: bool,
     /// Events handled.
@@ -68,11 +68,11 @@ pub struct RunResult {
     pub end_ns: u64,
     /// Operations that clients started.
     pub operations: usize,
-    /// Of those, how many have an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub unknown_outcomes: usize,
     /// Log entries committed.
     pub committed: u64,
-    /// How many election timeouts after the faults the cluster reached each milestone of `[recovery]`.
+    /// The time from the end of the faults to each `[recovery]` milestone, in election timeouts.
     pub recovery: Recovered,
     /// How often each fault class fired.
     pub faults: Counts,
@@ -82,28 +82,28 @@ pub struct RunResult {
     pub situations: Counts,
     /// The digest of all events.
     pub digest: String,
-    /// What is to be known of the digest before it is compared with another.
+    /// A caveat for comparing this digest with others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest_note: Option<&'static str>,
     /// The trace that was written.
     pub trace: Option<PathBuf>,
     /// The history that was written.
     pub history: Option<PathBuf>,
-    /// For `replay` of a trace, how it compares.
+    /// The comparison with the recorded trace, when replaying one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub comparison: Option<Comparison>,
+    pub comparison: Option<ReplayComparison>,
 }
 
-/// How a run compares with the trace that it repeats.
+/// The comparison of a replayed run with its recorded trace.
 #[derive(Debug, Serialize)]
-pub struct Comparison {
+pub struct ReplayComparison {
     /// Whether the digests are equal.
     pub same: bool,
     /// The digest in the trace's footer.
     pub recorded_digest: String,
     /// The verdict in the trace's footer.
     pub recorded_verdict: String,
-    /// What recorded it.
+    /// The tool that recorded the trace.
     pub recorded_by: String,
     /// The first event that differs, if the digests do.
     pub first_difference: Option<String>,
@@ -114,12 +114,12 @@ pub struct Comparison {
 pub struct Counts(#[schemars(with = "std::collections::BTreeMap<String, u64>")] pub Vec<(&'static str, u64)>);
 
 impl Counts {
-    /// Of the fault classes.
+    /// Collects the count of each fault class.
     pub fn of_faults(exposure: &Exposure) -> Self {
         Self(exposure.iter().map(|(class, count)| (class.name(), count)).collect())
     }
 
-    /// Of the situations.
+    /// Collects the count of each situation.
     pub fn of_situations(situations: &Situations) -> Self {
         Self(
             situations
@@ -129,7 +129,7 @@ impl Counts {
         )
     }
 
-    /// Name and count, in words; those at zero only if `all`.
+    /// Formats each name with its count. Zero counts are included only with `all`.
     fn words(&self, all: bool) -> Vec<String> {
         let shown = self.0.iter().filter(|(_, count)| all || *count > 0);
         let words: Vec<_> = shown
@@ -153,7 +153,7 @@ impl Serialize for Counts {
     }
 }
 
-/// Milestones of the recovery, in whole election timeouts, rounded up; 0 for what was not reached.
+/// The time to each recovery milestone in election timeouts, rounded up; 0 if it was not reached.
 #[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
 pub struct Recovered {
     elect: u64,
@@ -163,7 +163,7 @@ pub struct Recovered {
 }
 
 impl Recovered {
-    /// From thousandths of an election timeout.
+    /// Converts from thousandths of an election timeout.
     pub fn of(thousandths: [u64; 4]) -> Self {
         let [elect, converge, serve, durable] = thousandths.map(|of| of.div_ceil(1_000));
         Self {
@@ -174,14 +174,14 @@ impl Recovered {
         }
     }
 
-    /// When all was well again, in whole election timeouts; 0 if it never was.
+    /// Returns the time of the last milestone reached, in election timeouts, or 0 if none was.
     pub fn last(&self) -> u64 {
         self.elect.max(self.converge).max(self.serve).max(self.durable)
     }
 }
 
 impl RunResult {
-    /// From a run of `subject`.
+    /// Builds the result of a run of `subject`.
     pub fn new(subject: &Subject, report: &RunReport) -> Self {
         let failure = expectation::judged(&subject.scenario, report.failure.clone());
         let replay = match &failure {
@@ -202,7 +202,7 @@ impl RunResult {
             failure,
             expected,
             replay,
-            draw_told: draw_told(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
+            draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
             draw: report.draw,
             is_log: !system::of(&subject.scenario).log_properties.is_empty(),
             drawn: report.resolved.as_ref().map(|drawn| drawn.to_toml()),
@@ -228,21 +228,21 @@ impl RunResult {
         }
     }
 
-    /// How the run ended, whatever was expected of it.
+    /// Returns the run's failure, whether or not it was expected.
     pub fn ended(&self) -> Option<&Failure> {
         self.failure.as_ref().or(self.expected.as_ref())
     }
 
-    /// The code to exit with, by the verdict alone.
+    /// Returns the exit code of the verdict alone.
     pub fn exit_code(&self) -> u8 {
         self.failure
             .as_ref()
             .map_or(super::exit::PASSED, |failure| failure.kind.exit_code())
     }
 
-    /// For continuous integration: a case of its own for the run, and one for a digest that is not that of the record.
+    /// Builds the CI suite: one case for the run, and another if the digest differs from the recorded one.
     pub fn suite(&self, name: Cow<'static, str>, subject: &Subject) -> Suite {
-        let failed = |failure: &Failure| Failed {
+        let failed = |failure: &Failure| CaseFailure {
             failure: failure.clone(),
             seed: Some(self.seed.clone()),
             replay: Some(self.replay.clone()),
@@ -278,12 +278,12 @@ impl RunResult {
         }
     }
 
-    /// For a person; with `all`, counters at zero too.
+    /// Renders the result for the terminal. With `all`, includes zero counters.
     pub fn text(&self, all: bool) -> String {
         self.head() + &self.rest(all)
     }
 
-    /// The verdict, with all that it takes to come to it again if it is a failure.
+    /// Renders the verdict and, for a failure, the replay command.
     pub fn head(&self) -> String {
         let mut text = String::new();
         let _ = match (&self.failure, &self.expected) {
@@ -305,7 +305,7 @@ impl RunResult {
         text
     }
 
-    /// What comes after the head; with `all`, counters at zero too.
+    /// Renders the text after the verdict. With `all`, includes zero counters.
     pub fn rest(&self, all: bool) -> String {
         let mut text = labelled("drawn", &drawn(&self.draw));
         if !self.swarm.is_empty() {
@@ -344,7 +344,7 @@ impl RunResult {
     }
 }
 
-impl Comparison {
+impl ReplayComparison {
     fn text(&self) -> String {
         if self.same {
             return labelled("comparison", &[format!("{GOOD}same{GOOD:#} digest as in the trace")]);
@@ -370,7 +370,7 @@ impl Comparison {
     }
 }
 
-/// The head of a failure and its reasons, for a person.
+/// Renders a failure's heading, message and details.
 pub fn failed(seed: &str, scenario: &str, failure: &Failure) -> String {
     const INDENT: usize = 5;
     let what = failure.to_string();
@@ -384,16 +384,16 @@ pub fn failed(seed: &str, scenario: &str, failure: &Failure) -> String {
     head + &indented(&plain::block(&message), INDENT) + &indented(&failure.details, INDENT)
 }
 
-/// What is drawn, and the settings of the system as they are written in a scenario file.
-fn draw_told(draw: &Draw, scenario: &Scenario) -> Value {
+/// Returns the drawn parameters as JSON, with the system's settings in scenario file syntax.
+fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
     let mut told = serde_json::to_value(draw).expect("numbers and words have a JSON form");
     if let Value::Object(told) = &mut told {
-        told.insert("settings".to_owned(), scenario.told_settings().collect());
+        told.insert("settings".to_owned(), scenario.settings_json().collect());
     }
     told
 }
 
-fn drawn(draw: &Draw) -> Vec<String> {
+fn drawn(draw: &Parameters) -> Vec<String> {
     vec![
         format!("{} nodes", draw.nodes),
         format!("{} clients{}", draw.clients, if draw.sticky { " (sticky)" } else { "" }),

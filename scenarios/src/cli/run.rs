@@ -2,21 +2,20 @@
 
 use super::ci::{self, Reports};
 use super::error::CliError;
-use super::files::{self, Draft, Held, Length, TraceReader};
+use super::files::{self, Draft, Length, TraceBuffer, TraceReader};
 use super::isolate::{self, IsolateArgs};
 use super::output::{self, BAD, GOOD, notice};
 use super::recording::Recording;
 use super::results::RunResult;
 use super::subject::{self, Changes, Subject, quoted};
-use super::{Done, Format, Global, seed};
+use super::{Done, Global, OutputFormat, seed};
 use crate::capsule::{Capsule, Comparison, Outcome, compare_recorded};
 use crate::clock;
 use crate::program;
-use crate::run::{RunOptions, RunReport};
+use crate::run::{RunOptions, RunReport, guarded_with_sink};
 use crate::scenario::Scenario;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::swarm;
-use crate::sweep::attempt_recorded;
 use clap::Args;
 use simulator::trace::format::{Trace, TraceHeader};
 use simulator::{EventLine, TraceSink};
@@ -27,9 +26,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 const EXAMPLES: &str = "\
 Examples:
   squall run                                           the harshest scenario, a fresh seed
-  squall run leader-isolation --seed 0x3f7             this very run, to the last event
-  squall run storm --seed 7 --trace trace.jsonl.zst    with everything that happened
-  squall run my.toml --set cluster.nodes=5             a scenario of your own, changed
+  squall run leader-isolation --seed 0x3f7             exactly this run, event for event
+  squall run storm --seed 7 --trace trace.jsonl.zst    with a full trace
+  squall run my.toml --set cluster.nodes=5             your own scenario, with an override
   squall run storm --bug E7 --seed 1                   with a planted bug";
 
 /// Arguments of `squall run`.
@@ -39,7 +38,7 @@ pub struct RunArgs {
     /// A built-in scenario (`squall list scenarios`) or a path to a .toml file
     #[arg(default_value = subject::DEFAULT)]
     scenario: String,
-    /// The seed: decimal, 0x and hexadecimal digits, or a git hash (its first 16 digits); a fresh one if not given
+    /// The seed: decimal, hexadecimal with 0x, or a git hash, of which the first 16 digits are used (default: random)
     #[arg(long, value_parser = seed::parse, allow_negative_numbers = true)]
     seed: Option<u64>,
     #[command(flatten)]
@@ -50,7 +49,7 @@ pub struct RunArgs {
     changes: Changes,
 }
 
-/// Where the records of a run go.
+/// The output files of a run.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Outputs {
     /// Write everything that happened, as JSON Lines; compressed if the name ends in .zst
@@ -61,12 +60,12 @@ pub struct Outputs {
     pub history: Option<PathBuf>,
     #[command(flatten)]
     pub reports: Reports,
-    /// Write the run as a capsule: everything that happened beside what follows from it, without the seed
+    /// Write the run as a capsule, which records its inputs and replays without the seed
     #[arg(long, value_name = "FILE")]
     pub capsule: Option<PathBuf>,
 }
 
-/// Carries out `squall run`.
+/// Runs `squall run`.
 pub fn run(args: &RunArgs, global: &Global) -> Done {
     let subject = Subject {
         isolated: args.isolate.limits(),
@@ -86,12 +85,12 @@ pub fn seeded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) 
     // An override may not fit what this seed draws.
     swarm::resolve(&subject.scenario, seed)?;
     let drafts = outputs.reports.drafts();
-    let result = match isolate::harmful(subject, seed)? {
-        // It would harm this process just the same.
+    let result = match isolate::process_failure(subject, seed)? {
+        // Running the seed here would take down this process too.
         Some(failure) => {
-            let report = RunReport::without_events(seed, Draw::new(&subject.scenario, seed), failure);
+            let report = RunReport::without_events(seed, Parameters::new(&subject.scenario, seed), failure);
             let result = RunResult::new(subject, &report);
-            told(global, &result, false);
+            print_verdict(global, &result, false);
             result
         }
         None => recorded(subject, seed, outputs, global).1,
@@ -101,7 +100,7 @@ pub fn seeded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) 
     Ok(result.exit_code())
 }
 
-/// Runs one seed, tells its verdict, and writes its records.
+/// Runs one seed, prints its verdict and writes its output files.
 pub fn recorded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) -> (RunReport, RunResult) {
     let trace = Draft::beside(outputs.trace.as_deref());
     let history = Draft::beside(outputs.history.as_deref());
@@ -111,20 +110,20 @@ pub fn recorded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global
         bug: subject.bug,
         ..RunOptions::default()
     };
-    let report = attempt_recorded(&subject.scenario, seed, options, trace.as_ref().map(Recording::sink));
+    let report = guarded_with_sink(&subject.scenario, seed, options, trace.as_ref().map(Recording::sink));
     let mut result = RunResult::new(subject, &report);
     let is_recorded = trace.is_some() || history.is_some() || capsule.is_some();
-    told(global, &result, is_recorded);
-    result.trace = kept(trace, |recording| recording.finish(&report.trace_footer()));
-    result.history = kept(history, |draft| draft.write_history(&report.history));
-    kept(capsule, |draft| draft.write_capsule(&capsule_of(subject, seed)?));
+    print_verdict(global, &result, is_recorded);
+    result.trace = try_write(trace, |recording| recording.finish(&report.trace_footer()));
+    result.history = try_write(history, |draft| draft.write_history(&report.history));
+    try_write(capsule, |draft| draft.write_capsule(&capsule_of(subject, seed)?));
     (report, result)
 }
 
-/// Tells how a run ended before anything else is done with it: the head of the result for people, and a failure on
-/// standard error where the result is a document that is yet to come.
-fn told(global: &Global, result: &RunResult, is_more_to_come: bool) {
-    if global.format == Format::Human {
+/// Reports the verdict before any further work. Text output gets the result's heading. For the other formats, a failure
+/// goes to standard error if the document will be delayed.
+fn print_verdict(global: &Global, result: &RunResult, is_more_to_come: bool) {
+    if global.format == OutputFormat::Human {
         output::ahead(&result.head());
     } else if let Some(failure) = result.failure.as_ref().filter(|_| is_more_to_come) {
         let seed = seed::parse(&result.seed).ok();
@@ -132,16 +131,16 @@ fn told(global: &Global, result: &RunResult, is_more_to_come: bool) {
     }
 }
 
-/// Writes a record; what stands in the way is told, and is no trouble of the run.
-fn kept<T>(record: Option<T>, write: impl FnOnce(T) -> Result<PathBuf, CliError>) -> Option<PathBuf> {
-    let written = output::spared(|| record.map(write).transpose());
+/// Writes an optional output file. An error is reported but does not fail the run.
+fn try_write<T>(record: Option<T>, write: impl FnOnce(T) -> Result<PathBuf, CliError>) -> Option<PathBuf> {
+    let written = output::catch_panic(|| record.map(write).transpose());
     written.unwrap_or_else(|error| {
-        output::lost(&error);
+        output::warn(&error);
         None
     })
 }
 
-/// The capsule of a seed.
+/// Creates the capsule of a seed.
 pub fn capsule_of(subject: &Subject, seed: u64) -> Result<Capsule, CliError> {
     Capsule::of_seed(&subject.name, &subject.scenario, seed, subject.bug).map_err(|error| CliError::NoCapsule {
         seed: seed::shown(seed),
@@ -149,11 +148,11 @@ pub fn capsule_of(subject: &Subject, seed: u64) -> Result<Capsule, CliError> {
     })
 }
 
-/// What is to be known of a capsule's digest.
+/// The caveat printed with a capsule's digest.
 const CAPSULE_DIGEST: &str =
-    "the capsule's own: it aims each fault at the node that was struck, and not as the seed drew it";
+    "the capsule's own: each fault targets the node that was hit, not the target that the seed drew";
 
-/// Carries out a capsule and writes its records: as [`recorded`], and how it compares. `file` is where it lies.
+/// Like [`recorded`], for the capsule at path `file`. Also returns the comparison with its recorded outcome.
 pub fn recorded_capsule(capsule: &Capsule, file: &str, outputs: &Outputs, global: &Global) -> (Comparison, RunResult) {
     let trace = Draft::beside(outputs.trace.as_deref());
     let history = Draft::beside(outputs.history.as_deref());
@@ -165,17 +164,17 @@ pub fn recorded_capsule(capsule: &Capsule, file: &str, outputs: &Outputs, global
     result.seed.clone_from(&capsule.origin.seed);
     result.replay = format!("{} replay {}", program::name(), quoted(file));
     result.digest_note = Some(CAPSULE_DIGEST);
-    if global.format == Format::Human {
+    if global.format == OutputFormat::Human {
         output::ahead(&headline(&comparison));
     }
-    told(global, &result, trace.is_some() || history.is_some() || copy.is_some());
-    result.trace = kept(trace, |recording| recording.finish(&report.trace_footer()));
-    result.history = kept(history, |draft| draft.write_history(&report.history));
-    kept(copy, |draft| draft.write_capsule(capsule));
+    print_verdict(global, &result, trace.is_some() || history.is_some() || copy.is_some());
+    result.trace = try_write(trace, |recording| recording.finish(&report.trace_footer()));
+    result.history = try_write(history, |draft| draft.write_history(&report.history));
+    try_write(copy, |draft| draft.write_capsule(capsule));
     (comparison, result)
 }
 
-/// What has become of a capsule, in a line.
+/// Describes the outcome of a capsule's replay in one line.
 fn headline(comparison: &Comparison) -> String {
     let style = match comparison.outcome {
         Outcome::Reproduced => GOOD,
@@ -185,12 +184,12 @@ fn headline(comparison: &Comparison) -> String {
     let was = comparison.recorded_signature.as_deref().unwrap_or("pass");
     let events = match comparison.stale {
         false => "every event is the same".to_owned(),
-        true => format!("{BAD}stale{BAD:#}, as the digest is another than it was"),
+        true => format!("{BAD}stale{BAD:#}, as the digest has changed"),
     };
     format!("{style}{word}{style:#}: the capsule says {was}; {events}\n")
 }
 
-/// The trace in a file, or the trace of the run of the capsule in it.
+/// Loads a trace file, or runs a capsule to get its trace.
 pub fn trace_of(path: &Path) -> Result<Trace, CliError> {
     if !files::is_capsule(path) {
         return files::trace(path);
@@ -198,8 +197,7 @@ pub fn trace_of(path: &Path) -> Result<Trace, CliError> {
     trace_of_capsule(path, Length::HELD)
 }
 
-/// Reads the trace in a file, or that of the run of the capsule in it, event by event: the latter lies in a file that
-/// nobody sees.
+/// Opens a trace for streaming. A capsule is run first, with its trace written to a temporary file.
 pub fn reader_of(path: &Path) -> Result<TraceReader, CliError> {
     if !files::is_capsule(path) {
         return TraceReader::open(path);
@@ -216,11 +214,11 @@ pub fn reader_of(path: &Path) -> Result<TraceReader, CliError> {
     TraceReader::open(&recording.finish(&report.trace_footer())?)
 }
 
-/// The trace of the run of the capsule in a file, if it is no longer than that.
+/// Runs a capsule and returns its trace, unless the trace exceeds `most`.
 pub fn trace_of_capsule(path: &Path, most: Length) -> Result<Trace, CliError> {
     let capsule = files::capsule(path)?;
-    let held = Arc::new(Mutex::new(Held::of(most)));
-    let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(Holding(Arc::clone(&held)))));
+    let held = Arc::new(Mutex::new(TraceBuffer::of(most)));
+    let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&held)))));
     let held = std::mem::take(&mut *held.lock().unwrap_or_else(PoisonError::into_inner));
     Ok(Trace {
         header: capsule_header(&capsule, &path.display().to_string()),
@@ -229,19 +227,19 @@ pub fn trace_of_capsule(path: &Path, most: Length) -> Result<Trace, CliError> {
     })
 }
 
-/// Holds the trace of a run in memory, as [`files::trace`] holds one that is read.
-struct Holding(Arc<Mutex<Held>>);
+/// Buffers a run's trace in memory, as [`files::trace`] does for a file.
+struct BufferSink(Arc<Mutex<TraceBuffer>>);
 
-impl TraceSink for Holding {
+impl TraceSink for BufferSink {
     fn record(&mut self, event: EventLine<'_>) {
         let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         held.take(event.abbreviated());
     }
 }
 
-/// The header of the trace of a capsule's run, with the capsule in it; `file` is where it lies.
+/// Returns the trace header for a capsule's run, embedding the capsule and its path `file`.
 pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
-    let run = super::replay::Recorded {
+    let run = super::replay::RunDescription {
         name: capsule.origin.scenario.clone(),
         toml: capsule.scenario.to_toml(),
         set: Vec::new(),
@@ -251,7 +249,7 @@ pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
         program: program::told(),
         system: None,
     };
-    let run = serde_json::to_value(run).expect("a record of texts is JSON");
+    let run = serde_json::to_value(run).expect("a record of strings is JSON");
     TraceHeader {
         run: Some(run),
         seed: capsule.origin.seed.clone(),
@@ -259,11 +257,11 @@ pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
     }
 }
 
-/// The header of a run's trace, with all that it takes to run it again. It is known before the run begins.
+/// Returns a run's trace header, with everything needed for a replay. It is known before the run starts.
 pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
-    // Of a scenario that cannot be drawn from there is a run too, if one without events.
+    // A scenario that cannot be resolved still produces a run, though one without events.
     let resolved = swarm::resolve(&subject.scenario, seed).unwrap_or(Cow::Borrowed(&subject.scenario));
-    let run = super::replay::Recorded {
+    let run = super::replay::RunDescription {
         name: subject.name.clone(),
         toml: resolved.to_toml(),
         set: subject.set.clone(),
@@ -273,7 +271,7 @@ pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
         program: program::told(),
         system: subject::system_named(&subject.scenario),
     };
-    let run = serde_json::to_value(run).expect("a record of texts is JSON");
+    let run = serde_json::to_value(run).expect("a record of strings is JSON");
     TraceHeader {
         run: Some(run),
         ..TraceHeader {
@@ -284,6 +282,6 @@ pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
 }
 
 fn header(scenario: &Scenario, seed: u64) -> TraceHeader {
-    let draw = Draw::new(scenario, seed);
+    let draw = Parameters::new(scenario, seed);
     TraceHeader::new(crate::TOOL, &scenario.name, seed, draw.nodes, draw.clients)
 }

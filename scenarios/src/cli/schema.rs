@@ -13,30 +13,30 @@ use schemars::generate::SchemaSettings;
 /// Arguments of `squall schema`.
 #[derive(Args, Debug)]
 pub struct SchemaArgs {
-    /// Of what
+    /// The file format
     #[arg(value_enum)]
-    what: What,
+    what: SchemaKind,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum What {
-    /// Of scenario files, for editors and checkers of TOML
+enum SchemaKind {
+    /// Scenario files, for TOML editors and validators
     Scenario,
-    /// Of capsules: runs as data
+    /// Capsules, which store runs as data
     Capsule,
-    /// Of the lines of traces: what each event says
+    /// Trace lines: the fields of each event
     Trace,
-    /// Of the lines of histories: what clients ask for and are told
+    /// History lines: client requests and responses
     History,
-    /// Of results.json: what a sweep came to
+    /// results.json, the result of a sweep
     Results,
-    /// Of the lines of journal.jsonl: a sweep or a shard while it runs
+    /// Lines of journal.jsonl, the progress of a sweep or shard
     Journal,
-    /// Of what `check --format json` says of a history
+    /// The output of `check --format json`
     Verdict,
 }
 
-/// A line of a sweep's journal: the first is a header, and every other is a record.
+/// A line of a sweep's journal. The first is a header and the rest are records.
 #[derive(JsonSchema)]
 #[schemars(untagged)]
 #[expect(dead_code, reason = "only its schema is used")]
@@ -45,22 +45,22 @@ enum JournalLine {
     Record(Record),
 }
 
-/// The schema of what is written for a `T`.
+/// Returns the JSON Schema of a serialized `T`.
 pub fn written<T: JsonSchema>() -> serde_json::Value {
     let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
     generator.into_root_schema_for::<T>().to_value()
 }
 
-/// Carries out `squall schema`.
+/// Runs `squall schema`.
 pub fn schema(args: &SchemaArgs, global: &Global) -> Done {
     let schema = match args.what {
-        What::Capsule => capsule::json_schema(),
-        What::Trace => simulator::trace::json_schema(),
-        What::History => operations::json_schema(),
-        What::Results => written::<SweepResult>(),
-        What::Journal => written::<JournalLine>(),
-        What::Verdict => super::check::verdict_schema(),
-        What::Scenario => scenario::json_schema(&super::system().known),
+        SchemaKind::Capsule => capsule::json_schema(),
+        SchemaKind::Trace => simulator::trace::json_schema(),
+        SchemaKind::History => operations::json_schema(),
+        SchemaKind::Results => written::<SweepResult>(),
+        SchemaKind::Journal => written::<JournalLine>(),
+        SchemaKind::Verdict => super::check::verdict_schema(),
+        SchemaKind::Scenario => scenario::json_schema(&super::system().known),
     };
     let text = || format!("{schema:#}\n");
     output::result(global, &schema, text)?;

@@ -1,21 +1,21 @@
-//! The ways to write seeds, sets of seeds, spans of time and sampling rates on the command line.
+//! Parsers for seeds, seed sets, durations, sizes and sampling rates on the command line.
 
 use crate::sweep::Seeds;
 use std::time::Duration;
 
-/// How many hexadecimal digits a git hash has.
+/// The number of hexadecimal digits in a git hash.
 const GIT_HASH_DIGITS: usize = 40;
 
-/// A seed as it is printed everywhere.
+/// Formats a seed in its canonical form.
 pub fn shown(seed: u64) -> String {
     format!("{seed:#018x}")
 }
 
-/// Reads a seed: decimal, hexadecimal with `0x`, both with `_` anywhere between digits, or a git hash of 40 hexadecimal
-/// digits, of which the first 16 are the seed.
+/// Parses a seed: decimal, hexadecimal with `0x` (both allow `_` separators), or a 40-digit git hash whose first 16
+/// digits are the seed.
 ///
 /// # Errors
-/// What is wrong and what to write instead.
+/// Returns a message that explains the expected syntax.
 pub fn parse(text: &str) -> Result<u64, String> {
     let wrong = |what: &str| {
         format!(
@@ -24,7 +24,7 @@ pub fn parse(text: &str) -> Result<u64, String> {
         )
     };
     if text.contains("..") {
-        return Err("these are many seeds, and one is asked for; `sweep --seeds A..B` runs many".to_owned());
+        return Err("expected one seed, not a range; `sweep --seeds A..B` runs many".to_owned());
     }
     let is_hash = text.len() == GIT_HASH_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if is_hash {
@@ -39,15 +39,15 @@ pub fn parse(text: &str) -> Result<u64, String> {
         return Err(wrong("a seed is missing"));
     }
     if !digits.chars().all(|digit| digit.is_digit(radix)) {
-        return Err(wrong("this is no seed"));
+        return Err(wrong("this is not a seed"));
     }
     u64::from_str_radix(&digits, radix).map_err(|_| wrong("this is larger than any seed"))
 }
 
-/// Reads a set of seeds: `A..B` without `B`, `A+N` for `N` seeds from `A` up, or a list `S,S,…`.
+/// Parses a set of seeds: `A..B` (excluding `B`), `A+N` (`N` seeds starting at `A`), or a list `S,S,…`.
 ///
 /// # Errors
-/// What is wrong and what to write instead.
+/// Returns a message that explains the expected syntax.
 pub fn parse_set(text: &str) -> Result<Seeds, String> {
     if let Some((first, end)) = text.split_once("..") {
         let (first, end) = (
@@ -66,7 +66,8 @@ pub fn parse_set(text: &str) -> Result<Seeds, String> {
         return Err(format!("write {first}..{end} for the seeds from {first} to {last}"));
     }
     if let Some((first, count)) = text.split_once('+') {
-        let count = parse(count).map_err(|_| "after `+` goes how many seeds, as in 0x3f7+1000".to_owned())?;
+        let count =
+            parse(count).map_err(|_| "`+` must be followed by a number of seeds, as in 0x3f7+1000".to_owned())?;
         return Ok(Seeds::Range {
             first: parse(first)?,
             count,
@@ -82,12 +83,12 @@ pub fn parse_set(text: &str) -> Result<Seeds, String> {
     Ok(Seeds::List(list))
 }
 
-const EXCLUSIVE: &str = "a range of seeds is A..B and leaves B out; write A..B or A+N";
+const EXCLUSIVE: &str = "a range of seeds is A..B and excludes B; write A..B or A+N";
 
-/// Reads a span of time such as `90s`, `500ms`, `10m`, `2h`.
+/// Parses a duration such as `90s`, `500ms`, `10m` or `2h`.
 ///
 /// # Errors
-/// What is wrong and what to write instead.
+/// Returns a message that explains the expected syntax.
 pub fn parse_time(text: &str) -> Result<Duration, String> {
     let wrong = || "write a whole number with its unit: 500ms, 60s, 10m, 2h".to_owned();
     let digits = text.find(|c: char| !c.is_ascii_digit()).ok_or_else(wrong)?;
@@ -103,10 +104,10 @@ pub fn parse_time(text: &str) -> Result<Duration, String> {
     number.checked_mul(unit).map(Duration::from_millis).ok_or_else(wrong)
 }
 
-/// Reads a size: a number of bytes, or one with a unit, as in `512MiB`, `2GB` or `300k`.
+/// Parses a size in bytes with an optional unit, as in `512MiB`, `2GB` or `300k`.
 ///
 /// # Errors
-/// What to write instead.
+/// Returns a message that explains the expected syntax.
 pub fn parse_size(text: &str) -> Result<u64, String> {
     let wrong = || "write a size as 512MiB, 5MB or 5000000".to_owned();
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
@@ -125,10 +126,10 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
     number.checked_mul(unit).ok_or_else(wrong)
 }
 
-/// Reads how much of a sweep is run twice: `1/N`, `all` (1) or `off` (0).
+/// Parses the share of seeds to run twice: `1/N`, `all` (1) or `off` (0).
 ///
 /// # Errors
-/// What to write instead.
+/// Returns a message that explains the expected syntax.
 pub fn parse_sample(text: &str) -> Result<u64, String> {
     let one_in = |text: &str| text.strip_prefix("1/")?.parse().ok().filter(|n| *n > 0);
     match text {
@@ -168,8 +169,8 @@ mod tests {
                 .starts_with("this is larger than any seed; write")
         );
         assert!(parse("0x").unwrap_err().starts_with("a seed is missing"));
-        assert!(parse("-1").unwrap_err().starts_with("this is no seed"));
-        assert!(parse("3f7").unwrap_err().starts_with("this is no seed"));
+        assert!(parse("-1").unwrap_err().starts_with("this is not a seed"));
+        assert!(parse("3f7").unwrap_err().starts_with("this is not a seed"));
         assert!(parse("1..5").unwrap_err().contains("`sweep --seeds A..B`"));
         assert!(parse_set("5-8").unwrap_err().starts_with("write 5..9 "));
     }
@@ -180,9 +181,9 @@ mod tests {
         assert_eq!(parse_set("5+3"), Ok(Seeds::Range { first: 5, count: 3 }));
         assert_eq!(parse_set("7, 0x8"), Ok(Seeds::List(vec![7, 8])));
         assert_eq!(parse_set("7"), Ok(Seeds::List(vec![7])));
-        assert!(parse_set("5..=7").unwrap_err().contains("leaves B out"));
+        assert!(parse_set("5..=7").unwrap_err().contains("excludes B"));
         assert!(parse_set("7..5").unwrap_err().contains("ends before it begins"));
-        assert!(parse_set("5+x").unwrap_err().contains("how many"));
+        assert!(parse_set("5+x").unwrap_err().contains("a number of seeds"));
         assert!(parse_set("1,,2").unwrap_err().starts_with("a seed is missing"));
     }
 

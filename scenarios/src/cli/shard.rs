@@ -1,19 +1,18 @@
-//! A part of a sweep's seeds, for one of several machines: `--shard 2/8`, or `--shard auto` where a scheduler says
-//! which.
+//! Selects one machine's part of a sweep's seeds: `--shard 2/8`, or `--shard auto` to ask the scheduler.
 
 use crate::sweep::Seeds;
 use std::fmt;
 
-/// One of `of` parts of a range of seeds, which differ by at most one seed.
+/// One of `of` parts of a seed range. The parts differ in size by at most one seed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shard {
-    /// Which, from 1 on.
+    /// The shard's number, starting at 1.
     number: u64,
-    /// How many there are.
+    /// The total number of shards.
     of: u64,
 }
 
-/// Where schedulers tell a job its number and the number of jobs: their name, the two variables, and the first number.
+/// For each scheduler: its name, the environment variables for the job index and job count, and the first index.
 const SCHEDULERS: [(&str, &str, &str, u64); 6] = [
     ("Slurm", "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
     ("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
@@ -24,10 +23,10 @@ const SCHEDULERS: [(&str, &str, &str, u64); 6] = [
 ];
 
 impl Shard {
-    /// From `K/N`, or `auto`.
+    /// Parses `K/N` or `auto`.
     ///
     /// # Errors
-    /// What to write instead.
+    /// Returns a message that explains the expected syntax.
     pub fn parse(text: &str) -> Result<Self, String> {
         if text == "auto" {
             return Self::scheduled(variable);
@@ -43,44 +42,44 @@ impl Shard {
         (1..=of).contains(&number).then_some(Self { number, of })
     }
 
-    /// As the variables of a scheduler say.
+    /// Reads the shard from a scheduler's environment variables.
     fn scheduled(variable: impl Fn(&str) -> Option<u64>) -> Result<Self, String> {
         for (name, index, count, first) in SCHEDULERS {
             let (Some(index), Some(of)) = (variable(index), variable(count)) else {
                 continue;
             };
-            // The numbers of an array of Slurm begin where its user says, and may leave gaps.
+            // Slurm array indices have a user-defined start and step.
             let first = variable("SLURM_ARRAY_TASK_MIN")
                 .filter(|_| name == "Slurm")
                 .unwrap_or(first);
             let step = variable("SLURM_ARRAY_TASK_STEP").filter(|step| name == "Slurm" && *step > 0);
             let number = index.checked_sub(first).map(|index| index / step.unwrap_or(1) + 1);
             let shard = number.and_then(|number| Self::new(number, of));
-            return shard.ok_or_else(|| format!("{name} says that this is job {index} of {of}, which is none"));
+            return shard.ok_or_else(|| format!("{name} says that this is job {index} of {of}, which is out of range"));
         }
         let known: Vec<String> = SCHEDULERS
             .iter()
             .map(|(name, index, count, _)| format!("{name} ({index} and {count})"))
             .collect();
         Err(format!(
-            "no scheduler says which shard this is; known are {}. Write K/N instead",
+            "no scheduler says which shard this is; supported: {}. Write K/N instead",
             known.join(", ")
         ))
     }
 
-    /// Its part of the seeds.
+    /// Returns this shard's part of `seeds`.
     ///
     /// # Errors
-    /// When they are no range with an end, or fewer than there are shards.
+    /// Fails if the seeds are not a bounded range, or if there are fewer seeds than shards.
     pub fn part(self, seeds: &Seeds) -> Result<Seeds, String> {
         let Seeds::Range { first, count } = *seeds else {
-            return Err("--shard parts a range of seeds: give one with --seeds A..B".to_owned());
+            return Err("--shard splits a range of seeds: give one with --seeds A..B".to_owned());
         };
         if count == u64::MAX {
             return Err("--shard needs to know where the seeds end: give them with --seeds A..B".to_owned());
         }
         if count < self.of {
-            return Err(format!("{count} seeds cannot be parted among {} shards", self.of));
+            return Err(format!("{count} seeds cannot be split among {} shards", self.of));
         }
         let at = |shard: u64| (u128::from(count) * u128::from(shard) / u128::from(self.of)) as u64;
         let (from, to) = (at(self.number - 1), at(self.number));
@@ -93,7 +92,7 @@ impl Shard {
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "which part of a sweep is run here is no part of any run; and clap reads only variables whose names are its own"
+    reason = "the choice of shard does not affect any run, and clap reads only the variables declared to it"
 )]
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()

@@ -1,4 +1,4 @@
-//! `squall shrink`: the smallest capsule that fails as a seed or a capsule does.
+//! `squall shrink`: finds the smallest capsule with the same failure as a seed or a capsule.
 
 use super::error::CliError;
 use super::files::{self, Draft};
@@ -13,7 +13,7 @@ use crate::TOOL;
 use crate::capsule::{Capsule, Outcome, Size, compare, to_rust_test, to_scenario};
 use crate::program;
 use crate::run::RunOptions;
-use crate::shrink::{Observer, Options, Progress, Shrunk, shrink as search};
+use crate::shrink::{Options, ShrinkObserver, ShrinkProgress, Shrunk};
 use crate::whole;
 use clap::Args;
 use indicatif::ProgressBar;
@@ -25,7 +25,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 const EXAMPLES: &str = "\
-Faults, operations, clients, nodes, time, noise and settings are taken away as long as the run fails with the same signature.
+Faults, operations, clients, nodes, time, noise and settings are removed as long as the run fails with the same signature.
 
 Examples:
   squall shrink storm --seed 0x3f7 --bug E7            writes shrunk.capsule.json
@@ -39,34 +39,34 @@ pub struct ShrinkArgs {
     /// A capsule (.capsule.json), or with --seed a scenario: a built-in name or a path to a .toml file
     #[arg(value_name = "CAPSULE|SCENARIO")]
     what: String,
-    /// The seed of the scenario: decimal, 0x and hexadecimal digits, or a git hash
+    /// The scenario's seed: decimal, hexadecimal with 0x, or a git hash
     #[arg(long, value_parser = seed::parse, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Where the capsule goes
+    /// Output file for the capsule
     #[arg(short, long, value_name = "FILE", default_value = "shrunk.capsule.json")]
     output: PathBuf,
-    /// Stop looking after this time (500ms, 60s, 10m)
+    /// Stop shrinking after this long (500ms, 60s, 10m)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "60s")]
     time: Duration,
-    /// Stop after so many attempts: the result is then the same on every machine that is fast enough
+    /// Stop after this many attempts, which gives the same result on every machine that is fast enough
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     attempts: Option<u64>,
-    /// Threads; as many as there are processors if not given
+    /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// Write a scenario file for people too: the faults at their times, and what it cannot say as comments
+    /// Also write a readable scenario file with the faults at their times; anything it cannot express becomes a comment
     #[arg(long, value_name = "FILE")]
     toml: Option<PathBuf>,
-    /// Write a Rust test that replays the capsule too
+    /// Also write a Rust test that replays the capsule
     #[arg(long, value_name = "FILE")]
     rust_test: Option<PathBuf>,
     #[command(flatten)]
     changes: Changes,
 }
 
-/// Carries out `squall shrink`.
+/// Runs `squall shrink`.
 pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
-    // Whenever a signal comes, the smallest that there is then is kept.
+    // On a signal, keep the smallest capsule found so far.
     let interrupted = interruption();
     let capsule = capsule(args)?;
     // An old file stays as it is until there is something better to put in its place.
@@ -83,8 +83,8 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         let replay = Subject::load(&args.what, &args.changes)?.replay_line(of);
         output::found(global, args.seed, &subject.scenario.name, &signature, &replay);
     }
-    let mut display = Display::new(global);
-    let shrunk = search(&capsule, &options, &interrupted, &mut display);
+    let mut display = ShrinkDisplay::new(global);
+    let shrunk = crate::shrink::shrink(&capsule, &options, &interrupted, &mut display);
     display.finish();
     let shrunk = shrunk.map_err(|error| CliError::Nothing(format!("{}: {error}", args.what)))?;
     draft.write_capsule(&shrunk.capsule)?;
@@ -113,36 +113,36 @@ fn capsule(args: &ShrinkArgs) -> Result<Capsule, CliError> {
     }
     if !files::is_capsule(path) {
         return Err(CliError::Usage(format!(
-            "`{}` is no capsule (a .json file): for a scenario, say which --seed fails",
+            "`{}` is not a capsule (a .json file): for a scenario, say which --seed fails",
             args.what
         )));
     }
     if !args.changes.set.is_empty() || args.changes.bug.is_some() {
-        let what = "a capsule says itself what is run: leave --set and --bug out, or give a scenario and a --seed";
+        let what = "a capsule already defines its run: omit --set and --bug, or give a scenario and a --seed";
         return Err(CliError::Usage(what.to_owned()));
     }
     files::capsule(path)
 }
 
-/// What a sweep's failure was made smaller to.
+/// The result of shrinking a sweep's failure.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct Smallest {
-    /// The capsule.
+pub struct ShrinkSummary {
+    /// The path of the shrunk capsule.
     pub capsule: PathBuf,
     /// The size of the seed's run.
     before: Size,
-    /// The size of the capsule's.
+    /// The size of the shrunk run.
     after: Size,
-    /// Whether nothing was left to be tried.
+    /// Whether the shrinker ran out of candidates.
     finished: bool,
     /// Wall time, in milliseconds.
     wall_ms: u64,
-    /// The line that runs it.
+    /// The command line that replays the capsule.
     replay: String,
 }
 
-impl Smallest {
-    /// The same after its folder was copied.
+impl ShrinkSummary {
+    /// Updates the paths after the capsule has been copied to `folder`.
     pub fn moved(self, folder: &Path) -> Self {
         let capsule = folder.join(self.capsule.file_name().unwrap_or_default());
         Self {
@@ -152,7 +152,7 @@ impl Smallest {
         }
     }
 
-    /// For a person: how much smaller, and the line.
+    /// Renders the size reduction and the replay command.
     pub fn text(&self) -> String {
         let Self {
             before, after, wall_ms, ..
@@ -162,7 +162,7 @@ impl Smallest {
         } else {
             let capsule = quoted(&self.capsule.display().to_string());
             format!(
-                "\n        it was stopped before it was done; this goes on: {} shrink {capsule}",
+                "\n        stopped before it was done; continue with: {} shrink {capsule}",
                 program::name()
             )
         };
@@ -179,19 +179,19 @@ impl Smallest {
     }
 }
 
-/// Makes the failure of a sweep's seed smaller and writes it to `folder`, unless a smaller capsule of its signature is
-/// there. What stands in the way is told, and is no trouble of the sweep.
+/// Shrinks the failure of a sweep's seed and writes it to `folder`, unless a smaller capsule with the same signature is
+/// already there. Errors are reported but do not fail the sweep.
 pub fn in_sweep(
     global: &Global,
     subject: &Subject,
     of: u64,
     folder: &Path,
     (options, interrupted): (&Options, &AtomicBool),
-) -> Option<Smallest> {
-    let mut display = Display::new(global);
-    let mut shrunk = || -> Result<Smallest, Box<dyn std::error::Error>> {
+) -> Option<ShrinkSummary> {
+    let mut display = ShrinkDisplay::new(global);
+    let mut shrunk = || -> Result<ShrinkSummary, Box<dyn std::error::Error>> {
         let capsule = capsule_of(subject, of)?;
-        let shrunk = search(&capsule, options, interrupted, &mut display)?;
+        let shrunk = crate::shrink::shrink(&capsule, options, interrupted, &mut display)?;
         let path = folder.join("capsule.json");
         let kept = files::capsule(&path).ok().filter(|kept| {
             let is_smaller =
@@ -205,7 +205,7 @@ pub fn in_sweep(
             set_aside(&path, &shrunk.capsule)?;
             Draft::create(&path)?.write_capsule(&shrunk.capsule)?;
         }
-        Ok(Smallest {
+        Ok(ShrinkSummary {
             before: shrunk.before,
             after,
             finished: shrunk.finished,
@@ -221,8 +221,8 @@ pub fn in_sweep(
         .ok()
 }
 
-/// Gives the capsule that an earlier sweep left at `path` a name of its own, if it is of another planted bug than
-/// `next`: the same property may fail for two reasons.
+/// Renames the capsule that an earlier sweep left at `path` if its planted bug differs from that of `next`. The same
+/// property can fail for two reasons.
 fn set_aside(path: &Path, next: &Capsule) -> Result<(), CliError> {
     let Some(earlier) = files::capsule(path).ok().filter(|earlier| earlier.bug != next.bug) else {
         return Ok(());
@@ -239,32 +239,32 @@ fn replay_line(capsule: &Path) -> String {
     format!("{} replay {}", program::name(), quoted(&capsule.display().to_string()))
 }
 
-/// The document of `squall shrink`.
+/// The JSON output of `squall shrink`.
 #[derive(Debug, Serialize)]
 struct ShrinkResult<'a> {
     /// `squall-shrink/1`.
     schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     tool: &'static str,
-    /// What failed, and still does.
+    /// The failure's signature, which shrinking preserves.
     signature: &'a str,
-    /// The size of the run before.
+    /// The size of the original run.
     before: Size,
-    /// The size of the run now.
+    /// The size of the shrunk run.
     after: Size,
     /// Runs tried.
     attempts: u64,
-    /// Whether nothing was left to be tried.
+    /// Whether the shrinker ran out of candidates.
     finished: bool,
     /// Whether a signal ended it.
     interrupted: bool,
     /// Wall time, in milliseconds.
     wall_ms: u64,
-    /// Processor time, in milliseconds; null where the system does not tell.
+    /// CPU time in milliseconds; null if the platform does not report it.
     cpu_ms: Option<u64>,
-    /// The capsule.
+    /// The path of the shrunk capsule.
     capsule: &'a Path,
-    /// The line that runs it again.
+    /// The command line that replays the capsule.
     replay: String,
 }
 
@@ -330,16 +330,16 @@ impl<'a> ShrinkResult<'a> {
     }
 }
 
-/// Shows how the size goes down.
-pub struct Display<'a> {
+/// Displays the shrinker's progress.
+pub struct ShrinkDisplay<'a> {
     global: &'a Global,
     bar: Option<ProgressBar>,
     plain: bool,
     last_line: Duration,
 }
 
-impl<'a> Display<'a> {
-    /// In the style that was asked for.
+impl<'a> ShrinkDisplay<'a> {
+    /// Creates a display in the requested style.
     pub fn new(global: &'a Global) -> Self {
         let (bar, plain) = progress::spinner(global);
         Self {
@@ -350,7 +350,7 @@ impl<'a> Display<'a> {
         }
     }
 
-    /// Takes the bar away.
+    /// Clears the progress bar.
     pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -358,9 +358,9 @@ impl<'a> Display<'a> {
     }
 }
 
-impl Observer for Display<'_> {
-    fn progress(&mut self, progress: &Progress) {
-        let Progress {
+impl ShrinkObserver for ShrinkDisplay<'_> {
+    fn progress(&mut self, progress: &ShrinkProgress) {
+        let ShrinkProgress {
             pass,
             before,
             now,

@@ -1,8 +1,8 @@
-//! Ctrl-C and its like: SIGINT, SIGTERM and SIGHUP.
+//! Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP.
 //!
-//! A command that can end early with what it has takes [`interruption`]: the first signal sets the flag, the second
-//! ends the process at once. All other commands end at the first. Either way no half of a file stays behind, and the
-//! code says which signal it was.
+//! A command that can stop early with a partial result calls [`interruption`]: the first signal sets the flag, and the
+//! second ends the process immediately. Other commands end at the first signal. Either way, no partial file is left
+//! behind and the exit code identifies the signal.
 
 use super::exit;
 use crate::whole;
@@ -11,17 +11,17 @@ use std::sync::Arc;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
-/// The flag of the command that can end early.
+/// The interruption flag, if the command asked for one.
 static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
-/// The first signal that came; 0 for none.
+/// The first signal received, or 0.
 static FIRST: AtomicU8 = AtomicU8::new(0);
 
-/// A flag that the first signal sets.
+/// Returns a flag that the first signal sets.
 pub fn interruption() -> Arc<AtomicBool> {
     Arc::clone(FLAG.get_or_init(Arc::default))
 }
 
-/// The code to exit with after an interruption: 128 and the number of the signal.
+/// Returns the exit code after an interruption: 128 plus the signal number.
 pub fn exit_code() -> u8 {
     match FIRST.load(Ordering::Relaxed) {
         0 => exit::INTERRUPTED,
@@ -29,13 +29,13 @@ pub fn exit_code() -> u8 {
     }
 }
 
-/// The code to exit with if a signal came.
+/// Returns the exit code if a signal was received.
 pub fn ended_early() -> Option<u8> {
     (FIRST.load(Ordering::Relaxed) != 0).then(exit_code)
 }
 
-/// What a signal brings about.
-fn came(signal: i32) {
+/// Handles a signal.
+fn handle_signal(signal: i32) {
     let number = u8::try_from(signal).unwrap_or(2);
     let is_first = FIRST
         .compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed)
@@ -49,11 +49,11 @@ fn came(signal: i32) {
     }
 }
 
-/// Begins to listen. A SIGHUP that was ignored at the start (`nohup`) stays so; a limit on the size of files is an
-/// error of the write that meets it, not the end of the process.
+/// Installs the signal handlers. SIGHUP stays ignored if it was at startup (`nohup`). Exceeding a file size limit fails
+/// the write instead of killing the process.
 ///
 /// # Errors
-/// When the system does not let signals be caught.
+/// Fails if a handler cannot be installed.
 #[cfg(unix)]
 pub fn listen() -> io::Result<()> {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
@@ -66,14 +66,14 @@ pub fn listen() -> io::Result<()> {
     let mut signals = Signals::new(caught)?;
     std::thread::Builder::new()
         .name("signals".to_owned())
-        .spawn(move || signals.forever().for_each(came))?;
+        .spawn(move || signals.forever().for_each(handle_signal))?;
     Ok(())
 }
 
-/// Begins to listen.
+/// Installs the signal handlers.
 ///
 /// # Errors
-/// When the system does not let signals be caught.
+/// Fails if a handler cannot be installed.
 #[cfg(not(unix))]
 pub fn listen() -> io::Result<()> {
     use signal_hook::consts::{SIGINT, SIGTERM};
@@ -86,7 +86,7 @@ pub fn listen() -> io::Result<()> {
     Ok(())
 }
 
-/// Whether the process was started with this signal ignored, where the system tells (proc(5)).
+/// Returns whether the process was started with this signal ignored, if the platform reports it (proc(5)).
 #[cfg(unix)]
 fn is_ignored(signal: i32) -> bool {
     let ignored = |status: String| {

@@ -1,5 +1,5 @@
-//! What a command runs: a scenario with its overrides and perhaps a planted bug. Owns finding and reading it, and the
-//! one line that runs a seed of it again.
+//! The subject of a command: a scenario with its overrides and an optional planted bug. This module loads subjects and
+//! formats their replay commands.
 
 use super::error::CliError;
 use super::{Global, files, isolate, output, seed};
@@ -19,13 +19,13 @@ use std::path::Path;
 /// The scenario that is run when none is named.
 pub const DEFAULT: &str = "storm";
 
-/// What changes a scenario.
+/// Options that modify a scenario.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Changes {
-    /// Change a setting of the scenario: a dotted path and a value, as in `cluster.nodes=5`; may be repeated
+    /// Override a scenario setting by its dotted path, as in `cluster.nodes=5`; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_override)]
     pub set: Vec<(String, String)>,
-    /// Switch on a planted bug (`squall list bugs`)
+    /// Enable a planted bug (`squall list bugs`)
     #[arg(long, value_name = "NAME")]
     pub bug: Option<String>,
 }
@@ -37,7 +37,7 @@ fn parse_override(text: &str) -> Result<(String, String), String> {
     }
 }
 
-/// Where overrides of a swarm leave nothing of what its file expects, says so.
+/// Returns a warning if overriding a swarm has removed all of the scenario's expectations.
 fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
     let expect = &scenario.expect;
     let is_changed = set.iter().any(|(path, _)| path.starts_with("swarm."));
@@ -45,15 +45,15 @@ fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<Stri
     let is_empty = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
     (scenario.swarm.is_some() && is_changed && is_empty && !is_said).then(|| {
         format!(
-            "nothing that `{}` expects is held against the runs: its rates are those of its own [swarm]; name what must come about \
+            "nothing that `{}` expects is checked: its rates assume its own [swarm]; specify what must occur \
              with --set 'expect.fired=[{{ name = \"crash\", rate = \"1/50\" }}]'",
             scenario.name
         )
     })
 }
 
-/// Whether a name stands for several built-in scenarios. What is a path is one: the shell has done what is to be done
-/// with patterns there.
+/// Returns whether `name` is a glob over built-in scenarios. A path never is, because the shell has already expanded
+/// it.
 fn is_pattern(name: &str) -> bool {
     name.contains(['*', '?', '[']) && !name.contains('/') && !Path::new(name).exists()
 }
@@ -61,25 +61,25 @@ fn is_pattern(name: &str) -> bool {
 /// A scenario that is ready to run.
 #[derive(Clone, Debug)]
 pub struct Subject {
-    /// As the user named it: a built-in name or a path.
+    /// The built-in name or path, as given on the command line.
     pub name: String,
     /// The scenario, overrides applied.
     pub scenario: Scenario,
-    /// The overrides.
+    /// The `--set` overrides.
     pub set: Vec<(String, String)>,
     /// The planted bug.
     pub bug: Option<&'static PlantedBug>,
-    /// What each run may use, if it has a process of its own.
+    /// The per-run limits, if each run has its own process.
     pub isolated: Option<Limits>,
-    /// What the scenario switches on and can have no effect, each with its place and a remedy.
+    /// Warnings about settings that can have no effect, each with its location and a remedy.
     pub warnings: Vec<String>,
 }
 
 impl Subject {
-    /// Finds and reads a scenario: what ends in `.toml` or has a `/` is a path, everything else a built-in name.
+    /// Loads a scenario. A name that ends in `.toml` or contains `/` is a path, and any other is a built-in name.
     ///
     /// # Errors
-    /// When there is no such scenario or bug, or the scenario is invalid.
+    /// Fails if there is no such scenario or bug, or the scenario is invalid.
     pub fn load(name: &str, changes: &Changes) -> Result<Self, CliError> {
         let is_path = name.contains('/') || Path::new(name).extension().is_some_and(|extension| extension == "toml");
         let text = if is_path {
@@ -108,7 +108,7 @@ impl Subject {
         })
     }
 
-    /// What a capsule runs.
+    /// Returns the subject that a capsule runs.
     pub fn of_capsule(capsule: &Capsule) -> Self {
         Self {
             name: capsule.origin.scenario.clone(),
@@ -120,11 +120,11 @@ impl Subject {
         }
     }
 
-    /// All that are named, or all built-in ones. A name with `*`, `?` or `[…]` stands for the built-in ones that it
-    /// matches.
+    /// Loads the named scenarios, or all built-in ones. A name with `*`, `?` or `[…]` is a glob over the built-in
+    /// names.
     ///
     /// # Errors
-    /// As [`load`](Self::load), and when a pattern is none or matches nothing.
+    /// Fails like [`load`](Self::load), or if a pattern is invalid or matches nothing.
     pub fn load_all(names: &[String], changes: &Changes) -> Result<Vec<Self>, CliError> {
         if names.is_empty() {
             let load = |builtin: &Builtin| Self::load(builtin.name, changes);
@@ -137,7 +137,7 @@ impl Subject {
                 false => subjects.push(Self::load(name, changes)?),
             }
         }
-        // One that is named twice is swept once.
+        // A scenario that is named twice is swept once.
         let mut names = BTreeSet::new();
         subjects.retain(|subject| names.insert(subject.name.clone()));
         Ok(subjects)
@@ -161,10 +161,10 @@ impl Subject {
         Ok(subjects)
     }
 
-    /// Those of a list that have every one of these tags.
+    /// Keeps the subjects that have all the `wanted` tags.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if no subject matches.
     pub fn tagged(mut subjects: Vec<Self>, wanted: &[String]) -> Result<Vec<Self>, CliError> {
         if wanted.is_empty() {
             return Ok(subjects);
@@ -192,19 +192,19 @@ impl Subject {
         Ok(subjects)
     }
 
-    /// Says on standard error what of the scenario can have no effect.
+    /// Prints the scenario's warnings to standard error.
     pub fn warn(&self, global: &Global) {
         for warning in &self.warnings {
             output::notice(global, &format_args!("warning: {warning}"));
         }
     }
 
-    /// The file that it was read from; `None` for a built-in one.
+    /// Returns the scenario's path, or `None` for a built-in scenario.
     pub fn file(&self) -> Option<String> {
         super::system().scenario(&self.name).is_err().then(|| self.name.clone())
     }
 
-    /// The line that runs a seed again, to be copied into a shell.
+    /// Returns the shell command that replays a seed.
     pub fn replay_line(&self, of: u64) -> String {
         format!(
             "{} run {} --seed {}{}{}",
@@ -216,13 +216,13 @@ impl Subject {
         )
     }
 
-    /// The line that runs a seed again which failed so: with a process of its own if it harms the one that it runs in.
+    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure.
     pub fn replay_of(&self, of: u64, failure: &Failure) -> String {
         let isolated = self.isolated.filter(|_| failure.property == PROCESS);
         self.replay_line(of) + &isolated.map(isolate::options_of).unwrap_or_default()
     }
 
-    /// The part of a line that changes the scenario, with a space before it if there is one.
+    /// Formats the `--set` and `--bug` options, each preceded by a space.
     pub fn changes_line(&self) -> String {
         let mut line = String::new();
         for (key, value) in &self.set {
@@ -236,30 +236,29 @@ impl Subject {
 }
 
 impl Changes {
-    /// The planted bug.
+    /// Looks up the planted bug.
     ///
     /// # Errors
-    /// When this build has none of that name.
+    /// Fails if this build has no bug with that name.
     pub fn bug(&self) -> Result<Option<&'static PlantedBug>, CliError> {
         Ok(self.bug.as_deref().map(|bug| super::system().bug(bug)).transpose()?)
     }
 }
 
-/// The part of a line that names a scenario's system, with a space before it; empty for the one that is meant where
-/// none is named.
+/// Formats the `--system` option with a leading space, or nothing for the default system.
 pub fn system_option(scenario: &Scenario) -> String {
     system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quoted(&name)))
 }
 
-/// A scenario's system, where it is not the one that is meant where none is named.
+/// Returns the name of a scenario's system unless it is the default.
 pub fn system_named(scenario: &Scenario) -> Option<String> {
     let name = scenario.known.system;
     (name != system::default().name).then(|| name.to_owned())
 }
 
-/// As one word for a POSIX shell.
+/// Quotes `word` for a POSIX shell.
 ///
-/// A file whose name begins with a dash is no flag.
+/// A leading dash gets a `./` prefix, so that a file name is not parsed as a flag.
 pub fn quoted(word: &str) -> String {
     if word.starts_with('-') {
         return quoted(&format!("./{word}"));

@@ -11,9 +11,9 @@ use super::error::CliError;
 use super::isolate::{self, IsolateArgs};
 use super::journal::{Header, Journal};
 use super::output;
-use super::progress::Display;
+use super::progress::SweepDisplay;
 use super::shard::Shard;
-use super::shrink::Smallest;
+use super::shrink::ShrinkSummary;
 use super::signals::interruption;
 use super::subject::{Changes, Subject};
 use super::{Done, Global, artefacts, seed};
@@ -21,79 +21,77 @@ use crate::scenario::Scenario;
 use crate::shrink::Options;
 use crate::sweep::isolate::Limits;
 use crate::sweep::journal::Record;
-use crate::sweep::{Begun, Group, Seeds, Sweep, SweepReport, resume};
+use crate::sweep::{Group, Seeds, Sweep, SweepReport, SweepState, resume};
 use clap::{Args, ValueEnum};
 pub use document::{FailureGroup, SweepResult};
-use failed::Run;
+use failed::ReplaySpec;
 pub use page::{STYLE, pair_map};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// Seeds of each scenario when neither seeds nor a time are given.
+/// The number of seeds per scenario if neither `--seeds` nor `--time` is given.
 const SEEDS_DEFAULT: u64 = 1000;
-/// One seed in so many is run twice.
+/// By default, one in this many seeds is run twice.
 pub const VERIFY_DEFAULT: u64 = 20;
-/// Signatures after which a sweep ends.
+/// The default number of failure signatures that stops a sweep.
 const MAX_FAIL_DEFAULT: usize = 1;
-/// Where the report and what is kept of failures go when no folder is given.
+/// The default directory for the report and failure artifacts.
 const OUT_DEFAULT: &str = "target/squall";
 const EXAMPLES: &str = "\
 Examples:
   squall sweep                                     every built-in scenario, seeds 0..1000 of each
   squall sweep storm calm --seeds 5000+1000 -j 4   two scenarios, seeds 5000 to 5999
   squall sweep --time 60s                          as many seeds as a minute allows
-  squall sweep storm --bug E7 --out found          a planted bug; what is found goes to found/
+  squall sweep storm --bug E7 --out found          a planted bug; failures go to found/
   squall sweep --max-fail 0 --format json          never stop early; one JSON document
-  squall sweep mine.toml --isolate --run-memory 1GiB   code that may abort, loop or eat all memory costs one run
-  squall sweep --failed                            what failed in the last sweep, again
-  squall sweep 'disk-*' --seeds 0..50              the built-in scenarios of such names
-  squall sweep --tag membership --tag crash        the scenarios that have to do with both
+  squall sweep mine.toml --isolate --run-memory 1GiB   an abort, a hang or a memory blowup fails only one run
+  squall sweep --failed                            rerun the failures of the last sweep
+  squall sweep 'disk-*' --seeds 0..50              the built-in scenarios that match
+  squall sweep --tag membership --tag crash        the scenarios with both tags
   squall sweep --seeds 0..100000 --shard 2/8 --out part-2   one of eight machines; see `squall merge`
-  squall sweep --resume found                      go on where a sweep with --out found was killed or interrupted";
+  squall sweep --resume found                      resume a killed or interrupted sweep that had --out found";
 
 /// Arguments of `squall sweep`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct SweepArgs {
-    /// Built-in scenarios or paths to .toml files; all built-in ones if none are named
+    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of
-    /// them
+    /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
     #[arg(long, value_name = "TAG", conflicts_with_all = ["resume", "failed"])]
     tag: Vec<String>,
-    /// The seeds of each scenario: A..B (without B), A+N (N from A up) or S,S,…; 0..1000 if neither this nor --time is
-    /// given
+    /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default: 0..1000, unless
+    /// --time is given)
     #[arg(long, value_parser = seed::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
-    /// Run only the K-th of N parts of the seeds (2/8), or the one that the scheduler of this job says (auto: Slurm,
-    /// Kubernetes, GitLab and others); `squall merge` puts them together
+    /// Run only the K-th of N parts of the seeds (2/8), or use `auto` to ask the scheduler (Slurm, Kubernetes, GitLab
+    /// and others); `squall merge` combines the parts
     #[arg(long, value_name = "K/N", value_parser = Shard::parse, conflicts_with_all = ["resume", "failed"])]
     shard: Option<Shard>,
-    /// Start no run after this time (500ms, 60s, 10m, 2h); without --seeds, seeds from 0 up until then
+    /// Stop starting runs after this long (500ms, 60s, 10m, 2h); without --seeds, seeds count up from 0 until then
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     time: Option<Duration>,
-    /// Threads; as many as there are processors if not given
+    /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// The folder for report.html, results.json, failures/SIGNATURE/ and journal.jsonl, from which a sweep that was
-    /// killed goes on; target/squall, without a journal, if not given
+    /// Directory for report.html, results.json, failures/SIGNATURE/ and journal.jsonl, which lets a killed sweep resume
+    /// (default: target/squall, without a journal)
     #[arg(long, value_name = "DIR", env = "SQUALL_OUT")]
     out: Option<PathBuf>,
-    /// Go on with the sweep of this --out folder: what was swept is in its journal; --time counts anew
+    /// Resume the sweep recorded in the journal of this --out directory; --time starts over
     #[arg(long, value_name = "DIR")]
     resume: Option<PathBuf>,
-    /// Run only what failed in the last sweep again: of each signature the first seed, as results.json of the --out
-    /// folder has them
+    /// Rerun only the last sweep's failures: the first seed of each signature in results.json in the --out directory
     #[arg(long, conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism"])]
     failed: bool,
-    /// How many seeds are run twice and compared: 1/N, all or off; 1/20 if not given
+    /// Share of seeds to run twice and compare: 1/N, all or off (default: 1/20)
     #[arg(long, value_name = "SAMPLE", value_parser = seed::parse_sample)]
     verify_determinism: Option<u64>,
     #[command(flatten)]
-    shrink: ShrinkArgs,
-    /// Stop after so many distinct failure signatures; 0 for never; 1 if not given, and 0 of a --shard
+    shrink: AutoShrinkArgs,
+    /// Stop after this many distinct failure signatures; 0 for no limit (default: 1, or 0 with --shard)
     #[arg(long, value_name = "N")]
     max_fail: Option<usize>,
     #[command(flatten)]
@@ -112,22 +110,22 @@ impl SweepArgs {
 
 /// Whether failures are shrunk, and for how long.
 #[derive(Args, Debug)]
-pub struct ShrinkArgs {
-    /// Make the first failure of each signature smaller: capsule.json in its folder; first if not given
+pub struct AutoShrinkArgs {
+    /// Which failures to shrink to a capsule.json in their directory (default: first)
     #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
     shrink: Option<Shrink>,
-    /// How long that may take for each signature (500ms, 60s)
+    /// Time limit for shrinking each signature (500ms, 60s)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
     shrink_time: Duration,
 }
 
-impl ShrinkArgs {
-    /// Whether failures are shrunk, if the user says.
+impl AutoShrinkArgs {
+    /// Returns the user's choice of whether to shrink, if there is one.
     fn is_wanted(&self) -> Option<bool> {
         self.shrink.map(|which| which == Shrink::First)
     }
 
-    /// How to shrink on this many threads; `None` for not at all.
+    /// Returns the shrinker's options for `jobs` threads, or `None` if shrinking is off.
     pub fn options(&self, by_default: bool, jobs: usize) -> Option<Options> {
         self.is_wanted().unwrap_or(by_default).then_some(Options {
             jobs,
@@ -137,27 +135,27 @@ impl ShrinkArgs {
     }
 }
 
-/// Which failures are made smaller.
+/// Selects the failures to shrink.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Shrink {
-    /// The first of each signature
+    /// Shrink the first failure of each signature
     First,
-    /// None
+    /// Do not shrink
     Off,
 }
 
-/// Carries out `squall sweep`.
+/// Runs `squall sweep`.
 pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
     if args.failed {
         return failed_again(args, global);
     }
-    // Before there is a journal: who sees one may end the sweep, and gets a report.
+    // Do this before creating the journal, so that a signal sent once the journal is visible always yields a report.
     let interrupted = interruption();
     let (swept, mut journal) = match &args.resume {
         Some(folder) => resumed(args, folder, global)?,
         None => begun(args, global)?,
     };
-    let Swept {
+    let PreparedSweep {
         subjects,
         header,
         begun,
@@ -179,7 +177,7 @@ pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
         verify_every: header.verify_every,
         isolation: isolation.as_ref(),
     };
-    let mut display = Display::new(global, &subjects, journal.as_mut(), args.time);
+    let mut display = SweepDisplay::new(global, &subjects, journal.as_mut(), args.time);
     let report = resume(&plan, begun, &interrupted, &mut display);
     display.finish();
     if !report.interrupted && report.scenarios.iter().all(|tally| tally.runs == 0) {
@@ -192,7 +190,7 @@ pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
     }
     let folder = args.resume.as_deref().or(args.out.as_deref());
     if report.interrupted && folder.is_none() {
-        let text = "what has been swept is in no file, so it cannot be resumed: --out DIR keeps a journal";
+        let text = "this sweep was not recorded, so it cannot be resumed: --out DIR keeps a journal";
         output::notice(global, &text);
     }
     let out = folder.unwrap_or(Path::new(OUT_DEFAULT));
@@ -200,7 +198,7 @@ pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
     Ok(reported(args, global, &subjects, &report, header.shrinks, kept))
 }
 
-/// Carries out `squall sweep --failed`.
+/// Runs `squall sweep --failed`.
 fn failed_again(args: &SweepArgs, global: &Global) -> Done {
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
     let last = failed::of_last(out)?;
@@ -213,7 +211,7 @@ fn failed_again(args: &SweepArgs, global: &Global) -> Done {
     Ok(reported(args, global, &subjects, &report, true, kept))
 }
 
-/// Keeps what was found, tells the result and writes it down; the exit code.
+/// Saves the failures, prints and writes the result, and returns the exit code.
 fn reported(
     args: &SweepArgs,
     global: &Global,
@@ -224,7 +222,7 @@ fn reported(
 ) -> u8 {
     let shrinking = args.shrink.options(shrinks, args.jobs());
     let failures = failures(subjects, report, |subject, group, of| {
-        isolate::kept(global, subject, (group, of), out, (shrinking.as_ref(), interrupted))
+        isolate::save_failure(global, subject, (group, of), out, (shrinking.as_ref(), interrupted))
     });
     let result = SweepResult::new(subjects, report, failures, args.jobs());
     let suite = result.suite(subjects);
@@ -233,35 +231,35 @@ fn reported(
     result.exit_code
 }
 
-/// Writes the results into a folder, as a document and as a page, and says where.
+/// Writes the results to a directory as JSON and HTML, and prints the report's path.
 pub fn write(global: &Global, out: &Path, result: &SweepResult) {
-    let kept = output::spared(|| {
+    let kept = output::catch_panic(|| {
         artefacts::write_results(out, result)?;
         artefacts::write_report(out, &result.page(out))
     });
     match kept {
         Ok(path) => output::notice(global, &format_args!("report      {}", path.display())),
-        Err(error) => output::lost(&error),
+        Err(error) => output::warn(&error),
     }
 }
 
-/// What is swept, and from where on.
-struct Swept {
+/// A sweep and the point to start it from.
+struct PreparedSweep {
     subjects: Vec<Subject>,
     header: Header,
-    begun: Begun,
+    begun: SweepState,
 }
 
-/// A sweep from its first run on.
-fn begun(args: &SweepArgs, global: &Global) -> Result<(Swept, Option<Journal>), CliError> {
+/// Prepares a new sweep.
+fn begun(args: &SweepArgs, global: &Global) -> Result<(PreparedSweep, Option<Journal>), CliError> {
     let (subjects, header) = wanted(args, None)?;
     let journal = args
         .out
         .as_deref()
         .map(|folder| Journal::begin(folder, &header, global));
-    let begun = Begun::new(subjects.len());
+    let begun = SweepState::new(subjects.len());
     Ok((
-        Swept {
+        PreparedSweep {
             subjects,
             header,
             begun,
@@ -270,8 +268,8 @@ fn begun(args: &SweepArgs, global: &Global) -> Result<(Swept, Option<Journal>), 
     ))
 }
 
-/// A sweep that was left, from where its journal ends.
-fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(Swept, Option<Journal>), CliError> {
+/// Prepares a sweep that continues from the end of its journal.
+fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(PreparedSweep, Option<Journal>), CliError> {
     let (journal, mut header, begun) = Journal::resume(folder)?;
     let (_, wanted) = wanted(args, Some(&header))?;
     journal.refuse_another(&header, &wanted)?;
@@ -285,10 +283,10 @@ fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(Swept, O
             output::grouped(begun.failed())
         ),
     );
-    // The kill may have come between a failure's record and the telling of it.
+    // The process may have been killed after recording a failure but before printing it.
     announce(global, &subjects, begun.groups());
     Ok((
-        Swept {
+        PreparedSweep {
             subjects,
             header,
             begun,
@@ -307,7 +305,7 @@ pub fn announce(global: &Global, subjects: &[Subject], groups: &[Group]) {
     }
 }
 
-/// What the command line says is swept; what it leaves out is as in the journal, if there is one.
+/// Builds the sweep that the command line asks for. Omitted arguments come from the journal, if there is one.
 fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, Header), CliError> {
     let says_what = !args.scenarios.is_empty() || !args.changes.set.is_empty() || args.changes.bug.is_some();
     let subjects = match journal.filter(|_| !says_what) {
@@ -335,7 +333,7 @@ fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, H
     let max_fail = args.max_fail.or(journal.map(|header| header.max_fail));
     let numbers = (
         verify_every.unwrap_or(VERIFY_DEFAULT),
-        // A shard that stops early would leave out what others have no word of.
+        // A shard that stopped early would skip seeds without the other shards knowing.
         max_fail.unwrap_or(if args.shard.is_some() { 0 } else { MAX_FAIL_DEFAULT }),
     );
     let isolated = args.isolate.limits().or(journal.and_then(|header| header.isolated));
@@ -343,7 +341,7 @@ fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, H
     let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
-    // What the header says is what everything goes by; only warnings have the places of the file itself.
+    // The header is the source of truth. Only the warnings come from the original files, whose locations they cite.
     let mut swept = header.subjects()?;
     for (subject, read) in swept.iter_mut().zip(subjects) {
         subject.warnings = read.warnings;
@@ -355,14 +353,14 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, Into::into)
 }
 
-/// What is kept of a failure: the folder, and what it was made smaller to.
-pub type Kept = (Option<PathBuf>, Option<Smallest>);
+/// The artifact directory and the shrink result of a failure.
+pub type SavedFailure = (Option<PathBuf>, Option<ShrinkSummary>);
 
-/// The failures of a report, each with what `keep` makes of it.
+/// Returns the report's failures, each with the artifacts that `keep` produces.
 pub fn failures(
     subjects: &[Subject],
     report: &SweepReport,
-    keep: impl Fn(&Subject, &Group, u64) -> Kept,
+    keep: impl Fn(&Subject, &Group, u64) -> SavedFailure,
 ) -> Vec<FailureGroup> {
     let write = |group: &Group| {
         let subject = &subjects[group.scenario];
@@ -373,7 +371,7 @@ pub fn failures(
             scenario: subject.scenario.name.clone(),
             seed: group.seed.map(seed::shown),
             replay: group.seed.map(|of| subject.replay_of(of, &group.failure)),
-            run: Run::of(subject),
+            run: ReplaySpec::of(subject),
             failure: group.failure.clone(),
             artefacts,
             shrunk,

@@ -16,26 +16,25 @@ The page needs no network and no other file. It shows the whole run, or says wha
 Examples:
   squall view target/squall/failures/read-freshness--stale-read/trace.jsonl.zst --open
   squall view trace.jsonl -o run.html --max-size 20MB
-  squall view before.jsonl.zst --compare after.jsonl.zst -o both.html      two runs beside each other, from where they part on";
+  squall view before.jsonl.zst --compare after.jsonl.zst -o both.html      two runs side by side, from where they diverge";
 
 /// Arguments of `squall view`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ViewArgs {
-    /// A trace (compressed or not), a capsule (.json), which is carried out for it, or the folder in which a sweep kept
-    /// a failure
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
     #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
     trace: PathBuf,
-    /// Where the page goes; beside the trace if not given
+    /// Output file (default: next to the trace)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// A second trace or capsule, shown below the first on the same axis of time
+    /// A second trace or capsule, shown below the first on the same time axis
     #[arg(long, value_name = "TRACE", value_parser = kept::parser())]
     compare: Option<PathBuf>,
-    /// Show the page in the browser
+    /// Open the page in a browser
     #[arg(long)]
     open: bool,
-    /// Largest size of the page (5000000, 20MB); what does not fit is left out, far from the failure first
+    /// Maximum page size (5000000, 20MB); events farthest from the failure are dropped first
     #[arg(long, value_name = "SIZE", default_value_t = SIZE_MAX as u64, value_parser = parse_size)]
     max_size: u64,
 }
@@ -49,7 +48,7 @@ fn parse_size(text: &str) -> Result<u64, String> {
         .ok_or_else(|| format!("a page has {} to {} bytes", range.start(), range.end()))
 }
 
-/// Carries out `squall view`.
+/// Runs `squall view`.
 pub fn view(args: &ViewArgs, global: &Global) -> Done {
     let trace = run::trace_of(&args.trace)?;
     let other = args.compare.as_deref().map(run::trace_of).transpose()?;
@@ -79,7 +78,7 @@ pub fn view(args: &ViewArgs, global: &Global) -> Done {
     Ok(exit::PASSED)
 }
 
-/// The name of the page of a trace: without the endings that say how it is stored.
+/// Returns the default page path: the trace's path with its extensions replaced by `.html`.
 fn beside(trace: &Path) -> PathBuf {
     let name = trace.file_name().unwrap_or_default().to_string_lossy();
     let stem = name.strip_suffix(".zst").unwrap_or(&name);
@@ -90,7 +89,7 @@ fn beside(trace: &Path) -> PathBuf {
     trace.with_file_name(format!("{stem}.html"))
 }
 
-/// Asks the desktop to show a file; that nobody does is worth a word and no failure.
+/// Asks the desktop to open a file. If that fails, prints a notice rather than an error.
 fn open(path: &Path, global: &Global) {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = Command::new(opener);
@@ -103,25 +102,28 @@ fn open(path: &Path, global: &Global) {
     if !started.is_ok_and(|status| status.success()) {
         output::notice(
             global,
-            &format_args!("`{opener}` shows no page here; open {} in a browser", path.display()),
+            &format_args!(
+                "`{opener}` could not open the page; open {} in a browser",
+                path.display()
+            ),
         );
     }
 }
 
-/// The document of `squall view`.
+/// The JSON output of `squall view`.
 #[derive(Debug, Serialize)]
 struct ViewResult {
     /// `squall-view/1`.
     schema: &'static str,
-    /// The file.
+    /// The path of the page.
     page: String,
-    /// Its size.
+    /// The size of the page.
     bytes: usize,
     /// Events of the trace.
     events: usize,
     /// Events on the page.
     shown: usize,
-    /// Where the trace ends, in a sentence, if it is cut short.
+    /// A sentence that says where the trace ends, if it is truncated.
     cut_short: Option<String>,
 }
 

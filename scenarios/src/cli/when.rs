@@ -1,23 +1,22 @@
-//! `squall explain --when`: from which moment on a failure could no longer be avoided.
+//! `squall explain --when`: finds the moment at which a failure became inevitable.
 //!
-//! At checkpoints along the run the world is forked, and many random futures of each are followed for as long as the
-//! run itself took to fail, and a little more. How many of them fail in the same way says how much had been decided by
-//! then.
+//! The world is forked at checkpoints along the run, and many random futures of each are followed until slightly after
+//! the original failure. The share that fails in the same way measures how much was already decided at that checkpoint.
 
 use super::error::CliError;
 use super::output::{DIM, Table, notice};
 use super::signals::interruption;
 use super::subject::Subject;
-use super::{Global, ProgressStyle};
+use super::{Global, ProgressMode};
 use crate::capsule::Capsule;
 use crate::clock::Stopwatch;
 use crate::explain::{Sentence, between, span};
 use crate::run::{Fork, LINEARIZABLE};
 use crate::scenario::ScenarioError;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::swarm;
 use crate::timeline::Timeline;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle as BarStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use simulator::Time;
 use std::fmt::Write as _;
@@ -25,59 +24,58 @@ use std::io::IsTerminal as _;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The last checkpoint is so long before the failure, and each one before that twice as long.
+/// The distance from the last checkpoint to the failure, in nanoseconds. It doubles for each earlier checkpoint.
 const NEAREST: u64 = 500_000;
-/// Checkpoints between the last moment at which the failure could be avoided and the first at which it could not.
+/// The number of extra checkpoints between the last avoidable moment and the first inevitable one.
 const FINER: u64 = 8;
-/// Most of what happened in between that is told.
-const TOLD: usize = 12;
+/// The maximum number of events shown between those two moments.
+const EVENTS_SHOWN_MAX: usize = 12;
 
-/// How much is tried.
+/// The limits of the search.
 #[derive(Clone, Copy, Debug)]
-pub struct Effort {
-    /// Futures of each checkpoint.
+pub struct ForkBudget {
+    /// The number of futures per checkpoint.
     pub futures: u32,
-    /// No future is begun after this time.
+    /// The wall time after which no more futures start.
     pub time: Duration,
     /// How much later than the run itself a future may fail, in nanoseconds.
     pub slack: u64,
-    /// Threads.
+    /// The number of threads.
     pub jobs: usize,
 }
 
-/// The document of `squall explain --when`.
+/// The JSON output of `squall explain --when`.
 #[derive(Debug, Serialize)]
-pub struct When {
+pub struct WhenResult {
     /// `squall-when/1`.
     schema: &'static str,
-    /// The failure.
     signature: String,
-    /// When the run failed, true time in nanoseconds.
+    /// The true time of the failure, in nanoseconds.
     failed_at: u64,
-    /// When a future that has not failed is given up, true time in nanoseconds.
+    /// The true time at which a future that has not failed is abandoned, in nanoseconds.
     until: u64,
-    /// What became of the futures of each checkpoint, in the order of time.
+    /// The results of each checkpoint, in time order.
     checkpoints: Vec<Checkpoint>,
-    /// The first checkpoint from which on every future failed in this way; null if there is none.
+    /// The first checkpoint from which every future had the same failure; null if there is none.
     inevitable_from: Option<u64>,
-    /// The last checkpoint of which a future did not; null if there is none.
+    /// The last checkpoint at which some future avoided the failure; null if there is none.
     avoidable_until: Option<u64>,
-    /// What happened in between.
+    /// The events between those two checkpoints.
     between: Vec<Sentence>,
     /// Whether the time was up before all futures had been tried.
     incomplete: bool,
 }
 
-/// What became of the futures of one moment.
+/// The outcomes of the futures forked at one moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 struct Checkpoint {
     /// True time, in nanoseconds.
     t: u64,
     /// Futures that were followed.
     futures: u64,
-    /// Those that failed in the same way.
+    /// Futures that failed with the same signature.
     same: u64,
-    /// Those that failed in another way.
+    /// Futures that failed with a different signature.
     otherwise: u64,
 }
 
@@ -87,21 +85,21 @@ impl Checkpoint {
     }
 }
 
-/// Finds it out for a run that failed at `failed_at`.
+/// Finds when the failure at `failed_at` became inevitable.
 ///
 /// # Errors
-/// When Ctrl-C cannot be caught.
+/// Fails if Ctrl-C cannot be caught.
 pub fn when(
-    whose: &Whose,
+    fork_source: &ForkSource,
     timeline: &Timeline<'_>,
     failed_at: u64,
-    effort: Effort,
+    effort: ForkBudget,
     global: &Global,
-) -> Result<When, CliError> {
+) -> Result<WhenResult, CliError> {
     let signature = timeline.trace.footer.verdict.clone();
-    let search = Search {
-        whose,
-        draw: whose.draw(),
+    let search = ForkSearch {
+        fork_source,
+        draw: fork_source.draw(),
         judge: signature.starts_with(LINEARIZABLE),
         signature: &signature,
         until: failed_at.saturating_add(effort.slack),
@@ -141,10 +139,10 @@ pub fn when(
     if incomplete {
         notice(
             global,
-            &"the time was up before all futures had been followed: --time gives more",
+            &"the time was up before all futures had been followed: increase --time",
         );
     }
-    Ok(When {
+    Ok(WhenResult {
         schema: "squall-when/1",
         failed_at,
         until: search.until,
@@ -157,7 +155,7 @@ pub fn when(
     })
 }
 
-/// The last checkpoint at which the failure could be avoided, and the next, if it could not be from there on.
+/// Returns the last checkpoint at which the failure was avoidable, and the one after it, if any.
 fn turn(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
     let tried: Vec<&Checkpoint> = checkpoints.iter().filter(|one| one.futures > 0).collect();
     let last = tried.iter().rposition(|checkpoint| !checkpoint.is_certain());
@@ -168,59 +166,56 @@ fn turn(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
     )
 }
 
-/// Whose futures are asked for.
+/// The run to fork.
 #[derive(Debug)]
-pub enum Whose {
-    /// A seed's, under the scenario that it draws.
+pub enum ForkSource {
+    /// A seed, with the scenario that it draws.
     Seed(Box<Subject>, u64),
-    /// A capsule's.
+    /// A capsule.
     Capsule(Box<Capsule>),
 }
 
-impl Whose {
-    /// Those of a seed, whose scenario is the one that it draws.
+impl ForkSource {
+    /// Resolves the scenario that `seed` draws.
     pub fn of_seed(mut subject: Subject, seed: u64) -> Result<Self, ScenarioError> {
         subject.scenario = swarm::resolve(&subject.scenario, seed)?.into_owned();
         Ok(Self::Seed(Box::new(subject), seed))
     }
 
-    fn draw(&self) -> Draw {
+    fn draw(&self) -> Parameters {
         match self {
-            Self::Seed(subject, seed) => Draw::new(&subject.scenario, *seed),
-            Self::Capsule(capsule) => Draw {
-                damageable: capsule.course.damageable,
-                ..Draw::new(&capsule.scenario, 0)
+            Self::Seed(subject, seed) => Parameters::new(&subject.scenario, *seed),
+            Self::Capsule(capsule) => Parameters {
+                damageable: capsule.run_plan.damageable,
+                ..Parameters::new(&capsule.scenario, 0)
             },
         }
     }
 
-    fn begun<'a>(&'a self, draw: &'a Draw) -> Option<Fork<'a>> {
+    fn begun<'a>(&'a self, draw: &'a Parameters) -> Option<Fork<'a>> {
         match self {
             Self::Seed(subject, seed) => Fork::new(&subject.scenario, draw, *seed, subject.bug),
-            Self::Capsule(capsule) => Fork::on_course((&capsule.scenario, &capsule.course), draw, capsule.bug),
+            Self::Capsule(capsule) => Fork::with_run_plan((&capsule.scenario, &capsule.run_plan), draw, capsule.bug),
         }
         .ok()
     }
 }
 
-struct Search<'s> {
-    whose: &'s Whose,
-    draw: Draw,
+struct ForkSearch<'s> {
+    fork_source: &'s ForkSource,
+    draw: Parameters,
     judge: bool,
     signature: &'s str,
     until: u64,
-    effort: Effort,
+    effort: ForkBudget,
     watch: Stopwatch,
     interrupted: std::sync::Arc<AtomicBool>,
     done: AtomicU64,
 }
 
-impl Search<'_> {
+impl ForkSearch<'_> {
     /// Follows futures from each of these times, on all threads.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "futures of one moment know nothing of each other"
-    )]
+    #[expect(clippy::disallowed_methods, reason = "futures of one moment are independent")]
     fn tried(&self, times: &[u64], bar: Option<&ProgressBar>) -> Vec<Checkpoint> {
         if let Some(bar) = bar {
             bar.inc_length(times.len() as u64 * u64::from(self.effort.futures));
@@ -253,9 +248,9 @@ impl Search<'_> {
         (0..times.len()).map(sum).collect()
     }
 
-    /// One thread's futures: every `jobs`th of each checkpoint, those of all checkpoints in turn.
+    /// Runs one thread's share: every `jobs`th future, cycling through the checkpoints.
     fn share(&self, times: &[u64], job: usize, jobs: usize, bar: Option<&ProgressBar>) -> Vec<Checkpoint> {
-        let Some(mut run) = self.whose.begun(&self.draw) else {
+        let Some(mut run) = self.fork_source.begun(&self.draw) else {
             return Vec::new();
         };
         let mut forks = Vec::new();
@@ -294,19 +289,19 @@ impl Search<'_> {
 }
 
 fn bar(global: &Global) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
     draws.then(|| {
         let bar = ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::stderr_with_hz(5));
-        let style = BarStyle::with_template("{wide_bar} {human_pos}/{human_len} futures  ETA {eta}");
+        let style = ProgressStyle::with_template("{wide_bar} {human_pos}/{human_len} futures  ETA {eta}");
         bar.with_style(style.expect("the template is a constant"))
     })
 }
 
-impl When {
-    /// For a person.
+impl WhenResult {
+    /// Renders the result for the terminal.
     pub fn text(&self) -> String {
         const BAR: u64 = 30;
-        let mut table = Table::new(0, ["from", "before the failure", "fail so", "of", "otherwise"]);
+        let mut table = Table::new(0, ["from", "before the failure", "same", "of", "different"]);
         for one in &self.checkpoints {
             table.row([
                 seconds(one.t),
@@ -339,10 +334,11 @@ impl When {
                     span(self.failed_at - high),
                     seconds(low)
                 );
-                text += &super::explain::sentences(&self.between[self.between.len().saturating_sub(TOLD)..]);
+                text +=
+                    &super::explain::sentences(&self.between[self.between.len().saturating_sub(EVENTS_SHOWN_MAX)..]);
             }
-            (None, Some(_)) => text += "Inevitable from the start: every future fails so.\n",
-            _ => text += "At no checkpoint inevitable: it takes what happens just before it.\n",
+            (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
+            _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",
         }
         text
     }

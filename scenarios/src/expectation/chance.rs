@@ -1,18 +1,18 @@
-//! When silence is no accident: integer bounds on how likely it is that something of a known rate stays away.
+//! Integer bounds on the probability that an event with a known rate never occurs.
 
 use crate::scenario::Rate;
 
-/// Silence that is less likely than one in so many is a finding.
+/// A missed coverage goal is a finding if the odds of missing it are below one in this number.
 pub const ACCIDENT: u64 = 1_000_000;
 
-/// What stands for a chance of one.
+/// A probability of 1 in fixed point.
 const ONE: u128 = 1_000_000_000_000_000_000;
 
-/// After how many runs it is a finding that something of this rate never came about: the least number for which the
-/// chance of that, each run for itself, is below one in [`ACCIDENT`].
-pub fn runs_to_tell(rate: Rate) -> u64 {
-    let is_enough = |runs: u64| silence(rate, runs) * u128::from(ACCIDENT) < ONE;
-    // A rate of one in a million, the lowest, needs 14 millions.
+/// Returns the smallest number of independent runs for which the odds of never seeing an event with this rate are below
+/// one in [`ACCIDENT`]. From that number on, a miss is a finding.
+pub fn runs_needed(rate: Rate) -> u64 {
+    let is_enough = |runs: u64| miss_probability(rate, runs) * u128::from(ACCIDENT) < ONE;
+    // The lowest rate, one in a million, needs 14 million runs.
     let (mut too_few, mut enough) = (0, 1 << 24);
     while enough - too_few > 1 {
         let middle = u64::midpoint(too_few, enough);
@@ -25,8 +25,8 @@ pub fn runs_to_tell(rate: Rate) -> u64 {
     enough
 }
 
-/// The chance, in parts of [`ONE`] and rounded up, that something of this rate does not come about in so many runs.
-fn silence(rate: Rate, runs: u64) -> u128 {
+/// Returns the probability that an event with this rate never occurs in `runs` runs, scaled by [`ONE`] and rounded up.
+fn miss_probability(rate: Rate, runs: u64) -> u128 {
     let times = |one: u128, other: u128| (one * other).div_ceil(ONE);
     let (of, all) = (u128::from(rate.of), u128::from(rate.runs));
     let mut power = ((all - of) * ONE).div_ceil(all);
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn so_many_runs_make_silence_less_likely_than_one_in_a_million() {
-        // By hand: the least n with (1 - rate)^n < 10^-6.
+        // Computed by hand: the smallest n with (1 - rate)^n < 10^-6.
         for (rate, runs) in [
             (Rate::one_in(1), 1),
             (Rate { of: 9, runs: 10 }, 7),
@@ -58,15 +58,15 @@ mod tests {
             (Rate::one_in(1_000), 13_809),
             (Rate::one_in(1_000_000), 13_815_504),
         ] {
-            assert_eq!(runs_to_tell(rate), runs, "{rate}");
+            assert_eq!(runs_needed(rate), runs, "{rate}");
         }
     }
 
     #[test]
     fn the_chance_of_silence_is_rounded_up() {
-        assert_eq!(silence(Rate::one_in(2), 1), ONE / 2);
-        assert_eq!(silence(Rate::one_in(3), 1), ONE / 3 * 2 + 1);
-        assert_eq!(silence(Rate::one_in(1), 1), 0);
-        assert_eq!(silence(Rate::one_in(7), 0), ONE);
+        assert_eq!(miss_probability(Rate::one_in(2), 1), ONE / 2);
+        assert_eq!(miss_probability(Rate::one_in(3), 1), ONE / 3 * 2 + 1);
+        assert_eq!(miss_probability(Rate::one_in(1), 1), 0);
+        assert_eq!(miss_probability(Rate::one_in(7), 0), ONE);
     }
 }

@@ -1,33 +1,32 @@
-//! What a sweep of a scenario must show, each with its rate: what `[expect]` names, and whatever the scenario switches
-//! on.
+//! The coverage goals of a sweep and their rates: everything that `[expect]` lists or that the scenario enables.
 
 use super::Rate;
 use crate::scenario::{Fault, FaultKind, Fires, Scenario, When};
 use crate::situations::Situation;
 use simulator::FaultClass;
 
-/// Something that must come about.
+/// A coverage goal with its expected rate.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Due {
-    /// What.
-    pub what: What,
-    /// In how many of the runs at least.
+pub struct RatedGoal {
+    /// The event that must occur.
+    pub what: Goal,
+    /// The minimum fraction of runs in which it is expected.
     pub rate: Rate,
 }
 
-/// What must come about in a sweep.
+/// An event that must occur in a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum What {
-    /// Faults of a class.
+pub enum Goal {
+    /// A fault of this class fires.
     Class(FaultClass),
-    /// A situation.
+    /// This situation is reached.
     Situation(Situation),
-    /// The `[[fault]]` of this number has an effect.
+    /// The `[[fault]]` at this index has an effect.
     Fault(usize),
 }
 
-impl What {
-    /// Its name: of the class, of the situation, or the number of the fault.
+impl Goal {
+    /// Returns the name of the class or situation, or `fault.N` for a fault.
     pub fn name(self) -> String {
         match self {
             Self::Class(class) => class.name().to_owned(),
@@ -37,59 +36,60 @@ impl What {
     }
 }
 
-/// The rate of a fault that strikes by the clock.
+/// The rate of a fault that fires on a timer.
 pub const BY_CLOCK: Rate = Rate::one_in(2);
-/// The rate of any other fault: one that waits for a situation, for a disk operation, for a kind of message.
+/// The rate of any other fault, such as one that waits for a situation, a disk operation or a kind of message.
 pub const OTHERWISE: Rate = Rate::one_in(10);
-/// The rate of what befalls unsynced writes: a crash must come while there are some.
+/// The divisor for the rate of faults on unsynced writes, which need a crash while such writes exist.
 const OF_UNSYNCED: u32 = 20;
-/// Between two messages, and two syncs, no more time passes than this, while clients work.
+/// Upper bounds on the time between two messages and between two syncs while clients are active.
 const BETWEEN_MESSAGES_NS: u64 = 100_000_000;
 const BETWEEN_SYNCS_NS: u64 = 500_000_000;
 
-/// All that is due. What a `[swarm]` switches on is for its seeds to draw, so of that only what `[expect]` names is.
-pub fn due(scenario: &Scenario) -> Vec<Due> {
-    let mut all: Vec<Due> = Vec::new();
+/// Returns all coverage goals of a scenario. With `[swarm]`, each seed draws its own faults, so only the goals listed
+/// in `[expect]` apply.
+pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
+    let mut all: Vec<RatedGoal> = Vec::new();
     let expect = &scenario.expect;
     for expected in expect.fired.iter().flatten() {
         if let Some(class) = FaultClass::from_name(&expected.name) {
             let rate = expected.rate.unwrap_or(Rate::NAMED);
-            let what = What::Class(class);
-            all.push(Due { what, rate });
+            let what = Goal::Class(class);
+            all.push(RatedGoal { what, rate });
         }
     }
     for expected in &expect.reach {
         if let Some(situation) = Situation::from_name(&expected.name) {
             let rate = expected.rate.unwrap_or(Rate::NAMED);
-            let what = What::Situation(situation);
-            all.push(Due { what, rate });
+            let what = Goal::Situation(situation);
+            all.push(RatedGoal { what, rate });
         }
     }
     if scenario.swarm.is_some() {
         return all;
     }
     for (class, rate) in switched_on(scenario) {
-        let what = What::Class(class);
+        let what = Goal::Class(class);
         if all.iter().all(|due| due.what != what) {
-            all.push(Due { what, rate });
+            all.push(RatedGoal { what, rate });
         }
     }
     for (number, fault) in scenario.faults.iter().enumerate() {
-        let what = What::Fault(number);
+        let what = Goal::Fault(number);
         let rate = match fault.fires {
             Fires::Off => continue,
             Fires::At(rate) => rate,
             Fires::Derived => rate_of(fault, scenario.time.chaos_ns),
         };
-        all.push(Due { what, rate });
+        all.push(RatedGoal { what, rate });
     }
     all
 }
 
-/// How often a fault has an effect at all, where the scenario does not say so.
+/// Estimates the fraction of runs in which a fault has an effect, for faults that specify no rate.
 fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
     let is_brief = fault.kind.lasts().is_some_and(|lasts| lasts.max_ns < 10_000_000);
-    // What must wait for something else to show.
+    // These kinds only take effect when some other event occurs.
     let waits = matches!(
         fault.kind,
         FaultKind::Disk(_)
@@ -107,7 +107,7 @@ fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
         _ => usual,
     };
     match fault.kind {
-        // A link that only loses messages may lose none in a whole strike.
+        // A link that is only lossy may happen to drop nothing while the fault lasts.
         FaultKind::Impair { by, lasts, .. } if by.latency.max_ns == 0 && by.bandwidth.is_none() => {
             rarer(usual, each(by.loss_ppm, lasts.min_ns / BETWEEN_MESSAGES_NS))
         }
@@ -120,7 +120,7 @@ fn rarer(one: Rate, other: Rate) -> Rate {
     if is_rarer { one } else { other }
 }
 
-/// So many of a million runs, at least one and at most half.
+/// Converts millionths to a rate, clamped between one in a million and one half.
 fn share(millionths: u64) -> Rate {
     let of = millionths.clamp(1, 500_000) as u32;
     if of == 500_000 {
@@ -129,13 +129,13 @@ fn share(millionths: u64) -> Rate {
     Rate { of, runs: 1_000_000 }
 }
 
-/// What befalls each of `count` things with a chance of so many millionths comes about in half of the runs in which it
-/// is likely to, or in proportionally fewer.
+/// Returns the rate of a fault that hits each of `count` events with probability `ppm`: one half if a run can expect at
+/// least one hit, and proportionally less otherwise.
 fn each(ppm: u32, count: u64) -> Rate {
     share(u64::from(ppm).saturating_mul(count) / 2)
 }
 
-/// The classes that the sections of a scenario switch on, apart from its faults.
+/// Returns the fault classes enabled by sections other than `[[fault]]`, with their rates.
 fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
     let Scenario {
         network,

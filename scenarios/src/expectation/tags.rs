@@ -1,19 +1,19 @@
-//! What a scenario has to do with, as words to choose it by.
+//! Tags for selecting scenarios by topic.
 
-use super::due::{What, due};
+use super::due::{Goal, due};
 use crate::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 
-/// The words by which a scenario can be chosen: the kinds of its faults, the classes of faults and the situations that
-/// a sweep of it must show, and the model of its clients; `membership`, `transfer` and `campaign` where an operator
-/// gives such orders, and `swarm` where each seed draws a scenario of its own.
+/// Returns the tags of a scenario: its fault kinds, the fault classes and situations that a sweep must cover, and its
+/// workload model. Adds `membership`, `transfer` and `campaign` if an operator issues such commands, and `swarm` if
+/// each seed draws its own scenario.
 ///
-/// They follow from the scenario, so that none is missing or out of date.
+/// Tags are derived from the scenario, so they cannot be missing or stale.
 pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
     let due = due(scenario).into_iter().filter_map(|due| match due.what {
-        What::Class(class) => Some(class.name()),
-        What::Situation(situation) => Some(situation.name()),
-        What::Fault(_) => None,
+        Goal::Class(class) => Some(class.name()),
+        Goal::Situation(situation) => Some(situation.name()),
+        Goal::Fault(_) => None,
     });
     let mut tags: BTreeSet<&'static str> = due.collect();
     tags.extend(scenario.faults.iter().map(|fault| fault.kind.name()));
@@ -25,7 +25,7 @@ pub fn tags(scenario: &Scenario) -> BTreeSet<&'static str> {
     tags
 }
 
-/// What its operators ask for.
+/// Returns the tags for the scenario's operator commands.
 fn orders(scenario: &Scenario) -> impl Iterator<Item = &'static str> {
     let mix = scenario.operator.map(|operator| operator.mix);
     let drawn = mix.into_iter().flat_map(|mix| {

@@ -1,14 +1,14 @@
-//! The last events of each node beside each other: a line for each, a column for each node.
+//! The last events of all nodes side by side, with one line per event and one column per node.
 
-use super::units::{Units, listed};
+use super::units::{Steps, listed};
 use super::words;
 use super::{Row, Scene};
 use crate::timeline::Timeline;
-use crate::timeline::state::{NodeState, Stand, Tells, Word};
+use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the marks mean, each for itself.
+/// The marks and their meanings.
 const MARKS: [(char, &str); 9] = [
     ('^', "role"),
     ('v', "vote"),
@@ -24,30 +24,30 @@ const MARKS: [(char, &str); 9] = [
 /// The last events of each node.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Columns {
-    /// The nodes.
+    /// The node names, one per column.
     pub nodes: Vec<String>,
-    /// The lines, in order.
+    /// The lines, oldest first.
     pub lines: Vec<Line>,
-    /// What the cells mean, in lines: of what occurs in them.
+    /// The lines of the legend, covering only the symbols in use.
     pub legend: Vec<String>,
 }
 
-/// What one node did.
+/// One step of one node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Line {
-    /// The number of the event.
+    /// The event's sequence number.
     pub seq: u64,
     /// True time, in nanoseconds.
     pub t: u64,
-    /// The column.
+    /// The index of the node's column.
     pub node: usize,
-    /// What the node was then, and a mark for each thing that it did.
+    /// The node's status, followed by a mark for each thing it did.
     pub cell: String,
-    /// The same in words.
+    /// A description of the step.
     pub text: String,
 }
 
-/// The columns up to an event: the last of each node that changed it, and what the story tells of nodes.
+/// Builds the columns up to `focus` from each node's last state changes and the node steps in the story.
 pub fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
     let timeline = scene.timeline;
     let nodes = scene.lives.len();
@@ -86,38 +86,43 @@ pub fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], last: us
     }
 }
 
-/// What stands in cells for what a node is.
+/// The abbreviations for node statuses in cells.
 struct Letters {
-    /// The system's own words, each with the shortest beginning that no other has.
-    own: BTreeMap<Word, String>,
+    /// The system's own role names, each with its shortest unique prefix.
+    own: BTreeMap<RoleName, String>,
 }
 
-/// What a node may be that is no word of its system, in the order of the legend.
-const STANDS: [(Stand, &str); 7] = [
-    (Stand::Absent, "."),
-    (Stand::Up, "u"),
-    (Stand::Follower, "f"),
-    (Stand::PreCandidate, "p"),
-    (Stand::Candidate, "c"),
-    (Stand::Leader, "L"),
-    (Stand::Crashed, "x"),
+/// The built-in statuses and their letters, in legend order.
+const STATUSES: [(DisplayStatus, &str); 7] = [
+    (DisplayStatus::Absent, "."),
+    (DisplayStatus::Up, "u"),
+    (DisplayStatus::Follower, "f"),
+    (DisplayStatus::PreCandidate, "p"),
+    (DisplayStatus::Candidate, "c"),
+    (DisplayStatus::Leader, "L"),
+    (DisplayStatus::Crashed, "x"),
 ];
 const PAUSED: &str = "z";
 
 impl Letters {
     fn of(scene: &Scene<'_, '_>) -> Self {
         let states = scene.lives.iter().flat_map(|life| &life.states);
-        let mut words: BTreeMap<Word, bool> = BTreeMap::new();
+        let mut words: BTreeMap<RoleName, bool> = BTreeMap::new();
         for own in states.filter_map(|(_, state)| state.own) {
             *words.entry(own.word).or_default() |= own.primary;
         }
-        let of = |(word, leads): (&Word, &bool)| {
+        let of = |(word, leads): (&RoleName, &bool)| {
             let text = word.as_str().to_lowercase();
             let is_taken = |beginning: &str| {
                 let others = words.keys().filter(|other| *other != word);
-                // The letters of roles are free where nobody has one.
-                let of_roles = |stand: Stand| !matches!(stand, Stand::Absent | Stand::Up | Stand::Crashed);
-                let reserved = STANDS
+                // The letters of the built-in roles are free if no node reports such a role.
+                let of_roles = |stand: DisplayStatus| {
+                    !matches!(
+                        stand,
+                        DisplayStatus::Absent | DisplayStatus::Up | DisplayStatus::Crashed
+                    )
+                };
+                let reserved = STATUSES
                     .iter()
                     .filter(|(stand, _)| scene.tells.roles || !of_roles(*stand));
                 let mut reserved = reserved.map(|(_, letter)| *letter).chain([PAUSED]);
@@ -139,9 +144,9 @@ impl Letters {
         }
     }
 
-    /// What stands for a node, and what that means.
+    /// Returns the abbreviation for a node's state, and its meaning.
     fn of_state(&self, state: &NodeState) -> (String, String) {
-        let stand = STANDS.iter().find(|(stand, _)| *stand == state.stand);
+        let stand = STATUSES.iter().find(|(stand, _)| *stand == state.stand);
         match state.own {
             _ if state.paused => (PAUSED.to_owned(), "paused".to_owned()),
             Some(own) => (
@@ -155,24 +160,24 @@ impl Letters {
         }
     }
 
-    /// Where something stands in the legend: ours in their order, then the system's words.
+    /// Returns a letter's position in the legend: built-in statuses first, then the system's own.
     fn place(&self, letter: &str) -> usize {
-        let place = STANDS.iter().position(|(_, of)| *of == letter);
-        place.unwrap_or(STANDS.len() + usize::from(letter == PAUSED))
+        let place = STATUSES.iter().position(|(_, of)| *of == letter);
+        place.unwrap_or(STATUSES.len() + usize::from(letter == PAUSED))
     }
 }
 
-/// What the letters and marks mean that occur, in two lines.
-fn legend(tells: Tells, letters: &Letters, used: &BTreeSet<(String, String)>) -> Vec<String> {
+/// Returns a two-line legend of the letters and marks in use.
+fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, String)>) -> Vec<String> {
     let mut stands: Vec<&(String, String)> = used.iter().filter(|(_, about)| !about.is_empty()).collect();
     stands.sort_by_key(|(letter, _)| (letters.place(letter), letter.to_lowercase()));
     let number = match tells {
-        Tells {
+        ReportedState {
             roles: true,
             words: false,
             ..
         } => "; the number is the term",
-        Tells { epochs: true, .. } => "; the number is the epoch",
+        ReportedState { epochs: true, .. } => "; the number is the epoch",
         _ => "",
     };
     let stands: Vec<String> = stands
@@ -183,7 +188,7 @@ fn legend(tells: Tells, letters: &Letters, used: &BTreeSet<(String, String)>) ->
         .iter()
         .filter(|(mark, _)| used.contains(&(mark.to_string(), String::new())));
     let marks = marks.map(|(mark, about)| match mark {
-        '^' if !tells.roles => format!("{mark} stand"),
+        '^' if !tells.roles => format!("{mark} state"),
         _ => format!("{mark} {about}"),
     });
     let marks: Vec<String> = marks.collect();
@@ -194,8 +199,8 @@ fn legend(tells: Tells, letters: &Letters, used: &BTreeSet<(String, String)>) ->
         .collect()
 }
 
-/// The units that changed a node, and the faults.
-pub fn changes(timeline: &Timeline<'_>, units: &Units<'_, '_>) -> BTreeSet<Row> {
+/// Returns the steps that changed a node, and the faults.
+pub fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSet<Row> {
     let events = timeline.events.iter().enumerate();
     let changing = events.filter(|(_, event)| {
         mark(&event.kind).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
@@ -203,7 +208,7 @@ pub fn changes(timeline: &Timeline<'_>, units: &Units<'_, '_>) -> BTreeSet<Row> 
     changing.map(|(row, _)| units.root(row)).collect()
 }
 
-/// All events of a unit.
+/// Returns all events of a step.
 fn rows_of(scene: &Scene<'_, '_>, root: Row) -> impl Iterator<Item = Row> {
     std::iter::once(root).chain(scene.units.members(root))
 }
@@ -228,10 +233,10 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
         .collect();
     let marks: String = kinds.keys().collect();
     let marks = if marks.is_empty() { "*".to_owned() } else { marks };
-    // A mark is a letter without a meaning of its own: `MARKS` has it.
+    // Marks are stored with an empty meaning, which is looked up in `MARKS` later.
     used.extend(marks.chars().map(|mark| (mark.to_string(), String::new())));
     let sentence = scene.units.sentence(root);
-    // There is little room beside the columns: what changed says more than what brought it about.
+    // There is little room beside the columns, and the effect is more informative than the cause.
     let effects = scene.units.effects(root);
     let text = if effects.is_empty() {
         sentence.text
@@ -247,7 +252,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
     })
 }
 
-/// The mark of what changes a node.
+/// Returns the mark for an event kind that changes a node.
 fn mark(kind: &str) -> Option<char> {
     Some(match kind {
         "role" | "stand" => '^',

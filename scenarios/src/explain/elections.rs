@@ -1,27 +1,28 @@
-//! Why nobody leads: what each node has done to be elected, and what the others answered.
+//! Explains why there is no leader: how each node campaigned and what the others answered.
 
 use super::units::listed;
 use super::words::span;
 use super::{Row, Scene};
-use crate::timeline::state::{Stand, term_at};
+use crate::timeline::state::{DisplayStatus, term_at};
 use simulator::TraceEvent;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A sentence for each node that runs and may vote.
+/// Returns one sentence per running voter.
 pub fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     if !scene.tells.roles {
         return Vec::new();
     }
     let events = &scene.timeline.events[..=focus];
     let healed = events.iter().rposition(|event| event.kind == "heal");
-    let since = healed.map_or("in all the run", |_| "since the faults ended");
+    let since = healed.map_or("in the whole run", |_| "since the faults ended");
     let of = |node: usize| {
         let state = scene.state(node, focus);
         let is_voter = scene.lives[node].members_at(focus).is_none_or(|members| {
             let mut voters = members.voters.iter().chain(&members.outgoing).peekable();
             voters.peek().is_none() || voters.any(|voter| *voter == node as u64)
         });
-        let stands = is_voter && !state.paused && !matches!(state.stand, Stand::Crashed | Stand::Absent);
+        let stands =
+            is_voter && !state.paused && !matches!(state.stand, DisplayStatus::Crashed | DisplayStatus::Absent);
         stands.then(|| of_node(scene, node, (healed.unwrap_or(0), focus), since))
     };
     (0..scene.lives.len()).filter_map(of).collect()
@@ -50,7 +51,7 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
     let times = match rounds.len() {
         0 => {
             return format!(
-                "{name} has not stood for election {since}; {}",
+                "{name} has not campaigned {since}; {}",
                 silence(scene, node, (from, focus))
             );
         }
@@ -67,29 +68,30 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
     let refused = names(&|voter| answers.get(&voter) == Some(&false) && !is_ahead(voter));
     let silent = names(&|voter| !answers.contains_key(&voter));
     let said = [
-        (granted, "granted it", ""),
-        (ahead, "refused", ", with more in the log"),
-        (refused, "refused", ", with no more in the log"),
-        (silent, "gave no answer", ""),
+        (granted, "agreed", ""),
+        (ahead, "refused", ", having a more up-to-date log"),
+        (refused, "refused", ", without having a more up-to-date log"),
+        (silent, "did not answer", ""),
     ];
     let said = said.into_iter().filter(|(names, ..)| !names.is_empty());
     let said: Vec<String> = said
         .map(|(names, did, why)| format!("{} {did}{why}", listed(&names)))
         .collect();
     format!(
-        "{name} has stood for election {times} {since}; by the last answers {}",
+        "{name} has campaigned {times} {since}; most recently, {}",
         said.join("; ")
     )
 }
 
-/// The term and the index of a node's last entry: by them voters compare.
+/// Returns the term and index of a node's last entry, which voters use to compare logs.
 fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
     let index = scene.state(node, focus).last;
     let term = scene.lives[node].log_at(focus).and_then(|log| term_at(log, index));
     (term.unwrap_or(0), index)
 }
 
-/// How long nothing reached a node at a time: who is never left alone for an election timeout does not stand.
+/// Describes the longest gap between messages to a node. A node that is never idle for an election timeout does not
+/// campaign.
 fn silence(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row)) -> String {
     let events = &scene.timeline.events[from..=focus];
     let reaches = |event: &&&TraceEvent| {
@@ -103,7 +105,7 @@ fn silence(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row)) -> Str
     let moments: Vec<u64> = std::iter::once(begun).chain(arrivals).chain([end]).collect();
     let longest = moments.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).max();
     format!(
-        "it was never without a message for more than {}",
+        "it never went without a message for more than {}",
         span(longest.unwrap_or(0))
     )
 }

@@ -1,16 +1,15 @@
-//! What the verdict of a property rests on beside the chain of causes. What decides it may have caused nothing: the
-//! leader that had just spoken when a vote was promised, the vote that was counted twice, the last message before a
-//! silence.
+//! Evidence for a verdict outside the causal chain. A decisive event need not have caused anything: the leader's
+//! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
 
 use super::Scene;
-use super::units::is_of_leader;
+use super::units::is_from_leader;
 use crate::timeline::Row;
 use simulator::TraceEvent;
 
-/// Most votes that are told.
+/// The maximum number of votes reported.
 const VOTES_MAX: usize = 8;
 
-/// The events that decide what was judged; none for a property whose chain of causes tells it all.
+/// Returns the events that decide the verdict, or none if the causal chain is enough for this property.
 pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     let events = &scene.timeline.events[..focus];
     let Some(violated) = &scene.violated else {
@@ -19,7 +18,7 @@ pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     let node = scene.timeline.events[focus].node;
     let last = |fits: &dyn Fn(&TraceEvent) -> bool| events.iter().rposition(|event| fits(event));
     match &*violated.property {
-        "no-disruption" => last(&|event| event.node == node && is_of_leader(event))
+        "no-disruption" => last(&|event| event.node == node && is_from_leader(event))
             .into_iter()
             .collect(),
         "heartbeat-pause" => {
@@ -27,7 +26,7 @@ pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
                 .nodes
                 .iter()
                 .filter(|other| Some(**other) != node.map(u64::from));
-            let heard = |other: &u64| last(&|event| event.node.map(u64::from) == Some(*other) && is_of_leader(event));
+            let heard = |other: &u64| last(&|event| event.node.map(u64::from) == Some(*other) && is_from_leader(event));
             others.filter_map(heard).collect()
         }
         "elected-by-quorum" => {
@@ -43,7 +42,7 @@ pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     }
 }
 
-/// Whether a candidate gets a vote here.
+/// Returns whether the event delivers a granted vote to a candidate.
 fn is_granted_vote(event: &TraceEvent) -> bool {
     let granted = || {
         let body = event.fields.get("message")?.get("body")?;

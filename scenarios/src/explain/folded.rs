@@ -1,27 +1,28 @@
-//! What a node does over and over, such as standing for election in vain: told once, and how often.
+//! Folds repeated steps, such as failed election attempts, into one occurrence and a count.
 
-use super::units::Units;
+use super::units::Steps;
 use crate::timeline::{Row, Timeline};
 use std::collections::BTreeMap;
 
-/// The longest round of steps that is looked for.
+/// The maximum number of steps in a round.
 const STEPS_MAX: usize = 4;
-/// So often a round must come to be told once.
+/// The minimum number of repetitions for a round to be folded.
 const TIMES_LEAST: usize = 3;
 
-/// Steps that come again and again.
+/// A repeating sequence of steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Round {
-    /// How many steps it has.
+    /// The number of steps in one repetition.
     pub steps: usize,
-    /// How often it came.
+    /// The number of repetitions.
     pub times: usize,
-    /// Where it ended for the last time.
+    /// The last step of the last repetition.
     pub last: Row,
 }
 
-/// Of units in their order, those that are told: of rounds only the first, with the rounds by their last steps.
-pub fn fold(timeline: &Timeline<'_>, units: &Units<'_, '_>, all: &[Row]) -> (Vec<Row>, BTreeMap<Row, Round>) {
+/// Keeps only the first repetition of each round in an ordered list of steps. Also returns the rounds, keyed by their
+/// last retained step.
+pub fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) -> (Vec<Row>, BTreeMap<Row, Round>) {
     let mut of_places: BTreeMap<Option<usize>, Vec<Row>> = BTreeMap::new();
     for &root in all {
         let place = timeline.lane_of(timeline.events[root]);
@@ -52,7 +53,7 @@ pub fn fold(timeline: &Timeline<'_>, units: &Units<'_, '_>, all: &[Row]) -> (Vec
     (told, rounds)
 }
 
-/// The shortest round that these begin with, and how often it comes; `None` if it is no round.
+/// Returns the length and repeat count of the shortest round at the start of `shapes`, if any.
 fn round(shapes: &[String]) -> Option<(usize, usize)> {
     let times = |length: usize| {
         let mut rounds = shapes.chunks_exact(length);
@@ -65,8 +66,8 @@ fn round(shapes: &[String]) -> Option<(usize, usize)> {
         .find(|(_, times)| *times >= TIMES_LEAST)
 }
 
-/// What happened in a unit, but for numbers and names.
-fn shape(timeline: &Timeline<'_>, units: &Units<'_, '_>, root: Row) -> String {
+/// Summarizes a step without its numbers and names.
+fn shape(timeline: &Timeline<'_>, units: &Steps<'_, '_>, root: Row) -> String {
     let rows = std::iter::once(root).chain(units.members(root));
     let told =
         rows.filter(|row| *row == root || matches!(&*timeline.events[*row].kind, "role" | "stand" | "vote" | "crash"));

@@ -1,9 +1,9 @@
-//! A failure in words: what was violated and by whom, how it came to that, and what each node did last.
+//! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
 //!
-//! Owns the [`Explanation`] of a trace. `units` puts events together that belong together and follows causes from one
-//! to the next, `words` says what an event says, `story` chooses what is worth telling beside the bare chain of causes,
-//! `columns` lays the last events of each node beside each other. Everything is read from a [`Timeline`], so that this
-//! tells the same story as the page and the exports.
+//! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
+//! groups, `phrases` describes single events, `narrative` selects context beyond the causal chain, and `columns` shows
+//! each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
+//! the exports.
 
 mod columns;
 mod elections;
@@ -20,130 +20,130 @@ pub use units::Sentence;
 pub use words::span;
 
 use crate::system;
-use crate::timeline::operations::{self, Operations, Part};
-use crate::timeline::state::{self, NodeLife, NodeState, Tells};
+use crate::timeline::operations::{self, Operations, RefusalRole};
+use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline, place, seconds};
 use checker::properties::PROPERTIES;
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::Violated;
-use units::Units;
+use units::Steps;
 
-/// What is asked of a trace.
+/// Selects what to explain in a trace.
 #[derive(Clone, Copy, Debug)]
 pub struct Question {
-    /// The event to explain, by its number; the failure if none is given.
+    /// The sequence number of the event to explain. Defaults to the failure.
     pub at: Option<u64>,
-    /// How many of the last events of each node stand in the columns.
+    /// The number of recent events per node to show in the columns.
     pub last: usize,
 }
 
-/// No event has this number.
+/// The trace has no event with the requested sequence number.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("the trace has no event {seq}: its events are numbered {first} to {last}")]
 pub struct NoSuchEvent {
-    /// What was asked for.
+    /// The requested sequence number.
     pub seq: u64,
-    /// The lowest number.
+    /// The lowest sequence number in the trace.
     pub first: u64,
-    /// The highest.
+    /// The highest sequence number in the trace.
     pub last: u64,
 }
 
-/// The document of `squall explain`: a trace in words.
+/// The output of `squall explain`: a prose account of a trace.
 #[derive(Clone, Debug, Serialize)]
 pub struct Explanation {
     /// `squall-explain/1`.
     pub schema: &'static str,
     /// `pass`, the signature of the failure, or `cut-short`.
     pub verdict: String,
-    /// Where the trace ends, in a sentence, if it is cut short.
+    /// A sentence saying where the trace ends, if it is truncated.
     pub cut_short: Option<String>,
-    /// The scenario.
+    /// The scenario's name.
     pub scenario: String,
-    /// The seed.
+    /// The seed, as written in the trace header.
     pub seed: String,
     /// The digest of all events.
     pub digest: String,
-    /// The property that does not hold, and what it says; null for a run that passed.
-    pub property: Option<Property>,
-    /// What was found, in a sentence or two.
+    /// The violated property, or null if the run passed.
+    pub property: Option<PropertyDescription>,
+    /// The failure message, in a sentence or two.
     pub message: Option<String>,
-    /// Which event was judged, and the nodes, entries and operations that it is about; null for a failure that is no
-    /// event's.
+    /// The violating event and the nodes, entries and operations involved, or null if the failure is not tied to an
+    /// event.
     pub violation: Option<Violated>,
-    /// For what clients saw: which operations contradict each other, and why.
+    /// For a client-visible failure, which operations contradict each other and why.
     pub operations: Option<String>,
-    /// The planted bug that was switched on.
+    /// The planted bug that was enabled.
     pub bug: Option<String>,
-    /// The event that is explained; null in a trace without events.
+    /// The event being explained, or null if the trace is empty.
     pub moment: Option<Sentence>,
-    /// What the nodes of this trace tell of themselves; of the rest nothing is said.
-    pub tells: Tells,
-    /// What is remarkable about that moment.
+    /// The kinds of state that the nodes report in this trace. The explanation omits the others.
+    pub tells: ReportedState,
+    /// Notable facts about that moment.
     pub remarks: Vec<String>,
-    /// Every node then.
-    pub nodes: Vec<NodeThen>,
-    /// How it came to this: what began it, what followed, and what the nodes in question became before.
+    /// The state of every node at that moment.
+    pub nodes: Vec<NodeSummary>,
+    /// How it happened: the first cause, its consequences, and earlier state changes of the nodes involved.
     pub story: Vec<Sentence>,
-    /// How many more events there would be to tell, before those in `story`.
+    /// The number of earlier events omitted from `story`.
     pub story_left_out: usize,
-    /// The bare chain of causes, from the first on.
+    /// The causal chain alone, starting with the first cause.
     pub chain: Vec<Sentence>,
     /// The last events of each node.
     pub columns: Columns,
 }
 
-/// A property by its name.
+/// The name and description of a property.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Property {
-    /// Its name.
+pub struct PropertyDescription {
+    /// The name, as used in failure signatures.
     pub name: String,
-    /// What it says.
+    /// What the property guarantees.
     pub about: Option<&'static str>,
-    /// Where it comes from.
+    /// The source that defines the property.
     pub source: Option<&'static str>,
 }
 
 /// A node at one moment.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct NodeThen {
-    /// Its name.
+pub struct NodeSummary {
+    /// The node's name, such as `n0`.
     pub node: String,
-    /// What it is: the system's own word, `follower` and so on, `up`, `crashed`, or `absent`.
+    /// The status: the system's own role name, a role such as `follower`, or `up`, `crashed` or `absent`.
     pub stand: String,
-    /// Whether it is held.
+    /// Whether the node is paused.
     pub paused: bool,
-    /// The term, ballot or view in which it stands as that, where the system tells one.
+    /// The term, ballot or view in which the node has that role, if the system reports one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
-    /// What it tells of elections, where the system does.
+    /// The election state, if the system reports it.
     #[serde(flatten)]
-    pub elected: Option<ElectedThen>,
-    /// What it tells of its log, where the system does.
+    pub elected: Option<ElectionSummary>,
+    /// The log state, if the system reports it.
     #[serde(flatten)]
-    pub log: Option<LogThen>,
+    pub log: Option<LogSummary>,
 }
 
-/// Where a node is among elections.
+/// A node's election state.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct ElectedThen {
-    /// Its term.
+pub struct ElectionSummary {
+    /// The current term.
     pub term: u64,
-    /// Whom it voted for in this term.
+    /// The node it voted for in this term.
     pub vote: Option<u64>,
 }
 
-/// How far a node's log is.
+/// A node's log state.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct LogThen {
-    /// Its commit index.
+pub struct LogSummary {
+    /// The commit index.
     pub commit: u64,
-    /// The last entry that it applied.
+    /// The index of the last applied entry.
     pub applied: u64,
-    /// The last entry of its log.
+    /// The index of the last log entry.
     pub last: u64,
-    /// The terms of its last entries: first and last entry of each term.
+    /// The most recent terms in the log, each as (term, first index, last index).
     #[serde(rename = "log")]
     pub spans: Vec<(u64, u64, u64)>,
 }
@@ -151,25 +151,25 @@ pub struct LogThen {
 /// Explains a trace.
 ///
 /// # Errors
-/// When the event that is asked for is not in the trace.
+/// Fails if the requested event is not in the trace.
 pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
     let scene = Scene::new(timeline);
     let focus = match question.at {
-        // What followed from it at once belongs to it.
+        // Include the event's immediate effects.
         Some(seq) => Some(scene.units.end(scene.row_of(seq)?)),
         None => scene.focus(),
     };
     let (header, footer) = (&timeline.trace.header, &timeline.trace.footer);
-    // Of a trace that is cut short after the violation, what was found is known.
+    // A trace that is truncated after the violation still shows the verdict.
     let verdict = match &scene.violated {
         Some(violated) if footer.is_missing() => format!("{}/{}", violated.property, violated.rule),
         _ => footer.verdict.clone(),
     };
     let told = match focus {
-        // Of a cluster that does not recover the last event is no more to blame than any other.
-        Some(row) if question.at.is_none() && is_liveness(&verdict) => story::tell_of_recovery(&scene, row),
-        Some(row) => story::tell(&scene, row),
-        None => story::Told::default(),
+        // When a cluster fails to recover, the last event is no more to blame than any other.
+        Some(row) if question.at.is_none() && is_liveness(&verdict) => story::select_for_recovery(&scene, row),
+        Some(row) => story::select(&scene, row),
+        None => story::Narrative::default(),
     };
     let short = |text: &str| words::plain(text);
     Ok(Explanation {
@@ -201,25 +201,25 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
     })
 }
 
-/// The chain of causes of one event, first cause first, and whether it goes back further than it is told.
+/// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
 ///
 /// # Errors
-/// When the event is not in the trace.
+/// Fails if the event is not in the trace.
 pub fn why(timeline: &Timeline<'_>, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
     let scene = Scene::new(timeline);
     Ok(scene.chain(scene.row_of(seq)?, true))
 }
 
-/// When a run failed, in nanoseconds of true time; `None` if it passed or has no events.
+/// Returns the true time of the failure in nanoseconds, or `None` if the run passed or has no events.
 pub fn failed_at(timeline: &Timeline<'_>) -> Option<u64> {
     let focus = Scene::new(timeline).focus().filter(|_| timeline.failed())?;
     Some(timeline.events[focus].t)
 }
 
-/// What changed a node, or struck one, after one true time and up to another, in nanoseconds; if nothing did, all that
-/// nodes went through.
+/// Describes the state changes and faults in the true-time interval `(after, until]`, in nanoseconds. If there are
+/// none, describes every step in the interval.
 pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence> {
-    let units = Units::new(timeline);
+    let units = Steps::new(timeline);
     let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&timeline.events[*row].t);
     let mut told: Vec<Row> = columns::changes(timeline, &units).into_iter().filter(inside).collect();
     if told.is_empty() {
@@ -234,38 +234,38 @@ fn is_liveness(signature: &str) -> bool {
     name == Some(crate::recovery::RECOVERS) || name == Some("runs-on")
 }
 
-fn property(signature: &str) -> Property {
+fn property(signature: &str) -> PropertyDescription {
     let name = signature.split('/').next().unwrap_or(signature);
     let known = PROPERTIES.iter().find(|property| property.name == name);
     let about = match name {
-        crate::run::LINEARIZABLE => Some("what clients saw is what one copy of the data would have shown them"),
+        crate::run::LINEARIZABLE => Some("clients see what a single copy of the data would have shown them"),
         crate::run::MUST_NOT_HAPPEN => Some("no situation that the scenario's `[expect] never` names is reached"),
         crate::recovery::RECOVERS => {
-            Some("after the faults the cluster is in order and serves every client again within a bound")
+            Some("after the faults the cluster recovers and serves every client again within a bound")
         }
         _ => known.map(|property| property.about),
     };
-    Property {
+    PropertyDescription {
         name: words::plain(name),
         about,
         source: known.map(|property| property.source),
     }
 }
 
-/// A text of many lines without control characters.
+/// Replaces control characters other than newlines with spaces.
 fn printable(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() && c != '\n' { ' ' } else { c })
         .collect()
 }
 
-/// A trace and all that is read from it.
+/// A trace and the data derived from it.
 #[derive(Debug)]
 struct Scene<'t, 'a> {
     timeline: &'t Timeline<'a>,
-    units: Units<'t, 'a>,
+    units: Steps<'t, 'a>,
     lives: Vec<NodeLife>,
-    tells: Tells,
+    tells: ReportedState,
     operations: Operations,
     violated: Option<Violated>,
 }
@@ -274,9 +274,9 @@ impl<'t, 'a> Scene<'t, 'a> {
     fn new(timeline: &'t Timeline<'a>) -> Self {
         Self {
             timeline,
-            units: Units::new(timeline),
+            units: Steps::new(timeline),
             lives: state::lives(timeline),
-            tells: Tells::of(timeline),
+            tells: ReportedState::of(timeline),
             operations: operations::operations(timeline),
             violated: timeline.violated(),
         }
@@ -293,10 +293,10 @@ impl<'t, 'a> Scene<'t, 'a> {
         })
     }
 
-    /// The event that was judged, the answer that cannot be, or the last event.
+    /// Returns the violating event, else the impossible response, else the last event.
     fn focus(&self) -> Option<Row> {
         let stuck = || {
-            let stuck = self.operations.list.iter().find(|one| one.part == Part::Stuck)?;
+            let stuck = self.operations.list.iter().find(|one| one.part == RefusalRole::Stuck)?;
             stuck.returned
         };
         let is_told = |event: &&TraceEvent| !matches!(&*event.kind, "verdict" | "history" | "violation");
@@ -304,7 +304,7 @@ impl<'t, 'a> Scene<'t, 'a> {
         self.timeline.failing().or_else(stuck).or_else(last)
     }
 
-    /// What was found, as the run noted it.
+    /// Returns the failure message that the run recorded.
     fn message(&self) -> Option<String> {
         let noted = self
             .timeline
@@ -317,7 +317,7 @@ impl<'t, 'a> Scene<'t, 'a> {
         message.or_else(refusal).map(printable)
     }
 
-    /// Which operations contradict each other, as the run noted it.
+    /// Returns the run's account of which operations contradict each other.
     fn contradiction(&self) -> Option<String> {
         let found = self.operations.refusal.as_ref().map(|(_, whole)| whole.as_str());
         let mut verdicts = self
@@ -343,15 +343,15 @@ impl<'t, 'a> Scene<'t, 'a> {
         })
     }
 
-    /// A story in sentences. What panicked dealt with its last event, on which nothing more follows.
-    fn story(&self, told: &story::Told, focus: Row, verdict: &str) -> Vec<Sentence> {
+    /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
+    fn story(&self, told: &story::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
         let mut sentences = self.units.story(&told.units, focus);
         for (root, round) in &told.rounds {
             let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
             if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
                 let what = match round.steps {
-                    1 => "so".to_owned(),
-                    steps => format!("these {steps} steps came"),
+                    1 => "this happens".to_owned(),
+                    steps => format!("these {steps} steps happen"),
                 };
                 sentence.text += &format!("; {what} {} times, the last at {}", round.times, seconds(last));
             }
@@ -366,24 +366,24 @@ impl<'t, 'a> Scene<'t, 'a> {
         sentences
     }
 
-    /// A node just after an event.
+    /// Returns a node's state just after an event.
     fn state(&self, node: usize, row: Row) -> NodeState {
         self.lives[node].state_at(row)
     }
 
-    fn nodes(&self, row: Row) -> Vec<NodeThen> {
+    fn nodes(&self, row: Row) -> Vec<NodeSummary> {
         let then = |node: usize| {
             let state = self.state(node, row);
-            NodeThen {
+            NodeSummary {
                 node: self.timeline.lanes[node].to_string(),
                 stand: state.name().to_owned(),
                 paused: state.paused,
                 epoch: state.own.filter(|_| self.tells.epochs).map(|own| own.epoch),
-                elected: self.tells.roles.then_some(ElectedThen {
+                elected: self.tells.roles.then_some(ElectionSummary {
                     term: state.term,
                     vote: state.vote,
                 }),
-                log: self.tells.log.then(|| LogThen {
+                log: self.tells.log.then(|| LogSummary {
                     commit: state.commit,
                     applied: state.applied,
                     last: state.last,
@@ -394,7 +394,7 @@ impl<'t, 'a> Scene<'t, 'a> {
         (0..self.lives.len()).map(then).collect()
     }
 
-    /// The last terms of a node's log: term, first and last entry.
+    /// Returns the most recent terms in a node's log, each as (term, first index, last index).
     fn log(&self, node: usize, row: Row) -> Vec<(u64, u64, u64)> {
         const TERMS: usize = 3;
         let Some(log) = self.lives[node].log_at(row) else {

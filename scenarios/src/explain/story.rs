@@ -1,30 +1,30 @@
-//! What is worth telling beside the chain of causes: that chain says how a message came to be sent, and not how its
-//! sender came to believe what it believed. So for each node in question the story has what made it what it was, for
-//! each entry in question where it was appended, committed and removed, and the faults that were in force.
+//! Selects context beyond the causal chain. The chain shows why a message was sent, but not how its sender reached its
+//! state. So the story adds how each node involved got its role, where each entry involved was appended, committed and
+//! removed, and which faults were active.
 
 use super::elections::elections;
 use super::evidence::evidence;
 use super::folded::{Round, fold};
-use super::units::{Units, listed};
+use super::units::{Steps, listed};
 use super::words::{self, span};
 use super::{Row, Scene};
 use crate::timeline::faults::{self, Band};
-use crate::timeline::operations::{Operation, Part};
-use crate::timeline::state::{Members, Stand, Word, term_at};
+use crate::timeline::operations::{RefusalRole, TracedOperation};
+use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
 use crate::timeline::{Timeline, place};
 use serde_json::Value;
 use simulator::trace::events::Violated;
 use simulator::{Endpoint, NodeId, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most units of a story.
-const TOLD_MAX: usize = 36;
-/// Most faults in it.
+/// The maximum number of steps in a story.
+const STORY_STEPS_MAX: usize = 36;
+/// The maximum number of faults in a story.
 const FAULTS_MAX: usize = 6;
-/// Hops that are told of what made a node what it is.
-const HOPS_OF_STAND: usize = 4;
-/// Properties that do not turn on how a leader was elected: that it was is enough.
-const NOT_OF_ELECTIONS: [&str; 14] = [
+/// The number of causal hops reported for a node's role change.
+const ROLE_HOPS: usize = 4;
+/// Properties for which it matters only that a leader was elected, not how.
+const UNRELATED_TO_ELECTIONS: [&str; 14] = [
     "apply-order",
     "bounded-catch-up",
     "check-quorum",
@@ -40,25 +40,24 @@ const NOT_OF_ELECTIONS: [&str; 14] = [
     "state-determinism",
     "transfer-holds-writes",
 ];
-/// Most entries that are followed.
+/// The maximum number of log entries to follow.
 const ENTRIES_MAX: usize = 3;
 
-/// The units of a story, in order.
+/// The steps selected for a story, in order.
 #[derive(Debug, Default)]
-pub struct Told {
-    /// By the events that began them.
+pub struct Narrative {
+    /// The first event of each step.
     pub units: Vec<Row>,
-    /// Earlier ones that found no room.
+    /// The number of earlier steps that did not fit.
     pub left_out: usize,
-    /// Whether the event that is explained has a chain of causes worth telling.
+    /// Whether the explained event has a causal chain worth reporting.
     pub has_cause: bool,
-    /// Steps that came again and again, by the last of those that are told.
+    /// The repeated rounds, keyed by their last reported step.
     pub rounds: BTreeMap<Row, Round>,
 }
 
-/// Chooses what to tell of a cluster that does not recover: when the faults ended, and what became of the nodes
-/// before and since.
-pub fn tell_of_recovery(scene: &Scene<'_, '_>, focus: Row) -> Told {
+/// Selects the story of a failed recovery: when the faults ended, and how the nodes changed before and after.
+pub fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let events = &scene.timeline.events[..=focus];
     let members = latest_members(scene, focus);
     let tells = |event: &TraceEvent| {
@@ -73,8 +72,8 @@ pub fn tell_of_recovery(scene: &Scene<'_, '_>, focus: Row) -> Told {
     let all: BTreeSet<Row> = telling.map(|(row, _)| scene.units.root(row)).collect();
     let all: Vec<Row> = all.into_iter().collect();
     let (told, rounds) = fold(scene.timeline, &scene.units, &all);
-    let left_out = told.len().saturating_sub(TOLD_MAX);
-    Told {
+    let left_out = told.len().saturating_sub(STORY_STEPS_MAX);
+    Narrative {
         units: told[left_out..].to_vec(),
         left_out,
         has_cause: false,
@@ -82,7 +81,7 @@ pub fn tell_of_recovery(scene: &Scene<'_, '_>, focus: Row) -> Told {
     }
 }
 
-/// The nodes that the latest configuration names; all where none is told.
+/// Returns the nodes in the latest configuration, or all nodes if none was reported.
 fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
     let all = 0..scene.lives.len();
     let latest = scene
@@ -98,8 +97,8 @@ fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
     named.into_iter().flatten().filter_map(lane).collect()
 }
 
-/// Chooses what to tell of an event.
-pub fn tell(scene: &Scene<'_, '_>, focus: Row) -> Told {
+/// Selects the story of an event.
+pub fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let units = &scene.units;
     let (chain, _) = units.chain(focus, false);
     let mut told: BTreeSet<Row> = chain.iter().copied().collect();
@@ -118,12 +117,12 @@ pub fn tell(scene: &Scene<'_, '_>, focus: Row) -> Told {
     let decisive: Vec<Row> = evidence(scene, focus).into_iter().map(|row| units.root(row)).collect();
     told.extend(&decisive);
     let from = told.first().map_or(0, |row| scene.timeline.events[*row].t);
-    told.extend(struck(scene, from, focus, &cast));
+    told.extend(relevant_faults(scene, from, focus, &cast));
     told.retain(|row| *row <= focus);
     let mut units: Vec<Row> = told.into_iter().collect();
-    // The chain itself stays, and what decided; of the rest the earliest go first.
+    // Keep the chain and the decisive events. Drop the others, oldest first.
     let mut left_out = 0;
-    while units.len() > TOLD_MAX {
+    while units.len() > STORY_STEPS_MAX {
         let can_go = |row: &Row| !chain.contains(row) && !decisive.contains(row);
         let Some(first) = units.iter().position(can_go) else {
             break;
@@ -131,7 +130,7 @@ pub fn tell(scene: &Scene<'_, '_>, focus: Row) -> Told {
         units.remove(first);
         left_out += 1;
     }
-    Told {
+    Narrative {
         units,
         left_out,
         has_cause: true,
@@ -139,7 +138,8 @@ pub fn tell(scene: &Scene<'_, '_>, focus: Row) -> Told {
     }
 }
 
-/// The nodes in question: where it happened, those that the message names, and those that led or had committed most.
+/// Returns the nodes involved: the event's node, those named by the violation, the leaders, and the one that committed
+/// most.
 fn cast(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
     let timeline = scene.timeline;
     let mut cast = named(scene).nodes;
@@ -156,32 +156,32 @@ fn leads(scene: &Scene<'_, '_>, node: usize, row: Row) -> bool {
     scene.state(node, row).leads()
 }
 
-/// What a failure is about, as the run noted it.
+/// The nodes, entries and operations that a violation names.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Named {
-    /// The nodes, by their lanes.
+struct Involved {
+    /// The lanes of the nodes.
     nodes: BTreeSet<usize>,
-    /// The log entries.
+    /// The indices of the log entries.
     entries: BTreeSet<u64>,
-    /// The calls of the operations.
+    /// The invocations of the operations.
     calls: BTreeSet<Row>,
 }
 
-fn named(scene: &Scene<'_, '_>) -> Named {
+fn named(scene: &Scene<'_, '_>) -> Involved {
     let Some(violated) = &scene.violated else {
-        return Named::default();
+        return Involved::default();
     };
     let timeline = scene.timeline;
     let node = |number: &u64| timeline.lane(Endpoint::Node(NodeId(u16::try_from(*number).ok()?)));
     let call = |seq: &u64| timeline.events.iter().position(|event| event.seq == *seq);
-    Named {
+    Involved {
         nodes: violated.nodes.iter().filter_map(node).collect(),
         entries: violated.entries.iter().copied().collect(),
         calls: violated.operations.iter().filter_map(call).collect(),
     }
 }
 
-/// How a node came to be what it is: the unit in which it became it, and those that led there.
+/// Returns the step in which a node took its current role, and the steps that led to it.
 fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let states = &scene.lives[node].states;
     let now = scene.state(node, focus);
@@ -194,18 +194,18 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
         return Vec::new();
     };
     let (chain, _) = scene.units.chain(*row, false);
-    let is_elected = |violated: &Violated| !NOT_OF_ELECTIONS.contains(&&*violated.property);
+    let is_elected = |violated: &Violated| !UNRELATED_TO_ELECTIONS.contains(&&*violated.property);
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
-        _ if now.leads() => HOPS_OF_STAND,
-        Stand::Candidate | Stand::PreCandidate => HOPS_OF_STAND,
+        _ if now.leads() => ROLE_HOPS,
+        DisplayStatus::Candidate | DisplayStatus::PreCandidate => ROLE_HOPS,
         _ => 2,
     };
     last_hops(scene, chain, hops)
 }
 
-/// What a node's log and state rest on: its last start, and the last snapshots that it took and got, before that and
-/// since.
+/// Returns the origins of a node's log and state: its last restart, and the last snapshots it took and installed before
+/// and after it.
 fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let timeline = scene.timeline;
     let last = |kind: &str, until: Row| {
@@ -219,7 +219,7 @@ fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     rows.map(|row| scene.units.root(row)).collect()
 }
 
-/// The end of a chain; a disk that is done is no hop of its own.
+/// Returns the last `hops` hops of a chain. A completed sync does not count as a hop.
 fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
     let mut left = hops;
     let wanted = |root: &Row| {
@@ -231,7 +231,7 @@ fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
     chain.into_iter().rev().take_while(wanted).collect()
 }
 
-/// Where an entry was appended on the nodes in question, where it was removed, and who committed it first.
+/// Returns the steps in which the nodes involved appended or removed an entry, and those that first committed it.
 fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row) -> Vec<Row> {
     let timeline = scene.timeline;
     let (mut rows, mut committed) = (Vec::new(), false);
@@ -247,7 +247,7 @@ fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row
             "commit" if !committed && spans(number("was"), number("index")) => {
                 committed = true;
                 let (chain, _) = scene.units.chain(row, false);
-                rows.extend(last_hops(scene, chain, HOPS_OF_STAND));
+                rows.extend(last_hops(scene, chain, ROLE_HOPS));
             }
             "append" if cast.contains(&node) && spans(number("was"), number("last")) => appended[node] = Some(row),
             "truncate" if cast.contains(&node) && spans(number("last"), number("was")) => rows.push(row),
@@ -258,25 +258,25 @@ fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row
     rows.into_iter().map(|row| scene.units.root(row)).collect()
 }
 
-/// The calls and answers of the operations that contradict each other, and who served them.
+/// Returns the invocations and responses of the contradictory operations, and the steps that served them.
 fn operations(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     let mut rows = Vec::new();
     let named = named(scene).calls;
-    let parts = [Part::Stuck, Part::Core, Part::Context];
-    let asked = |one: &&Operation| parts.contains(&one.part) || named.contains(&one.call);
+    let parts = [RefusalRole::Stuck, RefusalRole::Core, RefusalRole::Context];
+    let asked = |one: &&TracedOperation| parts.contains(&one.part) || named.contains(&one.call);
     for operation in scene.operations.list.iter().filter(asked) {
         rows.push(scene.units.root(operation.call));
         if let Some(row) = operation.returned.filter(|row| *row <= focus) {
             let (chain, _) = scene.units.chain(row, false);
-            rows.extend(last_hops(scene, chain, HOPS_OF_STAND));
+            rows.extend(last_hops(scene, chain, ROLE_HOPS));
             rows.extend(request_of(scene, row));
         }
     }
     rows
 }
 
-/// Where the request arrived that an answer is to. What let the answer go may have been something else, such as an
-/// acknowledgement.
+/// Returns the arrival of the request that a response answers. The response's direct cause may be a different event,
+/// such as an acknowledgement.
 fn request_of(scene: &Scene<'_, '_>, answer: Row) -> Option<Row> {
     let events = &scene.timeline.events;
     let response = events[scene.units.root(answer)];
@@ -297,8 +297,8 @@ fn request_of(scene: &Scene<'_, '_>, answer: Row) -> Option<Row> {
     Some(scene.units.root(at))
 }
 
-/// The last faults that struck the nodes in question since the story began, by the events that began and ended them.
-fn struck(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet<usize>) -> Vec<Row> {
+/// Returns the start and end events of the latest faults that hit the nodes involved during the story.
+fn relevant_faults(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet<usize>) -> Vec<Row> {
     let until = scene.timeline.events[focus].t;
     let bands = faults::bands(scene.timeline);
     let touches = |band: &&Band| band.lanes.iter().any(|lane| cast.contains(lane));
@@ -309,7 +309,7 @@ fn struck(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet<usize>) 
     rows.map(|row| scene.units.root(row)).collect()
 }
 
-/// What is remarkable about the moment of an event.
+/// Returns notable facts about the cluster at an event.
 pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
@@ -322,7 +322,7 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
         .collect();
     match (leaders.len(), own_word(scene)) {
         (0, _) if !scene.tells.leaders() => {}
-        (0, None) => remarks.push("nobody leads".to_owned()),
+        (0, None) => remarks.push("no node leads".to_owned()),
         (1, None) => remarks.push(format!("{} leads", leaders[0])),
         (count, None) => remarks.push(format!("{count} nodes lead: {}", listed(&leaders))),
         (0, Some(word)) => remarks.push(format!("no node is {word}")),
@@ -343,7 +343,7 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
                 "pause" => format!("{node} is paused"),
                 _ => label,
             };
-            remarks.push(format!("{label}, since {}", span(now - band.from)));
+            remarks.push(format!("{label}, for the last {}", span(now - band.from)));
         }
     }
     remarks.extend(configurations(scene, focus, &name));
@@ -355,16 +355,19 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     remarks
 }
 
-/// Under which configurations the nodes act, where these name others: who votes is then not the same for all.
+/// Describes the nodes' configurations if they differ, since the nodes then disagree about who votes.
 fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let sorted = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable();
         nodes
     };
-    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&Members, Vec<String>)> = BTreeMap::new();
+    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<String>)> = BTreeMap::new();
     for (node, life) in scene.lives.iter().enumerate() {
-        let is_up = !matches!(scene.state(node, focus).stand, Stand::Crashed | Stand::Absent);
+        let is_up = !matches!(
+            scene.state(node, focus).stand,
+            DisplayStatus::Crashed | DisplayStatus::Absent
+        );
         if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
             let named = [&members.voters, &members.outgoing, &members.learners].map(|nodes| sorted(nodes));
             let (_, nodes) = of_nodes.entry(named).or_insert_with(|| (members, Vec::new()));
@@ -375,14 +378,13 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
         return Vec::new();
     }
     let told = of_nodes.into_values().map(|(members, nodes)| {
-        let acts = if nodes.len() == 1 { "acts" } else { "act" };
-        format!("{} {acts} under {}", listed(&nodes), words::members(members))
+        let uses = if nodes.len() == 1 { "uses" } else { "use" };
+        format!("{} {uses} {}", listed(&nodes), words::members(members))
     });
     told.collect()
 }
 
-/// The leases that nodes have, each by its node's own clock, and how fast these clocks run; nothing where nobody has
-/// one.
+/// Describes each lease in terms of its holder's clock, and the clock rates. Returns nothing if no node holds a lease.
 fn leases(timeline: &Timeline<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let nodes = 0..timeline.nodes();
     let last = |node: usize, fits: &dyn Fn(&TraceEvent) -> bool| {
@@ -424,8 +426,8 @@ fn leases(timeline: &Timeline<'_>, focus: Row, name: &impl Fn(usize) -> String) 
     held.into_iter().chain(clocks).collect()
 }
 
-/// What the system calls a node that leads, if it has a word of its own for it.
-fn own_word(scene: &Scene<'_, '_>) -> Option<Word> {
+/// Returns the system's own name for a leader, if it has one.
+fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
     let states = scene.lives.iter().flat_map(|life| &life.states);
     let mut own = states.filter_map(|(_, state)| state.own);
     own.find(|own| own.primary).map(|own| own.word)
@@ -456,11 +458,12 @@ fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {
     format!("{} ({})", scene.timeline.lanes[node], said.join(", "))
 }
 
-/// So many entries below what is committed are compared.
+/// The maximum number of entries compared below the commit index.
 const COMPARED_MAX: u64 = 10_000;
 
-/// Nodes whose logs differ from what somebody has committed: a divergence where both have committed the entry. Where
-/// only one has, the other's entry is to be overwritten yet; that is nothing to remark of a run that passed.
+/// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
+/// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
+/// run.
 fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let all = 0..scene.lives.len();
     let commit = |node: usize| scene.state(node, focus).commit;
@@ -496,15 +499,15 @@ fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String)
     all.filter(|other| *other != best).filter_map(remark).collect()
 }
 
-/// Who served the answer that is explained, if it is one.
-fn served(timeline: &Timeline<'_>, units: &Units<'_, '_>, focus: Row) -> Option<String> {
+/// If the explained event is a response, says which node sent it.
+fn served(timeline: &Timeline<'_>, units: &Steps<'_, '_>, focus: Row) -> Option<String> {
     let root = timeline.events[units.root(focus)];
     (root.kind == "response").then_some(())?;
     let sent = timeline.causes[units.root(focus)]?;
     let server: &TraceEvent = timeline.events[sent];
     let from = place(server)?;
     Some(format!(
-        "{from} gave this answer {} before",
+        "{from} sent this response {} earlier",
         span(root.t.saturating_sub(server.t))
     ))
 }

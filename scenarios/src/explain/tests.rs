@@ -12,7 +12,7 @@ fn bug(name: &str) -> Option<&'static PlantedBug> {
     Some(crate::raft_kv::bug(name).expect("a planted bug"))
 }
 
-/// The first seed of a scenario that fails with a planted bug, explained.
+/// Explains the first seed of a scenario that fails with a planted bug.
 fn first_failure(scenario: &str, name: &str, property: &str) -> Explanation {
     let breaks = |seed: &u64| {
         let failure = untraced(scenario, *seed, bug(name)).failure;
@@ -40,7 +40,7 @@ fn a_stale_read_is_told_from_both_elections() {
         .collect();
     let leaders = story
         .iter()
-        .filter(|line| line.contains("becomes leader of term") && line.contains("with the votes of"));
+        .filter(|line| line.contains("becomes leader of term") && line.contains("with votes from"));
     assert!(leaders.count() >= 2, "{story:#?}");
     assert!(
         story.iter().any(|line| line.contains("the network is cut: ")),
@@ -54,15 +54,15 @@ fn a_stale_read_is_told_from_both_elections() {
     );
     let last = story.last().unwrap();
     assert!(
-        last.starts_with(&stale) && last.contains("breaks read-freshness"),
+        last.starts_with(&stale) && last.contains("violates read-freshness"),
         "{last}"
     );
     let first = &told.chain.first().unwrap().text;
-    assert!(first.contains("asks: read k"), "{first}");
+    assert!(first.contains("invokes: read k"), "{first}");
     assert!(told.story.is_sorted_by_key(|one| one.t), "in the order of time");
 }
 
-/// What a story says, a line for each step.
+/// Renders a story with one line per step.
 fn story(told: &Explanation) -> String {
     told.story
         .iter()
@@ -78,14 +78,14 @@ fn what_decided_a_verdict_is_told_though_it_caused_nothing() {
     let last = lines.last().unwrap();
     let voter = last.split(' ').next().unwrap();
     assert!(
-        last.contains(": grants n") && last.ends_with(" its pre-vote and breaks no-disruption"),
+        last.contains(": grants n") && last.ends_with(" its pre-vote and violates no-disruption"),
         "{story}"
     );
-    let is_of_leader = |line: &&str| {
-        let said = ["gets a heartbeat of term ", "gets append-entries of term "];
+    let is_from_leader = |line: &&str| {
+        let said = ["receives a heartbeat of term ", "receives append-entries of term "];
         line.starts_with(voter) && said.iter().any(|said| line.contains(said))
     };
-    assert!(lines[..lines.len() - 1].iter().any(is_of_leader), "{story}");
+    assert!(lines[..lines.len() - 1].iter().any(is_from_leader), "{story}");
     assert!(story.contains(" held back") && !story.contains("action="), "{story}");
 }
 
@@ -169,10 +169,10 @@ fn a_cluster_that_does_not_recover_is_told_from_the_end_of_the_faults_on() {
         "{:#?}",
         told.story
     );
-    assert!(told.remarks.contains(&"nobody leads".to_owned()), "{:?}", told.remarks);
+    assert!(told.remarks.contains(&"no node leads".to_owned()), "{:?}", told.remarks);
 }
 
-/// A primary that fails, and a backup that takes over; between them the messages of a protocol that is no log's.
+/// A primary fails and a backup takes over, in a protocol that has no log.
 const TAKEN_OVER: [&str; 10] = [
     r#"{"seq":1,"t":0,"node":0,"kind":"boot","bytes":0}"#,
     r#"{"seq":2,"t":0,"node":1,"kind":"boot","bytes":0}"#,
@@ -189,7 +189,10 @@ const TAKEN_OVER: [&str; 10] = [
 #[test]
 fn a_system_that_is_no_log_is_told_in_its_own_words() {
     let told = explained(&written(&TAKEN_OVER, "one-primary/two"));
-    assert_eq!(told.remarks, ["primary is n1 (epoch 2)", "n0 is down, since 10 ns"]);
+    assert_eq!(
+        told.remarks,
+        ["primary is n1 (epoch 2)", "n0 is down, for the last 10 ns"]
+    );
     let nodes = serde_json::to_value(&told.nodes).unwrap();
     assert_eq!(
         nodes,
@@ -204,14 +207,14 @@ fn a_system_that_is_no_log_is_told_in_its_own_words() {
         .map(|one| format!("{} {}", one.place, one.text))
         .collect();
     assert!(
-        story.contains(&"n1 its timer expires: is primary now, epoch 2 and breaks one-primary".to_owned()),
+        story.contains(&"n1 its timer expires: is now primary, epoch 2 and violates one-primary".to_owned()),
         "{story:#?}"
     );
     assert_eq!(
         told.columns.legend,
         [
             "x crashed   b backup   P primary; the number is the epoch",
-            "^ stand   o start   ! failure   * anything else"
+            "^ state   o start   ! failure   * anything else"
         ]
     );
     let cells: Vec<&str> = told.columns.lines.iter().map(|line| line.cell.as_str()).collect();
@@ -219,7 +222,7 @@ fn a_system_that_is_no_log_is_told_in_its_own_words() {
     let (why, _) = why(&Timeline::new(&written(&TAKEN_OVER, "x")), 6).unwrap();
     assert_eq!(
         why.last().unwrap().text,
-        "gets forward (number 7, value v1) from n0, sent 10 ns before"
+        "receives forward (number 7, value v1) from n0, sent 10 ns earlier"
     );
 }
 
@@ -227,7 +230,7 @@ fn a_system_that_is_no_log_is_told_in_its_own_words() {
 fn of_nodes_that_say_nothing_of_themselves_only_that_they_run_is_told() {
     let lines = TAKEN_OVER.into_iter().filter(|line| !line.contains("stand"));
     let told = explained(&written(&lines.collect::<Vec<_>>(), "one-primary/two"));
-    assert_eq!(told.remarks, ["n0 is down, since 10 ns"]);
+    assert_eq!(told.remarks, ["n0 is down, for the last 10 ns"]);
     assert_eq!(told.nodes[1].stand, "up");
     assert_eq!(told.columns.legend[0], "u up   x crashed");
     let whole = serde_json::to_string(&(&told.nodes, &told.story, &told.remarks, &told.columns)).unwrap();
@@ -284,9 +287,9 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
 
 #[test]
 fn why_nobody_is_elected_is_told() {
-    // Whatever arrives resets the timer, and so a node that is always asked something never stands.
+    // Every message resets the timer, so a node that keeps receiving requests never campaigns.
     let told = first_failure("follower-reads", "E19", "recovers");
-    let what = "has not stood for election since the faults ended; it was never without a message for more than";
+    let what = "has not campaigned since the faults ended; it never went without a message for more than";
     assert!(
         told.remarks.iter().any(|remark| remark.contains(what)),
         "{:?}",
@@ -296,7 +299,7 @@ fn why_nobody_is_elected_is_told() {
     let stood = told
         .remarks
         .iter()
-        .any(|remark| remark.contains("has stood for election") && remark.contains("refused"));
+        .any(|remark| remark.contains("has campaigned") && remark.contains("refused"));
     assert!(stood, "{:?}", told.remarks);
 }
 

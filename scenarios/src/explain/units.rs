@@ -1,55 +1,56 @@
-//! Events that belong together: what set a place off and all that it did about it, in one moment. A chain of causes
-//! goes from unit to unit, so a message is one hop and not a send and an arrival.
+//! Groups events into steps. A step is a trigger and everything the node or client did in response at the same instant.
+//! Causal chains link steps, so a message is one hop rather than a send and an arrival.
 
 use super::words;
 use crate::timeline::{Row, Timeline, place};
 use serde::Serialize;
 use serde_json::Value;
-use simulator::trace::events::{Install, Meaning, Recovered};
+use simulator::trace::events::{Install, Recovered, TypedEvent};
 use std::collections::BTreeMap;
 
-/// So many hops are followed back.
+/// The maximum length of a causal chain.
 const HOPS_MAX: usize = 60;
 
-/// One thing that happened, in words.
+/// A description of one step.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Sentence {
-    /// The number of its event.
+    /// The sequence number of the step's first event.
     pub seq: u64,
     /// True time, in nanoseconds.
     pub t: u64,
-    /// Where: a node, a client, or `world`.
+    /// Where the step happened: a node, a client, or `world`.
     pub place: String,
-    /// What.
+    /// What happened, phrased with `place` as the subject.
     pub text: String,
 }
 
-/// The units of a trace.
+/// The events of a trace, grouped into steps.
 #[derive(Debug)]
-pub struct Units<'t, 'a> {
+pub struct Steps<'t, 'a> {
     timeline: &'t Timeline<'a>,
-    /// For each event the one that began its unit.
+    /// For each event, the first event of its step.
     roots: Vec<Row>,
-    /// For each event the next of its unit; the event itself if it is the last.
+    /// For each event, the next event of its step, or itself if it is the last.
     next: Vec<Row>,
 }
 
-impl<'t, 'a> Units<'t, 'a> {
-    /// Of a trace.
+impl<'t, 'a> Steps<'t, 'a> {
+    /// Groups a timeline's events.
     pub fn new(timeline: &'t Timeline<'a>) -> Self {
         let count = timeline.events.len();
         let (mut roots, mut next) = (Vec::with_capacity(count), (0..count).collect::<Vec<Row>>());
-        // The last event so far of the unit that each began.
+        // For each root, the latest event of its step so far.
         let mut last = next.clone();
         for (row, event) in timeline.events.iter().enumerate() {
-            // What a client does next at once belongs to what it was told; a node's timer is an event of its own.
+            // A client's immediate next action belongs to the response it received, but a node's timer starts a new
+            // step.
             let arrives = matches!(
                 &*event.kind,
                 "deliver" | "request" | "response" | "drop" | "restart" | "sync" | "worked"
             ) || (event.kind == "timer" && event.node.is_some());
             let cause = timeline.causes[row].filter(|cause| {
                 let cause = timeline.events[*cause];
-                // What was judged is told of what it is about, however late.
+                // A violation belongs to the step that caused it, however late it was detected.
                 let is_verdict = event.kind == "violation";
                 is_verdict || !arrives && cause.t == event.t && place(cause) == place(event)
             });
@@ -62,25 +63,25 @@ impl<'t, 'a> Units<'t, 'a> {
         Self { timeline, roots, next }
     }
 
-    /// The event that began the unit of this one.
+    /// Returns the first event of this event's step.
     pub fn root(&self, row: Row) -> Row {
         self.roots[row]
     }
 
-    /// What else is in a unit, in order.
+    /// Returns the events of a step after its root, in order.
     pub fn members(&self, root: Row) -> impl Iterator<Item = Row> {
         let after = |row: Row| Some(self.next[row]).filter(|next| *next != row);
         let first = after(root).filter(|_| self.roots[root] == root);
         std::iter::successors(first, move |row| after(*row))
     }
 
-    /// The last event of the unit of this one.
+    /// Returns the last event of this event's step.
     pub fn end(&self, row: Row) -> Row {
         self.members(self.roots[row]).last().unwrap_or(row).max(row)
     }
 
-    /// The units that led to an event, first cause first, and whether there were more. Unless the `whole` chain is
-    /// wanted, it ends where something began of itself: at a client's operation or at a timer of a node.
+    /// Returns the steps that led to an event, first cause first, and whether the chain was truncated. Unless `whole`
+    /// is set, the chain stops at a spontaneous event: a client operation or a node's timer.
     pub fn chain(&self, row: Row, whole: bool) -> (Vec<Row>, bool) {
         let mut chain = Vec::new();
         let mut at = Some(row);
@@ -94,7 +95,7 @@ impl<'t, 'a> Units<'t, 'a> {
                 return (chain, true);
             }
             chain.push(root);
-            // With an answer a client begins the next operation; what is asked here is where the answer came from.
+            // A response also starts the client's next operation, but here we want the origin of the response.
             let is_answer = chain.len() == 1 && self.timeline.events[root].kind == "response";
             at = self.timeline.causes[root].filter(|_| whole || is_answer || !self.begins(root));
         }
@@ -105,7 +106,7 @@ impl<'t, 'a> Units<'t, 'a> {
         (chain, false)
     }
 
-    /// A client that asks in vain asks again: of its attempts the chain has the last.
+    /// Removes all but the last of a client's retries from the chain.
     fn skip_attempts(&self, chain: &mut Vec<Row>) {
         let begun = chain
             .iter()
@@ -116,13 +117,13 @@ impl<'t, 'a> Units<'t, 'a> {
         }
     }
 
-    /// Whether a client asks again here.
+    /// Returns whether this step is a client retry.
     fn is_attempt(&self, root: Row) -> bool {
         let event = self.timeline.events[root];
         event.client.is_some() && event.kind == "timer" && !self.begins(root)
     }
 
-    /// The how manieth attempt this is, counted from the operation's beginning.
+    /// Returns the number of this attempt within its operation, starting at 1.
     fn attempts(&self, root: Row) -> usize {
         let mut count = 1;
         let mut at = Some(root);
@@ -143,7 +144,7 @@ impl<'t, 'a> Units<'t, 'a> {
             || self.members(root).any(|row| matches!(kind(row), "invoke" | "order"))
     }
 
-    /// What changed in a unit, in words.
+    /// Describes the effects of a step.
     pub fn effects(&self, root: Row) -> Vec<String> {
         self.members(root)
             .filter_map(|row| Some((row, words::effect(self.timeline.events[row])?)))
@@ -151,7 +152,7 @@ impl<'t, 'a> Units<'t, 'a> {
             .collect()
     }
 
-    /// A unit in a sentence.
+    /// Describes a step in one sentence.
     pub fn sentence(&self, root: Row) -> Sentence {
         let event = self.timeline.events[root];
         let mut text = words::trigger(self.timeline, event);
@@ -162,7 +163,7 @@ impl<'t, 'a> Units<'t, 'a> {
         if effects.is_empty() && event.client.is_some() {
             text = self.asks_again(root).unwrap_or(text);
         }
-        // What a client begins it begins at a timer; that says nothing.
+        // Client operations always start on a timer, so the timer is not worth mentioning.
         let begins = event.client.is_some() && event.kind == "timer" && !effects.is_empty();
         let text = match (begins, effects.is_empty()) {
             (true, _) => effects.join(", "),
@@ -177,7 +178,7 @@ impl<'t, 'a> Units<'t, 'a> {
         }
     }
 
-    /// What a client does at a timer that begins no operation, or on an answer that it does not take.
+    /// Describes a client's retry: a send on a timer that starts no operation.
     fn asks_again(&self, root: Row) -> Option<String> {
         let mut events = self.members(root).map(|row| self.timeline.events[row]);
         let sent = events.find(|event| event.kind == "send")?;
@@ -186,13 +187,12 @@ impl<'t, 'a> Units<'t, 'a> {
             .then(|| format!("{sends} (attempt {})", self.attempts(root)))
     }
 
-    /// As [`sentences`](Self::sentences), of a story that ends with an event: what was written for it and is not
-    /// durable by then is said.
+    /// Like [`sentences`](Self::sentences), but also notes writes that are not yet durable at `end`.
     pub fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
         let mut told = self.sentences(roots);
         for &root in roots {
             let seq = self.timeline.events[root].seq;
-            if let Some(became) = self.became_of_write(root, end)
+            if let Some(became) = self.unsynced_write_note(root, end)
                 && let Some(sentence) = told.iter_mut().find(|sentence| sentence.seq == seq)
             {
                 sentence.text += became;
@@ -201,9 +201,9 @@ impl<'t, 'a> Units<'t, 'a> {
         told
     }
 
-    /// What became of what a unit wrote, where the disk has not confirmed it when an event comes. A sync that began
-    /// later vouches for earlier writes, and what a crash left nobody knows: then this says nothing.
-    fn became_of_write(&self, root: Row, end: Row) -> Option<&'static str> {
+    /// Describes a step's write if the disk has not confirmed it by `end`. Returns `None` after a later sync, which
+    /// covers earlier writes, and after a crash, which leaves the write's fate unknown.
+    fn unsynced_write_note(&self, root: Row, end: Row) -> Option<&'static str> {
         let events = &self.timeline.events;
         let is_asked = |row: &Row| events[*row].kind == "sync-start";
         let asked = self
@@ -222,7 +222,7 @@ impl<'t, 'a> Units<'t, 'a> {
         settled.next().unwrap_or(Some("; not durable yet"))
     }
 
-    /// What else a snapshot took away: entries that its node had behind it.
+    /// Describes the entries after a snapshot that the node dropped when installing it.
     fn dropped(&self, row: Row) -> String {
         let event = self.timeline.events[row];
         let Some(Install { log, .. }) = (event.kind == "install").then(|| Install::read(event)).flatten() else {
@@ -246,8 +246,8 @@ impl<'t, 'a> Units<'t, 'a> {
         }
     }
 
-    /// Units in sentences. That a disk is done is told with what was written, where nothing else follows from it at
-    /// once.
+    /// Describes steps as sentences. A completed sync with no immediate effect is merged into the sentence of its
+    /// write.
     pub fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
         let (mut told, mut places): (Vec<Sentence>, BTreeMap<Row, usize>) = (Vec::new(), BTreeMap::new());
         for &root in roots {
@@ -267,39 +267,39 @@ impl<'t, 'a> Units<'t, 'a> {
         told
     }
 
-    /// The unit that wrote what a disk is done with, if this unit is nothing else.
+    /// If this step is only a completed sync, returns the step that made the write.
     pub fn written(&self, root: Row) -> Option<Row> {
         let is_done = self.timeline.events[root].kind == "sync" && self.effects(root).is_empty();
         let cause = self.timeline.causes[root].filter(|_| is_done)?;
         Some(self.roots[cause])
     }
 
-    /// Of an arrival how long it took, of a timer since when it ran and why.
+    /// Describes the time since a step's cause, such as a message's latency or the silence before a timeout.
     fn since(&self, root: Row) -> Option<String> {
         let event = self.timeline.events[root];
         let cause = self.timeline.causes[root]?;
         let before = words::span(event.t.saturating_sub(self.timeline.events[cause].t));
         match &*event.kind {
-            "deliver" | "request" | "response" => Some(format!(", sent {before} before")),
+            "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
             "timer" if event.node.is_some() => self.silence(root),
-            "sync" => Some(format!(", asked {before} before")),
+            "sync" => Some(format!(", requested {before} earlier")),
             "restart" if self.timeline.events[cause].kind == "crash" => Some(format!(", {before} after its crash")),
             "restart" => Some(format!(", {before} after it stopped")),
             _ => None,
         }
     }
 
-    /// Since when a node that stands for election has heard no leader.
+    /// Describes how long a campaigning node has not heard from a leader.
     fn silence(&self, root: Row) -> Option<String> {
         let event = self.timeline.events[root];
         self.members(root)
             .any(|row| self.timeline.events[row].kind == "role")
             .then_some(())?;
-        let from_leader = |before: &&&simulator::TraceEvent| before.node == event.node && is_of_leader(before);
+        let from_leader = |before: &&&simulator::TraceEvent| before.node == event.node && is_from_leader(before);
         let before = &self.timeline.events[..root];
         let at = before.iter().rposition(|event| from_leader(&event))?;
         let heard = before[at];
-        // Who has led or started anew since has heard nobody since then; and one whose term was over was no leader.
+        // The message is irrelevant if the node has led or restarted since, or if the sender's term was already over.
         let is_own = |event: &&&simulator::TraceEvent| event.node == heard.node;
         let leads = |event: &simulator::TraceEvent| {
             event.kind == "role" && event.fields.text("role").as_deref() == Some("leader")
@@ -322,12 +322,12 @@ impl<'t, 'a> Units<'t, 'a> {
         let from = heard.fields.get("from").and_then(Value::as_str).unwrap_or("?");
         let silent = words::span(event.t.saturating_sub(heard.t));
         Some(format!(
-            ", {silent} after it last heard a leader ({})",
+            ", {silent} after it last heard from a leader ({})",
             words::plain(from)
         ))
     }
 
-    /// Whose votes made a leader.
+    /// Names the nodes whose votes elected a leader.
     fn votes(&self, row: Row) -> String {
         let event = self.timeline.events[row];
         let is_leader = event.kind == "role" && event.fields.get("role").and_then(Value::as_str) == Some("leader");
@@ -347,7 +347,7 @@ impl<'t, 'a> Units<'t, 'a> {
             }
         };
         let mut voters: Vec<String> = Vec::new();
-        // What was granted before it started anew is forgotten.
+        // The node forgot any votes it received before its last restart.
         let restarts = |event: &&simulator::TraceEvent| event.kind == "restart" && event.node == Some(node);
         let since = self.timeline.events[..row].iter().rposition(restarts).unwrap_or(0);
         for vote in self.timeline.events[since..row].iter().filter(|event| granted(event)) {
@@ -360,12 +360,12 @@ impl<'t, 'a> Units<'t, 'a> {
         if voters.is_empty() {
             return String::new();
         }
-        format!(" with the votes of {}", listed(&voters))
+        format!(" with votes from {}", listed(&voters))
     }
 }
 
-/// Whether a node gets here what only leaders send.
-pub fn is_of_leader(event: &simulator::TraceEvent) -> bool {
+/// Returns whether the event delivers a message that only leaders send.
+pub fn is_from_leader(event: &simulator::TraceEvent) -> bool {
     event.kind == "deliver"
         && matches!(
             event.fields.text("type").as_deref(),
@@ -373,7 +373,7 @@ pub fn is_of_leader(event: &simulator::TraceEvent) -> bool {
         )
 }
 
-/// `a, b and c`.
+/// Joins words as `a, b and c`.
 pub fn listed(words: &[String]) -> String {
     match words {
         [] => String::new(),

@@ -1,17 +1,17 @@
-//! What an event says, as a part of a sentence whose subject is the place where it happened.
+//! Describes events as phrases whose subject is the node or client where the event happened.
 //!
-//! Nothing in a trace is trusted: what is missing is left out, and no text brings control characters along.
+//! Traces are untrusted: missing data is omitted and control characters are removed.
 
-use crate::timeline::state::Members;
+use crate::timeline::state::ActiveMembers;
 use crate::timeline::{Timeline, faults, operations, place};
 use serde_json::Value;
 use simulator::TraceEvent;
-use simulator::trace::events::{Append, Configured, Meaning, Recovered, Stood, Truncate};
+use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Truncate, TypedEvent};
 
-/// Longest text of one event, in characters.
+/// The maximum length of an event's description, in characters.
 const TEXT_MAX: usize = 160;
 
-/// A text on one line, of bounded length, without control characters.
+/// Makes text a single line of bounded length without control characters.
 pub fn plain(text: &str) -> String {
     let mut out: String = text
         .chars()
@@ -24,7 +24,7 @@ pub fn plain(text: &str) -> String {
     out
 }
 
-/// A span of nanoseconds, to three digits or so.
+/// Formats a duration in nanoseconds to about three significant digits.
 pub fn span(ns: u64) -> String {
     match ns {
         0..1_000 => format!("{ns} ns"),
@@ -44,7 +44,7 @@ fn number(value: Option<&Value>) -> String {
         .map_or_else(|| "?".to_owned(), |number| number.to_string())
 }
 
-/// What changed by an event, or `None` if it is not worth a word beside what brought it about.
+/// Describes an event's effect, or returns `None` if it adds nothing to the description of its trigger.
 pub fn effect(event: &TraceEvent) -> Option<String> {
     let field = |name: &str| number(event.fields.get(name));
     let words = match &*event.kind {
@@ -53,11 +53,11 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
             format!("becomes {} {of} term {}", text(event, "role"), field("term"))
         }
         "stand" => {
-            let Stood { word, epoch, .. } = Stood::read(event)?;
+            let StatusChanged { word, epoch, .. } = StatusChanged::read(event)?;
             match (word, epoch) {
-                (None, _) => "is nothing in particular any more".to_owned(),
-                (Some(word), 0) => format!("is {word} now"),
-                (Some(word), epoch) => format!("is {word} now, epoch {epoch}"),
+                (None, _) => "no longer has a status".to_owned(),
+                (Some(word), 0) => format!("is now {word}"),
+                (Some(word), epoch) => format!("is now {word}, epoch {epoch}"),
             }
         }
         "vote" => {
@@ -78,7 +78,7 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
             }
         }
         "compact" => format!(
-            "gives up its entries up to {}, for which its snapshot stands",
+            "discards its entries up to {}, which its snapshot covers",
             field("index")
         ),
         "recovered" => recovers(&Recovered::read(event)?)?,
@@ -99,12 +99,12 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
             field("term")
         ),
         "snapshot" => format!("takes a snapshot up to entry {}", field("index")),
-        "invoke" => format!("asks: {}", operation(event)),
-        "order" => format!("orders: {}", operation(event)),
-        "return" | "ordered" => format!("is told: {}", reply(event.fields.get("reply"))),
-        "violation" | "verdict" => format!("breaks {}", text(event, "property")),
+        "invoke" => format!("invokes: {}", operation(event)),
+        "order" => format!("requests: {}", operation(event)),
+        "return" | "ordered" => format!("gets the result: {}", reply(event.fields.get("reply"))),
+        "violation" | "verdict" => format!("violates {}", text(event, "property")),
         "torn" => format!(
-            "has a write torn: {} of {} bytes survive",
+            "has a torn write: {} of {} bytes survive",
             field("survived"),
             field("len")
         ),
@@ -118,7 +118,7 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
     Some(plain(&words))
 }
 
-/// What a node says to another, where that decides something and nothing else tells it.
+/// Describes a message between nodes if it carries a decision that no other event reports.
 fn sends(event: &TraceEvent) -> Option<String> {
     let to = text(event, "to");
     let body = event.fields.get("message").and_then(|message| message.get("body"));
@@ -132,13 +132,13 @@ fn sends(event: &TraceEvent) -> Option<String> {
     })
 }
 
-/// A time of a node's own clock, in seconds.
+/// Formats a node's local time in seconds.
 pub fn clock(nanoseconds: u64) -> String {
     let (seconds, millis) = (nanoseconds / 1_000_000_000, nanoseconds / 1_000_000 % 1_000);
     format!("{seconds}.{millis:03} s")
 }
 
-/// What set an event off, as what happened to its place.
+/// Describes the event that starts a step.
 pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
     let from = || text(event, "from");
     let words = match &*event.kind {
@@ -148,26 +148,26 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
             number(event.fields.get("bytes"))
         ),
         "crash" => "crashes".to_owned(),
-        "exit" => "stops of its own accord".to_owned(),
+        "exit" => "exits on its own".to_owned(),
         "pause" => "is paused".to_owned(),
-        "resume" => "goes on".to_owned(),
+        "resume" => "resumes".to_owned(),
         "timer" => "its timer expires".to_owned(),
-        "deliver" => format!("gets {} from {}", parcel(event), from()),
-        "request" => format!("gets a request of {}: {}", from(), parcel(event)),
-        "response" => format!("gets the answer of {}: {}", from(), answer(event)),
+        "deliver" => format!("receives {} from {}", describe_message(event), from()),
+        "request" => format!("receives a request from {}: {}", from(), describe_message(event)),
+        "response" => format!("receives a response from {}: {}", from(), answer(event)),
         "drop" => format!(
-            "never gets {} of {}: lost ({})",
-            parcel(event),
+            "never receives {} from {}: lost ({})",
+            describe_message(event),
             from(),
             text(event, "reason")
         ),
-        "send" => format!("sends {} to {}", parcel(event), text(event, "to")),
-        "duplicate" => "the network makes a copy of what it sent".to_owned(),
-        "sync" => "its disk has made durable what it wrote".to_owned(),
+        "send" => format!("sends {} to {}", describe_message(event), text(event, "to")),
+        "duplicate" => "the network duplicates its message".to_owned(),
+        "sync" => "its disk completes a sync".to_owned(),
         "sync-fails" | "sync-failed" => "its disk has failed to write".to_owned(),
-        "trigger" => format!("a planned fault comes due: {} was reached", text(event, "when")),
-        "discard" => "gives up the oldest part of its file".to_owned(),
-        "sync-start" => "asks its disk to make that durable".to_owned(),
+        "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
+        "discard" => "discards the oldest part of its file".to_owned(),
+        "sync-start" => "starts a disk sync".to_owned(),
         "write" => format!("writes {} bytes", number(event.fields.get("len"))),
         "rename" => match event.fields.get("to").filter(|to| !to.is_null()) {
             Some(to) => format!(
@@ -177,7 +177,7 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
             ),
             None => format!("removes its file {}", number(event.fields.get("from"))),
         },
-        "renames-lost" => "finds names of files as they were before it changed them".to_owned(),
+        "renames-lost" => "finds that its file renames were lost".to_owned(),
         "disk-mended" => "its disk works again".to_owned(),
         "apply" => format!("applies entry {}", number(event.fields.get("index"))),
         "cut" => format!("the network is cut: {}", faults::label(timeline, event)),
@@ -186,13 +186,13 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
             None => "a cut of the network ends".to_owned(),
         },
         "disk" => disk_fault(event.fields.get("fault")),
-        "worked" => "has finished a piece of its own work".to_owned(),
-        "restore" => "impaired links are as before".to_owned(),
+        "worked" => "finishes a piece of background work".to_owned(),
+        "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),
         "skip" => skipped(text(event, "reason")).to_owned(),
         "release" => match begun(timeline, event, "hold-links") {
             Some(hold) => format!("{} no longer", faults::label(timeline, hold)),
-            None => "what was held back goes on".to_owned(),
+            None => "held messages are released".to_owned(),
         },
         "clock" | "impair-links" | "hold-links" => faults::label(timeline, event),
         _ => effect(event).unwrap_or_else(|| other(event)),
@@ -200,7 +200,7 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
     plain(&words)
 }
 
-/// The last event of a kind that began what this one ends: it has the same name.
+/// Returns the event that started the fault which `event` ends: the latest earlier one of this kind with the same id.
 fn begun<'t>(timeline: &'t Timeline<'_>, event: &TraceEvent, kind: &str) -> Option<&'t TraceEvent> {
     let id = Timeline::number(event, "id")?;
     let is_it =
@@ -208,10 +208,10 @@ fn begun<'t>(timeline: &'t Timeline<'_>, event: &TraceEvent, kind: &str) -> Opti
     timeline.events.iter().rev().find(is_it).copied()
 }
 
-/// Why a planned fault does nothing.
+/// Describes why a planned fault had no effect.
 fn skipped(reason: &str) -> &'static str {
     match reason {
-        "no-target" => "a planned fault finds nobody to strike",
+        "no-target" => "a planned fault finds no target",
         "too-many-down" => "a planned fault does nothing, as too many nodes are down",
         "already-so" => "a planned fault changes nothing",
         "nothing-settled" => "a planned fault finds nothing on the disk that may decay",
@@ -219,7 +219,7 @@ fn skipped(reason: &str) -> &'static str {
     }
 }
 
-/// What befalls a disk.
+/// Describes a disk fault.
 fn disk_fault(fault: Option<&Value>) -> String {
     let (name, lasts) = match fault {
         Some(Value::String(name)) => (name.as_str(), None),
@@ -231,12 +231,12 @@ fn disk_fault(fault: Option<&Value>) -> String {
     let what = match name {
         "error" => "its disk fails every sync",
         "full" => "its disk is full",
-        "stall" => "its disk stands still",
-        "lie" => "its disk calls durable what is not",
+        "stall" => "its disk stalls",
+        "lie" => "its disk falsely reports writes as durable",
         "rot" => "bits flip on its disk",
         "unreadable" => "a sector of its disk cannot be read any more",
-        "misdirect" => "its disk will put the next write in a wrong place",
-        _ => "its disk is struck by a fault",
+        "misdirect" => "its disk will put the next write in the wrong place",
+        _ => "its disk has a fault",
     };
     match lasts {
         Some(lasts) => format!("{what} for {}", span(lasts)),
@@ -261,7 +261,7 @@ fn appends(Append { last, was, terms }: &Append) -> String {
     }
 }
 
-/// What a node found on its disk; nothing is said of an empty one.
+/// Describes the state a node recovered from disk, unless it was empty.
 fn recovers(recovered: &Recovered) -> Option<String> {
     let (term, last, snapshot) = (recovered.term, recovered.log.last(), recovered.snapshot.index);
     (term > 0 || last > 0).then_some(())?;
@@ -276,14 +276,14 @@ fn recovers(recovered: &Recovered) -> Option<String> {
     Some(format!("recovers term {term} and {log}{snapshot}"))
 }
 
-/// The members under which a node acts; nothing is said of those that it began with.
+/// Describes a node's new configuration, unless it is the initial one.
 fn acts_under(configured: Configured) -> Option<String> {
-    let members = Members::from(configured);
-    (members.index > 0).then(|| format!("acts under {}", self::members(&members)))
+    let members = ActiveMembers::from(configured);
+    (members.index > 0).then(|| format!("adopts {}", self::members(&members)))
 }
 
-/// A configuration: where it came from, and who is in it.
-pub fn members(members: &Members) -> String {
+/// Describes a configuration by its log index and its members.
+pub fn members(members: &ActiveMembers) -> String {
     let names = |nodes: &[u64]| {
         let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
         names.join(" ")
@@ -328,7 +328,7 @@ fn reply(reply: Option<&Value>) -> String {
     }
 }
 
-/// The answer in a message to a client.
+/// Describes the reply in a message to a client.
 fn answer(event: &TraceEvent) -> String {
     let message = event.fields.get("message");
     match message.and_then(|message| message.get("reply")) {
@@ -337,12 +337,12 @@ fn answer(event: &TraceEvent) -> String {
     }
 }
 
-/// A message of which nothing is known but its JSON: its sort, and its fields.
+/// Describes a message of an unknown protocol by its type and its JSON fields.
 fn foreign(sort: &str, message: Option<&Value>) -> String {
     let Some(message) = message.filter(|message| !message.is_null()) else {
         return sort.to_owned();
     };
-    // An enumeration says its sort once more, around its fields.
+    // A serialized enum wraps its fields in the type name, which would repeat it.
     let inner = match message {
         Value::Object(fields) if fields.len() == 1 => fields.iter().next(),
         _ => None,
@@ -353,7 +353,7 @@ fn foreign(sort: &str, message: Option<&Value>) -> String {
         _ => (sort, message),
     };
     let fields = said(fields);
-    // What travels between a client and a node is called so already.
+    // The surrounding sentence already says that this is a request or a response.
     let is_named = !["request", "response", "message"]
         .iter()
         .any(|plain| sort.eq_ignore_ascii_case(plain));
@@ -364,10 +364,10 @@ fn foreign(sort: &str, message: Option<&Value>) -> String {
     }
 }
 
-/// So many bytes of a message are told.
+/// The maximum length of a message's description, in bytes.
 const SAID_MAX: usize = 100;
 
-/// What a JSON value says, without quotes, and without braces around the whole: `key 3, newest {tag 2, value v7}`.
+/// Formats a JSON value without quotes or outer braces: `key 3, newest {tag 2, value v7}`.
 fn said(value: &Value) -> String {
     fn write(value: &Value, out: &mut String, is_outer: bool) {
         if out.len() > SAID_MAX {
@@ -391,9 +391,9 @@ fn said(value: &Value) -> String {
                 out.push_str(&operations::asked(value));
             }
             Value::Object(fields) => list(out, ('{', '}'), &mut |out| {
-                // What is not there is not told.
+                // Omit null fields.
                 let mut told: Vec<_> = fields.iter().filter(|(_, value)| !value.is_null()).collect();
-                // What is long may be cut short, and comes last.
+                // Put nested values last, since the text may be truncated.
                 told.sort_by_key(|(_, value)| value.is_object() || value.is_array());
                 for (number, (name, value)) in told.into_iter().enumerate() {
                     if number > 0 {
@@ -424,8 +424,8 @@ fn said(value: &Value) -> String {
     out
 }
 
-/// What travels, in a few words.
-pub fn parcel(event: &TraceEvent) -> String {
+/// Describes a message briefly.
+pub fn describe_message(event: &TraceEvent) -> String {
     let message = event.fields.get("message");
     if let Some(asked) = message.and_then(|message| message.get("operation")) {
         return plain(&operations::asked(asked));
@@ -434,7 +434,7 @@ pub fn parcel(event: &TraceEvent) -> String {
         return plain(&answer(event));
     }
     let body = message.and_then(|message| message.get("body"));
-    // Of another protocol than ours nothing is known but what its messages say.
+    // For other protocols, only the message's JSON is available.
     if body.is_none() || message.and_then(|message| message.get("term")).is_none() {
         return plain(&foreign(text(event, "type"), message));
     }
@@ -446,7 +446,7 @@ pub fn parcel(event: &TraceEvent) -> String {
     let index = |mark: &str| number(field(mark).and_then(|mark| mark.get("index")));
     let words = match sort {
         "append-entries" => format!("append-entries of term {term} ({})", entries(field("entries"))),
-        // What its receiver must have before it: that far the logs are then the same.
+        // The entry that the receiver must already have. If it does, the logs match up to there.
         "heartbeat" => match field("prev").and_then(|prev| prev.get("index")?.as_u64()) {
             Some(previous @ 1..) => format!("a heartbeat of term {term} (after entry {previous})"),
             _ => format!("a heartbeat of term {term}"),
@@ -456,7 +456,7 @@ pub fn parcel(event: &TraceEvent) -> String {
             number(field("match_index"))
         ),
         "append-rejected" => format!(
-            "append-rejected of term {term} (for what follows entry {})",
+            "append-rejected of term {term} (for entries after {})",
             number(field("prev_index"))
         ),
         "request-vote" | "pre-vote" => format!("{sort} of term {term} (log up to entry {})", index("last")),

@@ -1,62 +1,61 @@
-//! Plans of faults as material: taken apart into strikes, changed, and put together again.
+//! Mutates fault plans by splitting them into episodes, editing those, and reassembling them.
 //!
-//! A *strike* is what begins and ends together: a cut and its mending, a hold and its release, an impairment and its
-//! end, or one action that ends by itself. Every change stays within what a scenario may do: disks that are damaged
-//! stay those that the budget admits, clocks get no rate and no step that the scenario has not drawn, and all faults
-//! begin during `time.chaos`.
+//! An *episode* is a fault together with its end: a cut and its healing, a hold and its release, an impairment and its
+//! removal, or one action that ends by itself. Mutations respect the scenario's limits: they damage only disks that the
+//! budget allows, use only clock rates and steps that the scenario drew, and start all faults within `time.chaos`.
 
-use simulator::{CutId, Duration, FaultAction, Held, NodeId, OneWay, PlannedFault, Stream, Target, Time};
+use simulator::{CutId, Duration, FaultAction, HoldFilter, NodeId, OneWay, PlannedFault, Stream, Target, Time};
 
 const MILLISECOND: u64 = 1_000_000;
-/// Most strikes of a plan; one that has more does not grow.
-const STRIKES: usize = 256;
+/// A plan with this many episodes grows no further.
+const EPISODES_MAX: usize = 256;
 
-/// What a plan may strike, and until when.
+/// The limits on a plan's targets and times.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Nodes, spares included.
+    /// The number of nodes, including spares.
     pub nodes: u16,
-    /// The end of the faults.
+    /// The end of the fault phase.
     pub end: Time,
-    /// The kinds of messages that the system names.
+    /// The message kinds that the system declares.
     pub message_kinds: &'static [&'static str],
 }
 
-/// What begins and ends together, by time.
-pub type Strike = Vec<PlannedFault>;
+/// The actions that start and end one fault, in time order.
+pub type Episode = Vec<PlannedFault>;
 
-/// Takes a plan apart. What ends nothing that began is a strike of its own.
-pub fn strikes(plan: &[PlannedFault]) -> Vec<Strike> {
-    let mut strikes: Vec<Strike> = Vec::new();
+/// Splits a plan into episodes. An ending action without a matching start forms its own episode.
+pub fn episodes(plan: &[PlannedFault]) -> Vec<Episode> {
+    let mut episodes: Vec<Episode> = Vec::new();
     for planned in plan {
         let begun = ends(&planned.action).and_then(|id| {
-            strikes
+            episodes
                 .iter_mut()
                 .rev()
-                .find(|strike| begins(&strike[0].action) == Some(id) && strike.len() == 1)
+                .find(|episode| begins(&episode[0].action) == Some(id) && episode.len() == 1)
         });
         match begun {
-            Some(strike) => strike.push(planned.clone()),
-            None => strikes.push(vec![planned.clone()]),
+            Some(episode) => episode.push(planned.clone()),
+            None => episodes.push(vec![planned.clone()]),
         }
     }
-    strikes
+    episodes
 }
 
-/// Puts strikes together, each with a name of its own for its cut, hold or impairment.
-pub fn together(strikes: Vec<Strike>) -> Vec<PlannedFault> {
+/// Joins episodes into a plan, giving each cut, hold or impairment a unique id.
+pub fn join_episodes(episodes: Vec<Episode>) -> Vec<PlannedFault> {
     let mut plan: Vec<PlannedFault> = Vec::new();
-    for (number, mut strike) in strikes.into_iter().enumerate() {
-        for planned in &mut strike {
+    for (number, mut episode) in episodes.into_iter().enumerate() {
+        for planned in &mut episode {
             rename(&mut planned.action, CutId(number as u32 + 1));
         }
-        plan.append(&mut strike);
+        plan.append(&mut episode);
     }
     plan.sort_by_key(|planned| planned.at);
     plan
 }
 
-/// The name of what an action begins, if it has one.
+/// Returns the id of the fault that an action starts, if it has one.
 pub fn begins(action: &FaultAction) -> Option<CutId> {
     match action {
         FaultAction::Cut { id, .. }
@@ -91,41 +90,41 @@ fn rename(action: &mut FaultAction, name: CutId) {
     }
 }
 
-/// A plan that differs from another in one thing, in most cases; in more with falling chance.
+/// Returns a copy of the plan with at least one mutation. Each further mutation has probability 1/2.
 pub fn mutated(plan: &[PlannedFault], bounds: Bounds, stream: &mut Stream) -> Vec<PlannedFault> {
-    let mut strikes = strikes(plan);
+    let mut episodes = episodes(plan);
     loop {
-        mutate(&mut strikes, bounds, stream);
+        mutate(&mut episodes, bounds, stream);
         if stream.below(2) == 0 {
-            return together(strikes);
+            return join_episodes(episodes);
         }
     }
 }
 
-fn mutate(strikes: &mut Vec<Strike>, bounds: Bounds, stream: &mut Stream) {
-    // Rates of clocks that are set at the start are the scenario's own, and no strikes.
-    let movable: Vec<usize> = (0..strikes.len())
-        .filter(|index| strikes[*index][0].at > Time(0))
+fn mutate(episodes: &mut Vec<Episode>, bounds: Bounds, stream: &mut Stream) {
+    // Clock rates set at time zero belong to the scenario and are not mutated.
+    let movable: Vec<usize> = (0..episodes.len())
+        .filter(|index| episodes[*index][0].at > Time(0))
         .collect();
     let chosen = stream.pick(&movable).copied();
     match (chosen, stream.below(8)) {
         (Some(index), 0) => {
-            strikes.remove(index);
+            episodes.remove(index);
         }
-        (Some(index), 1 | 2) => shift(&mut strikes[index], bounds, stream),
-        (Some(index), 3) => retarget(&mut strikes[index], bounds, stream),
-        (Some(index), 4) => stretch(&mut strikes[index], stream),
-        (Some(index), 5) if strikes.len() < STRIKES => {
-            let mut copy = strikes[index].clone();
+        (Some(index), 1 | 2) => shift(&mut episodes[index], bounds, stream),
+        (Some(index), 3) => retarget(&mut episodes[index], bounds, stream),
+        (Some(index), 4) => stretch(&mut episodes[index], stream),
+        (Some(index), 5) if episodes.len() < EPISODES_MAX => {
+            let mut copy = episodes[index].clone();
             shift(&mut copy, bounds, stream);
-            strikes.push(copy);
+            episodes.push(copy);
         }
-        _ if strikes.len() < STRIKES => strikes.push(fresh(bounds, stream)),
+        _ if episodes.len() < EPISODES_MAX => episodes.push(fresh(bounds, stream)),
         _ => {}
     }
 }
 
-/// A random number that is as likely to be in each doubling.
+/// Draws a number that is equally likely to fall in each doubling of the range.
 fn log_uniform(stream: &mut Stream, min: u64, max: u64) -> u64 {
     let low = min << stream.range(0, u64::from((max / min).ilog2()));
     stream.range(low, (low * 2).min(max))
@@ -135,10 +134,10 @@ fn within(bounds: Bounds, at: u64) -> u64 {
     at.clamp(1, bounds.end.0.saturating_sub(1).max(1))
 }
 
-/// The strike comes sooner or later.
-fn shift(strike: &mut Strike, bounds: Bounds, stream: &mut Stream) {
+/// Moves an episode earlier or later.
+fn shift(episode: &mut Episode, bounds: Bounds, stream: &mut Stream) {
     let by = log_uniform(stream, MILLISECOND, 1_024 * MILLISECOND);
-    let first = strike[0].at.0;
+    let first = episode[0].at.0;
     let moved = within(
         bounds,
         if stream.below(2) == 0 {
@@ -147,24 +146,24 @@ fn shift(strike: &mut Strike, bounds: Bounds, stream: &mut Stream) {
             first + by
         },
     );
-    for planned in strike {
+    for planned in episode {
         planned.at = Time(moved + (planned.at.0 - first));
     }
 }
 
-/// The strike comes at a random time of the faults.
-pub fn place(strike: &mut Strike, bounds: Bounds, stream: &mut Stream) {
-    let first = strike[0].at.0;
+/// Moves an episode to a random time in the fault phase.
+pub fn place(episode: &mut Episode, bounds: Bounds, stream: &mut Stream) {
+    let first = episode[0].at.0;
     let moved = within(bounds, stream.range(1, bounds.end.0.max(1)));
-    for planned in strike {
+    for planned in episode {
         planned.at = Time(moved + (planned.at.0 - first));
     }
 }
 
-/// The strike is aimed at somebody else, unless it may strike only certain nodes.
-fn retarget(strike: &mut Strike, bounds: Bounds, stream: &mut Stream) {
+/// Draws a new target for an episode, unless its fault is restricted to certain nodes.
+fn retarget(episode: &mut Episode, bounds: Bounds, stream: &mut Stream) {
     let aim = aim(bounds, stream);
-    match &mut strike[0].action {
+    match &mut episode[0].action {
         FaultAction::Isolate { target, .. }
         | FaultAction::HoldAround { target, .. }
         | FaultAction::ImpairAround { target, .. }
@@ -175,11 +174,11 @@ fn retarget(strike: &mut Strike, bounds: Bounds, stream: &mut Stream) {
     }
 }
 
-/// The strike ends sooner or later.
-fn stretch(strike: &mut Strike, stream: &mut Stream) {
+/// Draws a new duration for an episode.
+fn stretch(episode: &mut Episode, stream: &mut Stream) {
     let lasts = log_uniform(stream, MILLISECOND, 2_048 * MILLISECOND);
-    let first = strike[0].at;
-    match &mut strike[..] {
+    let first = episode[0].at;
+    match &mut episode[..] {
         [_, end] => end.at = first + Duration(lasts),
         [only] => match &mut only.action {
             FaultAction::Crash {
@@ -204,8 +203,8 @@ fn aim(bounds: Bounds, stream: &mut Stream) -> Target {
     }
 }
 
-/// A strike that any scenario can bear: a crash, a pause, a node cut off, messages held.
-fn fresh(bounds: Bounds, stream: &mut Stream) -> Strike {
+/// Draws an episode that is valid in any scenario: a crash, a pause, an isolation, or held messages.
+fn fresh(bounds: Bounds, stream: &mut Stream) -> Episode {
     let at = Time(within(bounds, stream.range(1, bounds.end.0.max(1))));
     let target = aim(bounds, stream);
     let lasts = Duration(log_uniform(stream, 4 * MILLISECOND, 2_048 * MILLISECOND));
@@ -243,8 +242,8 @@ fn one_way(stream: &mut Stream) -> OneWay {
         .expect("there are three")
 }
 
-/// Some messages of a node, all or those of one kind, come later than others.
-pub fn held(bounds: Bounds, stream: &mut Stream) -> Strike {
+/// Draws an episode that delays some of a node's messages, of one kind or of any.
+pub fn held(bounds: Bounds, stream: &mut Stream) -> Episode {
     let at = Time(within(bounds, stream.range(1, bounds.end.0.max(1))));
     let kind = stream.pick(bounds.message_kinds).filter(|_| stream.below(4) > 0);
     let kind = kind.map(|kind| (*kind).to_owned());
@@ -253,7 +252,7 @@ pub fn held(bounds: Bounds, stream: &mut Stream) -> Strike {
         target: aim(bounds, stream),
         one_way: one_way(stream),
         with_clients: false,
-        chosen: Held {
+        chosen: HoldFilter {
             kind,
             skip: 0,
             count: Some(1 << stream.below(5)),

@@ -1,44 +1,44 @@
-//! What to run next: the strategies.
+//! The strategies that choose what to run next.
 //!
-//! A search gives candidates in *generations* of fixed size, all of them drawn before any is judged, and learns from
-//! them in their order. So what it tries depends on its first seed and on what the runs did, never on who ran them how
-//! fast.
+//! A search produces candidates in fixed-size *generations*. It draws a whole generation before seeing any result, then
+//! learns from the results in order. Its choices therefore depend on the first seed and the runs' behaviour, never on
+//! thread scheduling.
 
-use super::plan::{self, Bounds, Strike};
+use super::plan::{self, Bounds, Episode};
 use crate::nemesis;
 use crate::scenario::Scenario;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::swarm;
 use serde::{Deserialize, Serialize};
 use simulator::{PlannedFault, Stream, Time};
 use std::collections::BTreeSet;
 
-/// Candidates of a generation.
+/// The number of candidates per generation.
 pub const GENERATION: usize = 32;
-/// Most runs that are kept to be changed.
-const KEPT: usize = 1_024;
-/// Most strikes of a plan that is bounded in delays.
+/// The maximum number of runs kept for mutation.
+const CORPUS_MAX: usize = 1_024;
+/// The maximum number of episodes in a delay-bounded (PCT) plan.
 const DEPTH: u64 = 6;
 
 /// How candidates are chosen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
-    /// Seeds, one after the other.
+    /// Runs consecutive seeds.
     Random,
-    /// Few strikes, at random times: most bugs need a few events in the right order, and the fewer there are the
-    /// likelier is any given order of them. After the probabilistic concurrency testing of Burckhardt et al. (2010),
-    /// whose priority changes are here messages that are held, and strikes of the scenario.
+    /// Injects a few faults at random times. Most bugs need a few events in the right order, and the fewer events there
+    /// are, the likelier any given order is. Based on probabilistic concurrency testing (Burckhardt et al. 2010), with
+    /// held messages and the scenario's faults in place of priority changes.
     Pct,
-    /// Runs that reached states which no run before had reached are kept, and their faults changed.
+    /// Keeps runs that reached new states and mutates their faults.
     Coverage,
 }
 
 impl Strategy {
-    /// All, in the order of reports.
+    /// All strategies, in report order.
     pub const ALL: [Self; 3] = [Self::Random, Self::Pct, Self::Coverage];
 
-    /// Its name on the command line and in reports.
+    /// Returns the name used on the command line and in reports.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Random => "random",
@@ -47,34 +47,34 @@ impl Strategy {
         }
     }
 
-    /// What it does, in one line.
+    /// Returns a one-line description.
     pub const fn about(self) -> &'static str {
         match self {
             Self::Random => "seeds, one after the other",
-            Self::Pct => "few strikes and delays at random times",
-            Self::Coverage => "what reaches new states is run again with other faults",
+            Self::Pct => "a few faults and delays at random times",
+            Self::Coverage => "runs that reach new states are rerun with other faults",
         }
     }
 }
 
-/// A run to be made.
+/// The inputs of a run that a search proposes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Candidate {
-    /// The scenario, as an index of the search's.
+    /// An index into the search's scenarios.
     pub scenario: usize,
-    /// The seed.
+    /// The seed for everything that `plan` does not override.
     pub seed: u64,
-    /// The faults by the clock, unless they are those that the seed draws.
+    /// The timed faults, or `None` to use those that the seed draws.
     pub plan: Option<Vec<PlannedFault>>,
-    /// Whether faults that wait for situations are left out.
+    /// Whether to omit faults that are triggered by situations.
     pub without_triggers: bool,
-    /// Which kept run it was made from.
+    /// The index of the kept run that this candidate was mutated from.
     #[serde(skip)]
     parent: Option<usize>,
 }
 
 impl Candidate {
-    /// A seed as it is.
+    /// Creates a candidate that runs a seed unmodified.
     pub fn of_seed(scenario: usize, seed: u64) -> Self {
         Self {
             scenario,
@@ -86,20 +86,20 @@ impl Candidate {
     }
 }
 
-/// A run that is worth changing.
+/// A run that is kept for mutation.
 #[derive(Clone, Debug)]
-struct Kept {
+struct CorpusRun {
     scenario: usize,
     seed: u64,
     plan: Vec<PlannedFault>,
     bounds: Bounds,
-    /// States that it was the first to reach.
+    /// The number of states first reached by this run or its mutations.
     new_states: u64,
-    /// How often it was changed, and how many new states that gave.
+    /// The number of times this run has been mutated.
     tried: u64,
 }
 
-/// A search over scenarios, from a first seed on.
+/// A search over scenarios, starting from a given seed.
 #[derive(Clone, Debug)]
 pub struct Search<'a> {
     scenarios: &'a [Scenario],
@@ -108,11 +108,11 @@ pub struct Search<'a> {
     next_seed: u64,
     next_scenario: usize,
     seen: BTreeSet<u64>,
-    kept: Vec<Kept>,
+    kept: Vec<CorpusRun>,
 }
 
 impl<'a> Search<'a> {
-    /// Over at least one scenario.
+    /// Creates a search. Panics if `scenarios` is empty.
     pub fn new(scenarios: &'a [Scenario], strategy: Strategy, first_seed: u64) -> Self {
         assert!(!scenarios.is_empty(), "a search has a scenario");
         Self {
@@ -126,17 +126,17 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// States seen so far.
+    /// Returns the number of distinct states seen so far.
     pub fn seen(&self) -> usize {
         self.seen.len()
     }
 
-    /// Runs that are kept to be changed.
+    /// Returns the number of runs kept for mutation.
     pub fn kept(&self) -> usize {
         self.kept.len()
     }
 
-    /// The next candidates.
+    /// Draws the next generation of candidates.
     pub fn generation(&mut self) -> Vec<Candidate> {
         (0..GENERATION).map(|_| self.candidate()).collect()
     }
@@ -144,8 +144,8 @@ impl<'a> Search<'a> {
     fn candidate(&mut self) -> Candidate {
         match self.strategy {
             Strategy::Random => self.fresh(),
-            Strategy::Pct => self.few_strikes(),
-            // Half of the budget finds new beginnings.
+            Strategy::Pct => self.few_episodes(),
+            // Spend half of the budget on new starting points.
             Strategy::Coverage if self.kept.is_empty() || self.stream.below(2) == 0 => self.fresh(),
             Strategy::Coverage => self.changed(),
         }
@@ -161,31 +161,32 @@ impl<'a> Search<'a> {
         Candidate::of_seed(scenario, seed)
     }
 
-    /// The next seed with a few strikes, half of them its own at other times, half of them messages that are held.
-    fn few_strikes(&mut self) -> Candidate {
+    /// Returns the next seed with a few episodes: about half are its own faults at new times, and the rest hold
+    /// messages.
+    fn few_episodes(&mut self) -> Candidate {
         let mut candidate = self.fresh();
         let Some((plan, bounds)) = drawn(&self.scenarios[candidate.scenario], candidate.seed) else {
             return candidate;
         };
-        let at_start = |strike: &Strike| strike[0].at == Time(0);
-        let (mut chosen, drawn): (Vec<Strike>, Vec<Strike>) = plan::strikes(&plan).into_iter().partition(at_start);
+        let at_start = |episode: &Episode| episode[0].at == Time(0);
+        let (mut chosen, drawn): (Vec<Episode>, Vec<Episode>) = plan::episodes(&plan).into_iter().partition(at_start);
         for _ in 0..self.stream.range(1, DEPTH) {
             let own = self.stream.pick(&drawn).cloned();
-            let strike = match own {
-                Some(mut strike) if self.stream.below(2) == 0 => {
-                    plan::place(&mut strike, bounds, &mut self.stream);
-                    strike
+            let episode = match own {
+                Some(mut episode) if self.stream.below(2) == 0 => {
+                    plan::place(&mut episode, bounds, &mut self.stream);
+                    episode
                 }
                 _ => plan::held(bounds, &mut self.stream),
             };
-            chosen.push(strike);
+            chosen.push(episode);
         }
-        candidate.plan = Some(plan::together(chosen));
+        candidate.plan = Some(plan::join_episodes(chosen));
         candidate.without_triggers = true;
         candidate
     }
 
-    /// A kept run with its faults changed; the best of three, by the states that it gave for each time it was tried.
+    /// Mutates the faults of a kept run, chosen as the best of three by new states per mutation.
     fn changed(&mut self) -> Candidate {
         let drawn: [usize; 3] = std::array::from_fn(|_| self.stream.below(self.kept.len() as u64) as usize);
         let worth = |index: &usize| (self.kept[*index].new_states << 16) / (1 + self.kept[*index].tried);
@@ -201,7 +202,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Learns the states that a candidate reached, in any order. Gives how many of them are new.
+    /// Records the states that a candidate reached, in any order. Returns how many are new.
     pub fn learn(&mut self, candidate: Candidate, states: &[u64]) -> u64 {
         if self.strategy != Strategy::Coverage {
             return 0;
@@ -216,7 +217,7 @@ impl<'a> Search<'a> {
         let Some((plan, bounds)) = drawn(&self.scenarios[candidate.scenario], candidate.seed) else {
             return new_states;
         };
-        let kept = Kept {
+        let kept = CorpusRun {
             scenario: candidate.scenario,
             seed: candidate.seed,
             plan: candidate.plan.unwrap_or(plan),
@@ -224,21 +225,20 @@ impl<'a> Search<'a> {
             new_states,
             tried: 0,
         };
-        if self.kept.len() < KEPT {
+        if self.kept.len() < CORPUS_MAX {
             self.kept.push(kept);
         } else {
-            let index = self.stream.below(KEPT as u64) as usize;
+            let index = self.stream.below(CORPUS_MAX as u64) as usize;
             self.kept[index] = kept;
         }
         new_states
     }
 }
 
-/// The plan that a seed draws, and what may be changed of it; `None` where it draws no scenario that fits the
-/// overrides.
+/// Returns a seed's fault plan and its mutation bounds, or `None` if the seed's draw conflicts with the overrides.
 fn drawn(scenario: &Scenario, seed: u64) -> Option<(Vec<PlannedFault>, Bounds)> {
     let scenario = swarm::resolve(scenario, seed).ok()?;
-    let draw = Draw::new(&scenario, seed);
+    let draw = Parameters::new(&scenario, seed);
     let bounds = Bounds {
         nodes: draw.all_nodes(),
         end: Time(scenario.time.chaos_ns),

@@ -1,10 +1,10 @@
-//! The search is a function of its seed, changes plans within their bounds, and finds what there is to find.
+//! Tests that the search is determined by its seed, mutates plans within their bounds, and finds bugs.
 
-use super::plan::{Bounds, begins, mutated, strikes, together};
+use super::plan::{Bounds, begins, episodes, join_episodes, mutated};
 use super::*;
 use crate::raft_kv::find;
 use crate::scenario::parse;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::{nemesis, swarm};
 use simulator::{FaultAction, Stream, Time};
 
@@ -26,18 +26,18 @@ fn explored(strategy: Strategy, runs: u64, jobs: usize, bug: Option<&str>) -> Ex
     explore(&exploration, &AtomicBool::new(false), |_, _| {})
 }
 
-/// The plans of some seeds, with what may be changed of them.
-fn plans() -> impl Iterator<Item = (u64, Scenario, Draw, Vec<simulator::PlannedFault>)> {
+/// Returns the fault plans of some seeds, each with its scenario and parameters.
+fn plans() -> impl Iterator<Item = (u64, Scenario, Parameters, Vec<simulator::PlannedFault>)> {
     let swarm = scenario("gusts");
     (0..60).map(move |seed| {
         let drawn = swarm::resolve(&swarm, seed).unwrap().into_owned();
-        let draw = Draw::new(&drawn, seed);
+        let draw = Parameters::new(&drawn, seed);
         let plan = nemesis::plan(&drawn, &draw, seed);
         (seed, drawn, draw, plan)
     })
 }
 
-fn bounds(scenario: &Scenario, draw: &Draw) -> Bounds {
+fn bounds(scenario: &Scenario, draw: &Parameters) -> Bounds {
     Bounds {
         nodes: draw.all_nodes(),
         end: Time(scenario.time.chaos_ns),
@@ -98,7 +98,7 @@ fn every_strategy_finds_a_shallow_bug_and_its_run_can_be_made_again() {
 #[test]
 fn a_plan_that_is_taken_apart_and_put_together_does_the_same() {
     for (seed, _, _, plan) in plans() {
-        let again = together(strikes(&plan));
+        let again = join_episodes(episodes(&plan));
         let times = |plan: &[simulator::PlannedFault]| plan.iter().map(|planned| planned.at).collect::<Vec<_>>();
         assert_eq!(times(&again), times(&plan), "seed {seed}");
         let kinds = |plan: &[simulator::PlannedFault]| {
@@ -110,8 +110,8 @@ fn a_plan_that_is_taken_apart_and_put_together_does_the_same() {
     }
 }
 
-/// Whatever is changed: clocks keep the rates that were drawn, disks are damaged only where they were, faults begin in
-/// time, every cut is mended, and the plan fits the world.
+/// After any mutation, clocks keep their drawn rates, no additional disk is damaged, faults start in time, every cut
+/// heals, and the plan is valid for the world.
 #[test]
 fn changed_plans_stay_within_what_the_scenario_may_do() {
     let mut changed = 0;

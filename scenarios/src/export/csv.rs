@@ -1,4 +1,4 @@
-//! One line for each event, quoted as RFC 4180 says. What an event says beside its columns is JSON in the last one.
+//! CSV export: one line per event, quoted per RFC 4180. The last column holds the remaining fields as JSON.
 
 use crate::timeline::place;
 use serde_json::Value;
@@ -7,12 +7,12 @@ use std::io::{self, Write};
 
 const HEAD: &str = "seq,t_ns,at,kind,cause,type,from,to,detail";
 
-/// Writes the names of the columns.
+/// Writes the header row.
 pub fn head(out: &mut dyn Write) -> io::Result<()> {
     write!(out, "{HEAD}\r\n")
 }
 
-/// Writes the line of an event.
+/// Writes one event as a row.
 pub fn line(event: &TraceEvent, out: &mut dyn Write) -> io::Result<()> {
     let mut fields = event.fields.to_map();
     let mut text = |name: &str| match fields.remove(name) {

@@ -1,9 +1,9 @@
-//! What the clients saw of one key, as Jepsen records it: a map for each invocation and each completion, in real-time
-//! order, with the true time in nanoseconds and its place in the history.
+//! Exports one key's history in Jepsen's format: a map per invocation and per completion, in real-time order, each with
+//! its true time in nanoseconds and its index.
 //!
-//! A compare-and-set that found another value is a `:fail`, as Jepsen has it: whoever reads the file back knows that it
-//! did not happen, and no more that another value was there. An append is an `:append`. Values are texts; a key without
-//! one reads as the empty text.
+//! As in Jepsen, a compare-and-set that found a different value is a `:fail`. A reader learns that it had no effect,
+//! but not that the value differed. An append is an `:append`. Values are strings, and an unset key reads as the empty
+//! string.
 
 use super::ExportError;
 use crate::timeline::{Timeline, operations};
@@ -35,8 +35,8 @@ pub fn write(timeline: &Timeline<'_>, key: Option<&str>, out: &mut dyn Write) ->
     Ok(())
 }
 
-/// Calls of an instant come before its returns, for operations that touch overlap; but a client's own return before its
-/// next call.
+/// Within an instant, calls precede returns, because operations that touch count as concurrent. However, a client's own
+/// return precedes its next call.
 fn call_phase(end: Option<&(u64, u8)>, call: u64) -> u8 {
     match end {
         Some((time, phase)) if *time == call => phase + 1,
@@ -44,7 +44,7 @@ fn call_phase(end: Option<&(u64, u8)>, call: u64) -> u8 {
     }
 }
 
-/// The key that is meant.
+/// Returns the requested key, or the only key if none was requested.
 fn chosen(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
     let keys: BTreeSet<Atom> = history.operations().map(|operation| operation.op.key()).collect();
     let name = |key: &Atom| match history.value(*key) {
@@ -71,7 +71,7 @@ fn chosen(history: &History, key: Option<&str>) -> Result<Atom, ExportError> {
     }
 }
 
-/// What a map says, but when.
+/// Formats the fields of a map, except for its time and index.
 fn event(operation: &Operation, kind: &str, value: &str) -> String {
     format!(
         ":process {}, :type :{kind}, :f :{}, :value {value}",
@@ -101,7 +101,7 @@ fn completed(history: &History, operation: &Operation) -> String {
     }
 }
 
-/// A value as EDN; of a text's characters those are escaped that EDN escapes.
+/// Formats a value as EDN, escaping strings as needed.
 fn text(value: Value<'_>) -> String {
     let text = match value {
         Value::Null => return "nil".to_owned(),

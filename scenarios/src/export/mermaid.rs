@@ -1,6 +1,6 @@
-//! The story of a failure as a sequence diagram, for a page of documentation or an issue.
+//! Exports the story of a failure as a sequence diagram, for use in documentation or an issue.
 //!
-//! What is drawn is what `squall explain` tells: the messages of the story as arrows, and what came of each as a note.
+//! The diagram follows `squall explain`: the story's messages become arrows and their effects become notes.
 
 use crate::explain::{self, Question, Sentence};
 use crate::timeline::Timeline;
@@ -8,7 +8,7 @@ use simulator::{Endpoint, TraceEvent};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-/// Longest text of a note, in characters.
+/// The maximum length of a note, in characters.
 const NOTE_MAX: usize = 160;
 
 /// Writes the diagram.
@@ -49,7 +49,7 @@ pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
 /// A sentence of the story.
 struct Step<'a> {
     event: &'a TraceEvent,
-    /// Where it happened, and who sent what set it off, as lanes.
+    /// The lane of the event. `from` is the lane of the sender that triggered it.
     at: Option<usize>,
     from: Option<usize>,
     told: &'a Sentence,
@@ -79,7 +79,7 @@ impl<'a> Step<'a> {
         let sort = self.event.fields.text("type").unwrap_or(self.event.kind.clone());
         let arrow = if self.event.kind == "drop" { "-x" } else { "->>" };
         writeln!(out, "    {}{arrow}{name}: {}", timeline.lanes[from], plain(&sort))?;
-        // The arrow says what came; the note what was done about it.
+        // The arrow shows the message and the note shows the reaction.
         match self.told.text.split_once(": ") {
             Some((_, effects)) => writeln!(out, "    Note over {name}: {}", plain(effects)),
             None => Ok(()),
@@ -98,7 +98,7 @@ fn violation(timeline: &Timeline<'_>) -> Option<String> {
     ))
 }
 
-/// A text in which what means something in a diagram is written as an entity.
+/// Escapes characters that are special in Mermaid as entities.
 fn plain(text: &str) -> String {
     let mut plain = String::new();
     for c in text.chars().take(NOTE_MAX) {

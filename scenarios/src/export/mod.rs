@@ -1,8 +1,8 @@
-//! A trace in the formats of other tools.
+//! Exports traces in the formats of other tools.
 //!
-//! Owns the list of formats and the way to each; one file beside this for each format that is more than the trace's own
-//! lines. All that are more than a line for each event are written from a [`Timeline`], so that they tell what the page
-//! tells; a line of CSV needs its event alone, so a trace of any length passes through.
+//! This module lists the formats and dispatches to them. Every format except the trace's own has a submodule. Formats
+//! that relate events to each other are written from a [`Timeline`], so they agree with the page. A CSV line needs only
+//! its own event, so traces of any length can be streamed.
 
 mod csv;
 mod edn;
@@ -14,43 +14,43 @@ use crate::timeline::Timeline;
 use simulator::trace::format::{self, Trace};
 use std::io::{self, Write};
 
-/// What a trace can be turned into.
+/// A format that a trace can be exported to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
-    /// Chrome's trace events, as ui.perfetto.dev shows them.
+    /// Chrome trace events, for ui.perfetto.dev.
     Perfetto,
-    /// A log with vector clocks, as ShiViz shows it.
+    /// A log with vector clocks, for ShiViz.
     Shiviz,
     /// The trace itself, uncompressed.
     Jsonl,
-    /// One line for each event.
+    /// CSV with one line per event.
     Csv,
-    /// What the clients saw, as Jepsen records it.
+    /// The client history in Jepsen's format.
     Edn,
-    /// A sequence diagram of the last messages.
+    /// A sequence diagram of the failure's story.
     Mermaid,
 }
 
-/// Why a trace cannot be written in a format.
+/// An error in exporting a trace.
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
-    /// Nothing that a history could hold.
+    /// The trace has no operations that a history can represent.
     #[error(
-        "the trace has no operations of clients that a history can hold; record it with a workload of reads and writes"
+        "the trace has no client operations that a history can hold; record it with a workload of reads and writes"
     )]
     NoHistory,
-    /// Jepsen's histories are of one register.
+    /// The history has several keys, but a Jepsen history covers one register.
     #[error("the history has {} keys and the format holds one: choose it with --key, one of {}", keys.len(), keys.join(", "))]
     SeveralKeys {
-        /// The keys.
+        /// The keys in the history, sorted.
         keys: Vec<String>,
     },
-    /// There is no such key.
+    /// The requested key is not in the history.
     #[error("the history has no key `{key}`; it has {}", keys.join(", "))]
     UnknownKey {
-        /// What was asked for.
+        /// The requested key.
         key: String,
-        /// The keys.
+        /// The keys in the history, sorted.
         keys: Vec<String>,
     },
     /// The file could not be written.
@@ -58,7 +58,7 @@ pub enum ExportError {
     Io(#[from] io::Error),
 }
 
-/// Writes `trace` as `format`; `key` chooses one where a format holds one.
+/// Writes `trace` as `format`. `key` selects the key for formats that hold only one.
 ///
 /// # Errors
 ///

@@ -1,24 +1,23 @@
-//! Chrome's trace events, as ui.perfetto.dev shows them: a process for each node and client, and one for the faults.
+//! Exports Chrome trace events for ui.perfetto.dev, with one process per node and client, and one for the faults.
 //!
-//! The rules of the viewer that shape this: slices of one thread must not overlap, so what nodes are is slices, and
-//! what may overlap (faults, syncs, operations) is asynchronous; an arrow binds to slices, so a message has a short
-//! slice at either end. Slices of one instant are laid one after another, [`SHORT`] each. Times are microseconds with
-//! three decimals.
+//! The viewer's rules shape the output. Slices on one thread must not overlap, so roles are slices, while faults, syncs
+//! and operations are async events. Arrows bind to slices, so a message has a short slice at each end. Slices at the
+//! same instant are laid end to end, each [`SHORT`] long. Times are in microseconds with three decimals.
 
-use crate::timeline::operations::{self, Outcome};
-use crate::timeline::state::{self, NodeState, Tells};
+use crate::timeline::operations::{self, OperationStatus};
+use crate::timeline::state::{self, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline, faults};
 use serde_json::{Map, Number, Value, json};
 use simulator::Endpoint;
-use simulator::trace::events::Meaning;
+use simulator::trace::events::TypedEvent;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-/// How long the slice of a message is, in nanoseconds.
+/// The duration of a message's slice, in nanoseconds.
 const SHORT: u64 = 1_000;
-/// The process of the faults; nodes lie below it, clients above.
+/// The process id for faults. Nodes have lower ids and clients higher ones.
 const FAULTS: u64 = 100_000;
-/// The threads of a process.
+/// The thread ids within a process.
 const STAND: u64 = 0;
 const MESSAGES: u64 = 1;
 const DISK: u64 = 2;
@@ -31,7 +30,7 @@ pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
         "tool": header.tool, "scenario": header.scenario, "seed": header.seed, "verdict": verdict, "digest": footer.digest,
     });
     write!(out, r#"{{"displayTimeUnit":"ns","otherData":{other},"traceEvents":["#)?;
-    let mut events = Events {
+    let mut events = EventWriter {
         timeline,
         out,
         is_first: true,
@@ -56,22 +55,22 @@ fn process(endpoint: Endpoint) -> u64 {
     }
 }
 
-/// Nanoseconds as microseconds.
+/// Converts nanoseconds to microseconds.
 fn micros(ns: u64) -> Number {
     let text = format!("{}.{:03}", ns / 1_000, ns % 1_000);
     let float = text.parse().expect("digits, a point and digits are a number");
     Number::from_f64(float).expect("it is finite")
 }
 
-struct Events<'a> {
+struct EventWriter<'a> {
     timeline: &'a Timeline<'a>,
     out: &'a mut dyn Write,
     is_first: bool,
-    /// Why nothing is written any more.
+    /// The first write error. Nothing is written after it.
     error: Option<io::Error>,
 }
 
-impl Events<'_> {
+impl EventWriter<'_> {
     fn lane(&self, lane: usize) -> u64 {
         process(self.timeline.lanes[lane])
     }
@@ -94,7 +93,7 @@ impl Events<'_> {
     }
 
     fn names(&mut self) {
-        let tells = Tells::of(self.timeline);
+        let tells = ReportedState::of(self.timeline);
         let stand = if tells.roles && !tells.words { "role" } else { "stand" };
         let name = |process: u64, name: String, order: usize| {
             [
@@ -118,9 +117,9 @@ impl Events<'_> {
         }
     }
 
-    /// What nodes are as slices; of what they tell of terms, epochs and commit indexes, counters.
+    /// Writes roles as slices, and any reported terms, epochs and commit indices as counters.
     fn stands(&mut self) {
-        let tells = Tells::of(self.timeline);
+        let tells = ReportedState::of(self.timeline);
         for (lane, life) in state::lives(self.timeline).iter().enumerate() {
             let process = self.lane(lane);
             let mut since: Option<(u64, NodeState)> = None;
@@ -153,7 +152,7 @@ impl Events<'_> {
         }
     }
 
-    fn stand(&mut self, process: u64, since: Option<(u64, NodeState)>, to: u64, tells: Tells) {
+    fn stand(&mut self, process: u64, since: Option<(u64, NodeState)>, to: u64, tells: ReportedState) {
         let Some((from, state)) = since.filter(|(from, _)| *from < to) else {
             return;
         };
@@ -301,9 +300,9 @@ impl Events<'_> {
                 .returned
                 .map_or(self.timeline.end(), |row| self.timeline.events[row].t);
             let outcome = match operation.outcome {
-                Outcome::Answered => operation.answer,
-                Outcome::Unknown => "unknown".to_owned(),
-                Outcome::Open => "under way".to_owned(),
+                OperationStatus::Answered => operation.answer,
+                OperationStatus::Unknown => "unknown".to_owned(),
+                OperationStatus::Open => "under way".to_owned(),
             };
             let place = (self.lane(operation.lane), 0);
             self.span(
@@ -318,7 +317,7 @@ impl Events<'_> {
     }
 }
 
-/// What a violation says, without the lists of what it does not name.
+/// Removes empty lists from a violation's fields.
 fn said(mut fields: Value) -> Value {
     if let Some(fields) = fields.as_object_mut() {
         fields.retain(|_, value| value.as_array().is_none_or(|list| !list.is_empty()));

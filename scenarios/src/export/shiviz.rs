@@ -1,14 +1,14 @@
-//! A log with vector clocks, as ShiViz reads it: the pattern of a line, a blank line, one line for each event.
+//! Exports a ShiViz log with vector clocks: the line pattern, a blank line, then one line per event.
 //!
-//! The clocks follow from the causes: an arrival has seen what the sender had seen when it sent. What happens at no
-//! node and no client has no clock and is left out.
+//! Clocks are derived from causes: an arrival merges the sender's clock at the time of the send. Events that belong to
+//! no node or client have no clock and are omitted.
 
 use crate::timeline::Timeline;
 use std::io::{self, Write};
 
-/// The pattern that ShiViz is to apply to each line.
+/// The regex that ShiViz applies to each line.
 pub const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
-/// Longest description of an event, in characters.
+/// The maximum length of an event's description, in characters.
 const SHOWN: usize = 200;
 
 /// Writes all events with their clocks.
@@ -46,7 +46,7 @@ pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// A clock is a short ascending list: most processes have heard of few.
+/// Raises one component of a clock. Clocks are short sorted lists, since most processes hear from few others.
 fn raise(clock: &mut Vec<(usize, u64)>, lane: usize, count: u64) {
     match clock.binary_search_by_key(&lane, |(lane, _)| *lane) {
         Ok(place) => clock[place].1 = clock[place].1.max(count),

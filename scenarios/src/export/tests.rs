@@ -11,7 +11,7 @@ fn exported(trace: &Trace, format: Format, key: Option<&str>) -> String {
     String::from_utf8(out).unwrap()
 }
 
-/// Three decimals of a microsecond, as nanoseconds.
+/// Converts microseconds with three decimals to nanoseconds.
 fn nanos(value: &Value) -> u64 {
     let text = value.to_string();
     let (whole, part) = text.split_once('.').unwrap_or((&text, "0"));
@@ -133,7 +133,7 @@ fn shiviz_clocks_count_their_own_events_and_an_arrival_has_seen_its_send() {
     assert!(arrivals > 50, "{arrivals}");
 }
 
-/// The cells of a line as RFC 4180 has them.
+/// Splits a line into cells per RFC 4180.
 fn cells(line: &str) -> Vec<String> {
     let (mut cells, mut is_quoted) = (vec![String::new()], false);
     let mut characters = line.chars().peekable();
@@ -216,7 +216,7 @@ fn mermaid_tells_the_story_among_those_who_take_part() {
     assert!(text.contains("the network is cut"), "{text}");
 }
 
-/// The verdict of the checker on a history, and how many operations it has.
+/// Returns whether a history is linearizable, and its number of operations.
 fn judged(history: &History) -> (bool, usize) {
     let report = check_history(history, "kv", &Options::default()).unwrap();
     (report.is_linearizable(), report.operations)
@@ -269,5 +269,5 @@ fn a_history_of_several_keys_asks_which() {
     let none = write(&written(&[], "pass"), Format::Edn, None, &mut Vec::new())
         .unwrap_err()
         .to_string();
-    assert!(none.starts_with("the trace has no operations of clients"), "{none}");
+    assert!(none.starts_with("the trace has no client operations"), "{none}");
 }

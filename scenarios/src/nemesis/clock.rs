@@ -1,11 +1,11 @@
-//! Strikes on clocks, and the drift that every clock has from the start.
+//! Clock faults and baseline clock drift.
 
 use super::{Planner, aim};
 use crate::scenario::{FaultKind, OffsetRange, Thaw};
-use simulator::{FaultAction, NodeId, Target as Aim, Time};
+use simulator::{FaultAction, NodeId, Target, Time};
 
 impl Planner<'_> {
-    /// Every clock has a drift of its own from the start.
+    /// Draws a baseline drift for every clock.
     pub(super) fn start_clocks(&mut self, max_ppm: u32) {
         self.rates = (0..self.draw.all_nodes()).map(|_| self.drift(max_ppm)).collect();
         self.reset_rates(Time(0));
@@ -16,7 +16,7 @@ impl Planner<'_> {
             self.add_end(
                 at,
                 FaultAction::ClockDrift {
-                    target: Aim::Node(NodeId(node as u16)),
+                    target: Target::Node(NodeId(node as u16)),
                     ppm,
                 },
             );
@@ -28,7 +28,7 @@ impl Planner<'_> {
         i32::try_from(self.offset(-max, max)).expect("a drift is at most 10%")
     }
 
-    /// Plans one strike.
+    /// Plans one injection of a clock fault.
     pub(super) fn clock(&mut self, at: Time, kind: &FaultKind) {
         match *kind {
             FaultKind::ClockStep {
@@ -69,17 +69,17 @@ impl Planner<'_> {
                 };
                 self.add(at, freeze);
             }
-            _ => unreachable!("nemesis: {} is no fault of clocks", kind.name()),
+            _ => unreachable!("nemesis: {} is not a clock fault", kind.name()),
         }
     }
 
-    /// Who was struck is known only then, so every clock gets its own rate back.
+    /// Restores the baseline drift of every clock, because the affected node is only known at run time.
     pub(super) fn take_drift_back(&mut self, at: Time) {
         for (node, ppm) in self.rates.clone().into_iter().enumerate() {
             self.add_end(
                 at,
                 FaultAction::ClockDrift {
-                    target: Aim::Node(NodeId(node as u16)),
+                    target: Target::Node(NodeId(node as u16)),
                     ppm,
                 },
             );

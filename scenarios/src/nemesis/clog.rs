@@ -1,17 +1,17 @@
-//! Strikes that let messages wait: clogged nodes and links, chosen messages that are held.
+//! Faults that hold messages back: clogged nodes, clogged links and holds on selected messages.
 
 use super::{Planner, aim};
 use crate::scenario::{DurationRange, Side, Target};
-use simulator::{Endpoint, FaultAction, Held, NodeId, OneWay, Target as Aim, Time};
+use simulator::{Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
 
 impl Planner<'_> {
-    /// Holds the chosen messages of one node; all of them clogs it.
+    /// Holds the selected messages of one node. Selecting all messages clogs the node.
     pub(super) fn hold(
         &mut self,
         at: Time,
         lasts: DurationRange,
         (target, side, with_clients): (Target, Side, bool),
-        chosen: Held,
+        chosen: HoldFilter,
     ) {
         let id = self.cut_id();
         self.add(
@@ -43,15 +43,15 @@ impl Planner<'_> {
                 from: vec![Endpoint::Node(NodeId(from as u16))],
                 to: vec![Endpoint::Node(NodeId(to as u16))],
                 one_way: true,
-                chosen: Held::default(),
+                chosen: HoldFilter::default(),
             },
         );
         let until = at + self.span(lasts);
         self.add_end(until, FaultAction::Release { id });
     }
 
-    /// Some of the nodes, one after another in random order, as long as faults strike; then they are released in
-    /// another random order.
+    /// Clogs a subset of the nodes one by one in random order, stopping at the end of the fault phase. Then releases
+    /// them in a different random order.
     pub(super) fn swizzle_clog(&mut self, at: Time, lasts: DurationRange, gap: DurationRange, end: Time) {
         let mut nodes: Vec<u16> = (0..self.draw.all_nodes()).collect();
         self.stream.shuffle(&mut nodes);
@@ -64,7 +64,7 @@ impl Planner<'_> {
                 break;
             }
             let id = self.cut_id();
-            let target = Aim::Node(NodeId(node));
+            let target = simulator::Target::Node(NodeId(node));
             self.add(
                 at,
                 FaultAction::HoldAround {
@@ -72,7 +72,7 @@ impl Planner<'_> {
                     target,
                     one_way: OneWay::None,
                     with_clients: true,
-                    chosen: Held::default(),
+                    chosen: HoldFilter::default(),
                 },
             );
             clogged.push(id);

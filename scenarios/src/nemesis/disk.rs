@@ -1,11 +1,11 @@
-//! Strikes on disks. What destroys durable data strikes only nodes that the budget admits.
+//! Disk faults. Faults that destroy durable data only hit nodes within the damage budget.
 
 use super::{Planner, aim};
 use crate::scenario::{DiskKind, RotForm};
-use simulator::{DiskFault, FaultAction, NodeId, Target as Aim, Time};
+use simulator::{DiskFault, FaultAction, NodeId, Target, Time};
 
 impl Planner<'_> {
-    /// Plans one strike.
+    /// Plans one injection of a disk fault.
     pub(super) fn disk(&mut self, at: Time, kind: DiskKind) {
         let fault = match kind {
             DiskKind::Error { lasts, .. } => DiskFault::Error {
@@ -23,7 +23,7 @@ impl Planner<'_> {
             DiskKind::Rot { form } => self.rot(form),
             DiskKind::Misdirect => DiskFault::Misdirect,
         };
-        if let Some(target) = kind.target().map(aim).or_else(|| self.victim().map(Aim::Node)) {
+        if let Some(target) = kind.target().map(aim).or_else(|| self.victim().map(Target::Node)) {
             self.add(at, FaultAction::Disk { target, fault });
         }
     }
@@ -37,7 +37,7 @@ impl Planner<'_> {
         }
     }
 
-    /// A node whose data may be destroyed; none in a cluster that can spare nobody's.
+    /// Picks a node whose data may be destroyed, or `None` if the cluster cannot tolerate any data loss.
     pub(super) fn victim(&mut self) -> Option<NodeId> {
         let damageable: Vec<_> = self.draw.damageable.iter().collect();
         self.stream.pick(&damageable).copied()

@@ -1,34 +1,34 @@
-//! Which `[[fault]]` of a scenario had an effect in a run.
+//! Tracks which `[[fault]]` sections had an effect in a run.
 //!
-//! That something was planned, or even done, is no effect: a cut must stop a message, a crash at a disk operation must
-//! come to that operation. Cuts, holds and impairments are told from each other by their names; of other kinds it is
-//! known which strikes could do something, and whether effects of their class were counted in the run.
+//! Planning or even applying a fault is not enough: a cut must stop a message, and a crash at a disk operation must
+//! reach that operation. Cuts, holds and impairments are tracked individually by ID. For other kinds, we only know
+//! which injections were applicable and whether the run counted any effect of their class.
 
 use simulator::{ClientOf, CutId, DiskFault, Exposure, FaultAction, FaultClass, Process, World};
 use std::collections::BTreeSet;
 
-/// Whose strike an action is, and how its effect shows.
+/// The `[[fault]]` that an action belongs to, and how to detect its effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Origin {
-    /// The number of the `[[fault]]` in the scenario.
+pub struct FaultOrigin {
+    /// The index of the `[[fault]]` in the scenario.
     pub fault: usize,
-    /// Where to look for it.
-    pub shows_as: Shows,
+    /// How to detect the effect.
+    pub shows_as: EffectEvidence,
 }
 
-/// How it shows that a strike had an effect.
+/// The evidence that an injection had an effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Shows {
-    /// It could do something.
+pub enum EffectEvidence {
+    /// Applying the action successfully is enough.
     AtOnce,
-    /// The cut, the hold or the impairment of this name has hit a message.
+    /// The cut, hold or impairment with this ID hit a message.
     Link(CutId),
-    /// Something of one of these classes was counted.
+    /// The run counted a fault of one of these classes.
     Class([FaultClass; 2]),
 }
 
-impl Shows {
-    /// Of an action.
+impl EffectEvidence {
+    /// Returns the evidence required for `action`.
     pub fn of(action: &FaultAction) -> Self {
         let class = |class| Self::Class([class, class]);
         match action {
@@ -59,27 +59,27 @@ impl Shows {
     }
 }
 
-/// What has struck in a run, and which faults had an effect.
+/// Records the injections of a run, to determine which faults had an effect.
 #[derive(Clone, Debug, Default)]
-pub struct Effects {
-    /// The strikes that could do something, each kind of them once for a fault, unless they are told from each other.
-    struck: BTreeSet<Origin>,
+pub struct FaultEffects {
+    /// The successful injections, deduplicated by fault and evidence.
+    struck: BTreeSet<FaultOrigin>,
 }
 
-impl Effects {
-    /// A strike could do something.
-    pub fn struck(&mut self, origin: Origin) {
+impl FaultEffects {
+    /// Records a successful injection.
+    pub fn struck(&mut self, origin: FaultOrigin) {
         self.struck.insert(origin);
     }
 
-    /// Of each of so many faults, whether it had an effect by now.
+    /// Returns, for each of the `count` faults, whether it has had an effect so far.
     pub fn of_faults<P: Process, C: ClientOf<P>>(&self, count: usize, world: &World<P, C>) -> Vec<bool> {
         let mut had = vec![false; count];
-        for Origin { fault, shows_as } in &self.struck {
+        for FaultOrigin { fault, shows_as } in &self.struck {
             had[*fault] |= match shows_as {
-                Shows::AtOnce => true,
-                Shows::Link(id) => world.is_effective(*id),
-                Shows::Class(classes) => classes.iter().any(|class| was_counted(world.exposure(), *class)),
+                EffectEvidence::AtOnce => true,
+                EffectEvidence::Link(id) => world.is_effective(*id),
+                EffectEvidence::Class(classes) => classes.iter().any(|class| was_counted(world.exposure(), *class)),
             };
         }
         had

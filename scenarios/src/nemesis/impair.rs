@@ -1,4 +1,4 @@
-//! Strikes that make links worse than usual.
+//! Faults that degrade links.
 
 use super::clog::one_way;
 use super::network::endpoints;
@@ -7,8 +7,8 @@ use crate::scenario::{DurationRange, Impaired, Impairment};
 use simulator::{Duration, FaultAction, Latency, Ratio, Time};
 
 impl Planner<'_> {
-    /// Plans one strike. Where several links are named each is an impairment of its own, so that shrinking may leave
-    /// some out; they end together.
+    /// Plans one injection. Each named link gets its own impairment, so that shrinking can drop some. They all end
+    /// together.
     pub(super) fn impair(&mut self, at: Time, lasts: DurationRange, links: &Impaired, by: &Impairment) {
         let until = at + self.span(lasts);
         let by = simulator::Impairment {

@@ -1,12 +1,12 @@
-//! Strikes on the network: partitions, isolated nodes, links that work one way.
+//! Network faults: partitions, isolated nodes and one-way links.
 
-use super::shape::Shape;
+use super::shape::Topology;
 use super::{Planner, aim};
 use crate::scenario::{Direction, DurationRange, FaultKind, NamedLinks, Split, Target};
-use simulator::{ClientId, CutId, Endpoint, FaultAction, Held, NodeId, OneWay, Time};
+use simulator::{ClientId, CutId, Endpoint, FaultAction, HoldFilter, NodeId, OneWay, Time};
 
 impl Planner<'_> {
-    /// Plans one strike.
+    /// Plans one injection of a network fault.
     pub(super) fn network(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match *kind {
             FaultKind::Partition { lasts, split, clients } => self.partition(at, lasts, split, clients),
@@ -38,7 +38,7 @@ impl Planner<'_> {
                 side,
                 lasts,
                 clients,
-            } => self.hold(at, lasts, (target, side, clients), Held::default()),
+            } => self.hold(at, lasts, (target, side, clients), HoldFilter::default()),
             FaultKind::ClogLink { lasts } => self.clog_link(at, lasts),
             FaultKind::SwizzleClog { lasts, gap } => self.swizzle_clog(at, lasts, gap, end),
             FaultKind::Hold {
@@ -50,7 +50,7 @@ impl Planner<'_> {
                 lasts,
                 reversed,
             } => {
-                let chosen = Held {
+                let chosen = HoldFilter {
                     kind: message.map(str::to_owned),
                     skip,
                     count: Some(count),
@@ -59,7 +59,7 @@ impl Planner<'_> {
                 self.hold(at, lasts, (target, side, false), chosen);
             }
             FaultKind::ReplayOld { messages } => self.add(at, FaultAction::Replay { count: messages }),
-            _ => unreachable!("nemesis: {} is no fault of the network", kind.name()),
+            _ => unreachable!("nemesis: {} is not a network fault", kind.name()),
         }
     }
 
@@ -75,7 +75,7 @@ impl Planner<'_> {
             Split::Minority => self.stream.range(1, (u64::from(nodes - 1) / 2).max(1)),
             _ => 0,
         };
-        let Shape { apart, sides } = Shape::new(split, &order, size as usize);
+        let Topology { apart, sides } = Topology::new(split, &order, size as usize);
         let between = |(one, other): &(Vec<u16>, Vec<u16>)| (endpoints(one), endpoints(other));
         let mut cuts: Vec<_> = apart.iter().map(between).collect();
         for client in (0..self.draw.clients).filter(|_| clients) {
@@ -102,7 +102,7 @@ impl Planner<'_> {
         self.cut(at, until, clients.collect(), endpoints(&nodes));
     }
 
-    /// Each link is a cut of its own, so that shrinking may leave some out; they mend together.
+    /// Cuts each link separately, so that shrinking can drop some of the cuts. They all heal together.
     fn cut_links(&mut self, at: Time, lasts: DurationRange, links: &NamedLinks) {
         let until = at + self.span(lasts);
         for (from, to, one_way) in links.links() {

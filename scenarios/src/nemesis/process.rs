@@ -1,11 +1,11 @@
-//! Strikes on processes: crashes of all kinds, pauses, rolling restarts, loss of power, disks taken away, upgrades.
+//! Process faults: crashes of all kinds, pauses, rolling restarts, power loss, disk wipes and upgrades.
 
 use super::{Planner, aim};
 use crate::scenario::{DurationRange, FaultKind, Identity};
-use simulator::{FaultAction, NodeId, Ratio, Target as Aim, Time};
+use simulator::{FaultAction, NodeId, Ratio, Target, Time};
 
 impl Planner<'_> {
-    /// Plans one strike.
+    /// Plans one injection of a process fault.
     pub(super) fn process(&mut self, at: Time, kind: &FaultKind, end: Time) {
         match *kind {
             FaultKind::Crash { target, lasts, .. } => {
@@ -35,7 +35,7 @@ impl Planner<'_> {
                     self.add(
                         at,
                         FaultAction::Crash {
-                            target: Aim::Node(NodeId(node)),
+                            target: Target::Node(NodeId(node)),
                             restart_after,
                         },
                     );
@@ -49,7 +49,7 @@ impl Planner<'_> {
             } => {
                 let skip = self.stream.below(within.into()) as u32;
                 let is_middle = self.stream.chance(Ratio::from_ppm(middle_ppm));
-                // Short of the whole, so that a write is really cut.
+                // Stay below 100%, so that the write is really truncated.
                 let part = self.stream.range(1, u64::from(Ratio::ONE.ppm()) - 1) as u32;
                 let crash = FaultAction::CrashAtDisk {
                     target: aim(target),
@@ -79,16 +79,16 @@ impl Planner<'_> {
             }
             FaultKind::Wipe { lasts, identity } => self.wipe(at, lasts, identity),
             FaultKind::Upgrade { lasts, gap, .. } => self.upgrade(at, lasts, gap, end),
-            _ => unreachable!("nemesis: {} is no fault of processes", kind.name()),
+            _ => unreachable!("nemesis: {} is not a process fault", kind.name()),
         }
     }
 
-    /// Takes a disk away that the budget admits.
+    /// Wipes the disk of a node within the damage budget.
     fn wipe(&mut self, at: Time, lasts: DurationRange, identity: Identity) {
         let after = self.span(lasts);
         let Some(victim) = self.victim() else { return };
         let wipe = FaultAction::Wipe {
-            target: Aim::Node(victim),
+            target: Target::Node(victim),
             after,
             retires: identity == Identity::New,
         };
@@ -103,7 +103,7 @@ impl Planner<'_> {
             let down = self.span(lasts);
             if at < end {
                 let upgrade = FaultAction::Upgrade {
-                    target: Aim::Node(node),
+                    target: Target::Node(node),
                     version,
                     restart_after: down,
                 };
@@ -122,7 +122,7 @@ impl Planner<'_> {
                 self.add(
                     at,
                     FaultAction::Crash {
-                        target: Aim::Node(node),
+                        target: Target::Node(node),
                         restart_after: Some(down),
                     },
                 );

@@ -1,21 +1,21 @@
-//! The shapes of a partition: who can still reach whom, as pairs of groups between which the links are cut.
+//! Partition topologies, expressed as pairs of groups whose links are cut.
 //!
-//! Owns geometry only: the nodes come in an order that the seed drew, and nothing is drawn here.
+//! This module uses no randomness: the caller passes in the nodes already shuffled.
 
 use crate::scenario::Split;
 
-/// The nodes of a partition.
+/// The connectivity of the nodes during a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Shape {
-    /// Pairs of groups with no link between them. A pair of nodes is in one of them at most.
+pub struct Topology {
+    /// Pairs of groups with no link between them. Each pair of nodes appears in at most one entry.
     pub apart: Vec<(Vec<u16>, Vec<u16>)>,
-    /// The groups that a client can fall into: it reaches the nodes of one of them.
+    /// The groups that a client can be assigned to. A client reaches only the nodes of its group.
     pub sides: Vec<Vec<u16>>,
 }
 
-impl Shape {
-    /// The nodes in `order` fall apart as `split` says. `size` is the size of the first of two groups, where it is
-    /// drawn.
+impl Topology {
+    /// Partitions the nodes in `order` according to `split`. `size` is the size of the first of two groups, for splits
+    /// that draw it at random.
     pub fn new(split: Split, order: &[u16], size: usize) -> Self {
         let half = order.len() / 2;
         match split {
@@ -88,10 +88,10 @@ impl Shape {
 mod tests {
     use super::*;
 
-    /// For each node of `count`, whom it reaches beside itself.
+    /// Returns, for each of `count` nodes, the other nodes it can reach.
     fn reached(split: Split, count: u16, size: usize) -> Vec<Vec<u16>> {
         let order: Vec<u16> = (0..count).collect();
-        let shape = Shape::new(split, &order, size);
+        let shape = Topology::new(split, &order, size);
         let is_apart = |one: u16, other: u16| {
             let between = |a: &Vec<u16>, b: &Vec<u16>| a.contains(&one) && b.contains(&other);
             shape.apart.iter().any(|(a, b)| between(a, b) || between(b, a))
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_client_falls_in_with_one_side() {
-        let sides = |split| Shape::new(split, &[0, 1, 2, 3], 1).sides;
+        let sides = |split| Topology::new(split, &[0, 1, 2, 3], 1).sides;
         assert_eq!(sides(Split::Even), [[0, 1], [2, 3]]);
         assert_eq!(sides(Split::Thirds), [vec![0], vec![1], vec![2, 3]]);
         assert_eq!(sides(Split::Ring), [[0], [1], [2], [3]]);

@@ -1,4 +1,4 @@
-//! Plans: a function of the seed, and complete.
+//! Tests that plans are complete and determined by the seed.
 
 use super::*;
 use crate::scenario;
@@ -7,7 +7,7 @@ fn plan_of(faults: &str, seed: u64) -> Vec<PlannedFault> {
     let text = format!("schema = \"squall-scenario/1\"\nname = \"test\"\n[cluster]\nnodes = 5\n{faults}");
     let scenario =
         scenario::parse("test", &text, &[], &crate::raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
-    plan(&scenario, &Draw::new(&scenario, seed), seed)
+    plan(&scenario, &Parameters::new(&scenario, seed), seed)
 }
 
 const ISOLATE: &str = "[[fault]]\nkind = \"isolate\"\nevery = \"1s..3s\"\nfor = \"200ms..900ms\"\n";
@@ -59,7 +59,7 @@ fn a_drift_is_taken_back_to_what_each_clock_had() {
     let rates = |plan: &[PlannedFault], at: Time| {
         let rate = |planned: &PlannedFault| match planned.action {
             FaultAction::ClockDrift {
-                target: Aim::Node(node),
+                target: simulator::Target::Node(node),
                 ppm,
             } if planned.at == at => Some((node, ppm)),
             _ => None,

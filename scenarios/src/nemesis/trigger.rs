@@ -1,46 +1,46 @@
-//! Faults that wait for a situation: when one is reached, they strike as a planned fault of that moment would, or end.
+//! Faults that start or end when a situation is reached. A triggered fault behaves like one planned for that moment.
 //!
-//! Owns which strikes are due when. Noticing situations is for the watcher, applying strikes for whoever drives the
-//! run. Each trigger draws from a stream of its own.
+//! This module decides which actions are due and when. The watcher detects situations, and the run's driver applies the
+//! actions. Each trigger draws from its own stream.
 
-use super::until::{Lasting, end_of};
-use super::{Origin, Planner};
-use crate::course;
-use crate::draw::Draw;
+use super::until::{ActiveFault, end_of};
+use super::{FaultOrigin, Planner};
+use crate::draw::Parameters;
+use crate::run_plan;
 use crate::scenario::{Fault, FaultKind, Scenario, Target, Trigger, When};
 use crate::situations::{Situation, Watcher};
 use simulator::{FaultAction, NodeId, Ratio, Stream, Time};
 use std::collections::BTreeMap;
 
-/// Cuts of triggered faults are named from here on, out of the way of planned ones.
+/// The first cut ID for triggered faults, well clear of the IDs of planned faults.
 const FIRST_CUT: u32 = 1 << 24;
 
-/// Something that is done to the world because of a situation.
+/// A fault action queued during the run, typically in response to a situation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Strike {
-    /// What.
+pub struct PendingAction {
+    /// The action to apply.
     pub action: FaultAction,
-    /// The number of its `[[fault]]` in the scenario.
+    /// The index of its `[[fault]]` in the scenario.
     pub fault: usize,
-    /// The same, where it is a strike and not the end of one.
-    pub origin: Option<Origin>,
-    /// The situation that brought it about; none if its time was known beforehand.
+    /// The origin for effect tracking, or `None` if the action ends a fault.
+    pub origin: Option<FaultOrigin>,
+    /// The situation that triggered the action, or `None` if its time was known in advance.
     pub situation: Option<Situation>,
-    /// How many events of its instant come before it.
+    /// The number of events at the same instant that run first.
     pub after: u64,
 }
 
-/// All faults of a run that wait for situations, and what is still to come of them.
+/// The faults of a run that wait for situations, and their pending actions.
 #[derive(Clone)]
 pub struct Triggers<'a> {
     planner: Planner<'a>,
     armed: Vec<Armed>,
-    /// Of each `[[fault]]` the situation that ends it, if one does.
+    /// For each `[[fault]]`, the situation that ends it, if any.
     until: Vec<Option<Situation>>,
-    lasting: Vec<Lasting>,
+    lasting: Vec<ActiveFault>,
     end: Time,
-    /// By time, and in the order in which they were drawn.
-    coming: BTreeMap<(Time, u64), Strike>,
+    /// The pending actions, ordered by time and then by draw order.
+    coming: BTreeMap<(Time, u64), PendingAction>,
     drawn: u64,
 }
 
@@ -50,14 +50,14 @@ struct Armed {
     situation: Situation,
     trigger: Trigger,
     kind: FaultKind,
-    /// How often it may strike yet.
+    /// How many more times the trigger may fire.
     left: u32,
     stream: Stream,
 }
 
 impl<'a> Triggers<'a> {
-    /// Of one run. The watcher is told which situations are waited for.
-    pub fn new(scenario: &Scenario, draw: &'a Draw, seed: u64, watcher: &mut Watcher) -> Self {
+    /// Creates the triggers of one run and registers their situations with `watcher`.
+    pub fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64, watcher: &mut Watcher) -> Self {
         let mut planner = Planner::new(scenario, draw, seed);
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
@@ -100,10 +100,10 @@ impl<'a> Triggers<'a> {
         triggers
     }
 
-    /// Takes over what was planned for a fault.
+    /// Moves the planner's actions for `fault` into the pending queue.
     fn take_planned(&mut self, fault: usize, situation: Option<Situation>) {
         for (planned, origin) in self.planner.plan.drain(..) {
-            let strike = Strike {
+            let strike = PendingAction {
                 action: planned.action,
                 fault,
                 origin,
@@ -115,15 +115,19 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// Nothing strikes from now on.
+    /// Stops all triggers from firing again.
     pub fn disarm(&mut self) {
         self.armed.clear();
     }
 
-    /// Of a run in which these strike.
-    pub fn given<'b>(scenario: &Scenario, draw: &'a Draw, strikes: impl Iterator<Item = &'b course::Strike>) -> Self {
-        let strike = |(number, given): (usize, &course::Strike)| {
-            let strike = Strike {
+    /// Creates a queue that replays the given faults, with no armed triggers.
+    pub fn given<'b>(
+        scenario: &Scenario,
+        draw: &'a Parameters,
+        strikes: impl Iterator<Item = &'b run_plan::ScheduledFault>,
+    ) -> Self {
+        let strike = |(number, given): (usize, &run_plan::ScheduledFault)| {
+            let strike = PendingAction {
                 action: given.action.clone(),
                 fault: number,
                 origin: None,
@@ -143,7 +147,7 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// A situation was reached, on this node if it was on one.
+    /// Handles a situation being reached. `node` is the node on which it was observed, if any.
     pub fn reached(&mut self, now: Time, situation: Situation, node: Option<u32>) {
         self.end_until(now, situation);
         for number in 0..self.armed.len() {
@@ -173,15 +177,15 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// A strike was applied, and hit this node if it hit one.
+    /// Records that an action was applied. `node` is the node that it hit, if any.
     pub fn applied(&mut self, now: Time, fault: usize, action: &FaultAction, node: Option<NodeId>) {
-        // What the plan ends is ended by no situation any more.
+        // Once the plan has ended a fault, a situation must not end it again.
         self.lasting.retain(|lasting| lasting.end != *action);
         let Some(until) = self.until.get(fault).copied().flatten() else {
             return;
         };
         let end = end_of(action, node, now, &self.planner.rates);
-        self.lasting.extend(end.map(|(end, over)| Lasting {
+        self.lasting.extend(end.map(|(end, over)| ActiveFault {
             fault,
             until,
             end,
@@ -189,14 +193,14 @@ impl<'a> Triggers<'a> {
         }));
     }
 
-    /// Ends what lasts until this situation.
+    /// Ends the active faults that last until `situation`.
     fn end_until(&mut self, now: Time, situation: Situation) {
         self.lasting
             .retain(|lasting| lasting.over.is_none_or(|over| over > now));
         let ended = self.lasting.extract_if(.., |lasting| lasting.until == situation);
-        for Lasting { fault, end, .. } in ended {
+        for ActiveFault { fault, end, .. } in ended {
             self.coming.retain(|_, strike| strike.action != end);
-            let strike = Strike {
+            let strike = PendingAction {
                 action: end,
                 fault,
                 origin: None,
@@ -208,13 +212,13 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// When the next strike is due.
+    /// Returns the time at which the next action is due.
     pub fn next(&self) -> Option<Time> {
         self.coming.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// The next strike, if it is due by now, after so many events of this instant.
-    pub fn due(&mut self, now: Time, events: u64) -> Option<Strike> {
+    /// Pops the next action if it is due, given that `events` events have already run at `now`.
+    pub fn due(&mut self, now: Time, events: u64) -> Option<PendingAction> {
         let ((at, _), strike) = self.coming.first_key_value()?;
         let is_due = *at < now || *at == now && strike.after <= events;
         is_due.then(|| self.coming.pop_first().map(|(_, strike)| strike))?

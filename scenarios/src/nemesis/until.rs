@@ -1,25 +1,24 @@
-//! Faults that last until a situation is reached, or until their time is over if that comes first.
+//! Faults that last until a situation is reached or their duration elapses, whichever comes first.
 //!
-//! Owns which strikes are in force, and what ends each of them; when an end is due is for `trigger`.
+//! This module describes active faults and the actions that end them. `trigger` decides when to end them.
 
 use crate::situations::Situation;
 use simulator::{FaultAction, NodeId, Target, Time};
 
-/// A strike that a situation ends.
+/// An injected fault that is waiting for a situation to end it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Lasting {
-    /// The number of its `[[fault]]` in the scenario.
+pub(super) struct ActiveFault {
+    /// The index of its `[[fault]]` in the scenario.
     pub fault: usize,
-    /// The situation.
     pub until: Situation,
-    /// What ends it.
+    /// The action that ends the fault.
     pub end: FaultAction,
-    /// When it is over by itself; `None` where the plan ends it.
+    /// When the fault expires on its own, or `None` if the plan ends it.
     pub over: Option<Time>,
 }
 
-/// What ends a strike that hit this node, if it hit one, and when it is over by itself. `rates` are the drifts that
-/// clocks have from the start. `None` for what does not last.
+/// Returns the action that ends `action` and the time at which the fault expires on its own, or `None` for a fault that
+/// does not last. `node` is the node that was hit, if any, and `rates` are the baseline clock drifts.
 pub(super) fn end_of(
     action: &FaultAction,
     node: Option<NodeId>,

@@ -1,10 +1,10 @@
-//! What clients and operators ask for, and what they are told: the vocabulary of all workloads. A system turns an
-//! operation into a request of its own, and says what its response means.
+//! The operations and replies shared by all workloads. A system translates an operation into its own request type, and
+//! its own response type into a reply.
 
 pub mod objects;
 mod store;
 
-use objects::{Answer, Call};
+use objects::{Call, CallResult};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 pub use store::{Command, Store};
@@ -12,83 +12,84 @@ pub use store::{Command, Store};
 /// A key: a small number, shown as `k3`.
 pub type Key = u16;
 
-/// A value: a text; an absent key reads as the empty one.
+/// A string value. An absent key reads as the empty string.
 pub type Value = Arc<str>;
 
-/// What a client wants.
+/// A client operation or an operator command.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Operation {
-    /// The value of a key, as of now.
+    /// Read the current value of a key.
     Read {
-        /// Which.
+        /// The key to read.
         key: Key,
     },
     /// Set a key.
     Write {
-        /// Which.
+        /// The key to set.
         key: Key,
-        /// To what.
+        /// The new value.
         value: Value,
     },
     /// Set a key if it holds `from`.
     Cas {
-        /// Which.
+        /// The key to compare and set.
         key: Key,
-        /// What it must hold.
+        /// The expected current value.
         from: Value,
-        /// To what.
+        /// The new value.
         to: Value,
     },
     /// Append to the value of a key.
     Append {
-        /// Which.
+        /// The key to append to.
         key: Key,
-        /// What.
+        /// The suffix to append.
         value: Value,
     },
-    /// A call of another object than a text.
+    /// Call an object other than a string, such as a queue or a lock.
     Call {
-        /// Which.
+        /// The key of the object.
         key: Key,
-        /// What is asked of it.
+        /// The method and its arguments.
         call: Call,
     },
-    /// An operator's order: other members.
+    /// Operator command: replace the membership.
     Change {
-        /// The nodes that are to vote.
+        /// The new voters.
         voters: Vec<u16>,
-        /// The nodes that are to get the log.
+        /// The new learners.
         learners: Vec<u16>,
     },
-    /// An operator's order: one member more than the leader's configuration has, or the same with another part in it.
+    /// Operator command: add a node to the leader's configuration, or change its role there.
     Join {
-        /// Which.
+        /// The node to add.
         node: u16,
-        /// Whether it only gets the log.
+        /// Whether the node joins as a learner instead of a voter.
         learner: bool,
     },
-    /// An operator's order: one member less than the leader's configuration has.
+    /// Operator command: remove a node from the leader's configuration.
     Leave {
-        /// Which.
+        /// The node to remove.
         node: u16,
     },
-    /// An operator's order: leadership to this node.
+    /// Operator command: transfer leadership.
     Transfer {
-        /// Which.
+        /// The node that should become leader.
         to: u16,
     },
-    /// An operator's order: the node that gets it stands for election.
+    /// Operator command: make the receiving node campaign.
     Campaign,
 }
 
 impl Operation {
-    /// Whether it is an operator's order and no operation of a client.
+    /// Returns whether this is an operator command rather than a client operation.
     pub fn is_order(&self) -> bool {
         self.changes_members() || matches!(self, Self::Transfer { .. } | Self::Campaign)
     }
 
-    /// The voters and the learners that an order asks for, where there are these now; `None` if it changes no members.
+    /// Returns the voters and learners that result from applying this command to the given ones, or `None` if it is not
+    /// a membership change.
     pub fn members_after(&self, voters: &[u16], learners: &[u16]) -> Option<(Vec<u16>, Vec<u16>)> {
         let without = |nodes: &[u16], node: &u16| nodes.iter().copied().filter(|member| member != node).collect();
         match self {
@@ -103,13 +104,13 @@ impl Operation {
         }
     }
 
-    /// Whether it is an order to change the members.
+    /// Returns whether this is a membership change.
     pub fn changes_members(&self) -> bool {
         matches!(self, Self::Change { .. } | Self::Join { .. } | Self::Leave { .. })
     }
 }
 
-/// What a client is told.
+/// The reply to an operation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reply {
@@ -118,25 +119,25 @@ pub enum Reply {
         /// Empty for an absent key.
         value: Value,
     },
-    /// Written or appended.
+    /// The write, append or operator command succeeded.
     Done,
     /// The outcome of a compare-and-set.
     Swapped {
         /// Whether the key held the expected value.
         swapped: bool,
     },
-    /// What an object answered.
+    /// The result of an [`Operation::Call`].
     Answer {
-        /// The answer.
-        answer: Answer,
+        /// The value that the object returned.
+        answer: CallResult,
     },
-    /// This node can't serve; this attempt has no effect.
+    /// This node cannot serve the request. The attempt has no effect.
     NotLeader {
-        /// Who leads, as far as it knows.
+        /// The current leader, if the node knows one.
         leader: Option<u16>,
     },
-    /// This attempt may or may not take effect: ask again under the same number.
+    /// The attempt may or may not take effect. Retry with the same sequence number.
     Unknown,
-    /// An order was refused.
+    /// An operator command was refused.
     Refused,
 }

@@ -1,9 +1,7 @@
-//! A state machine that carries out what clients ask for, each operation once: what a replicated system of one's own
-//! can replicate.
+//! A ready-made state machine for custom systems to replicate. It applies each client operation once.
 //!
-//! Owns the map of texts, the other [objects](super::objects), and for each session the number and the reply of its
-//! latest operation. It reads no clock and draws no number, so replicas that apply the same commands in the same order
-//! hold the same.
+//! It holds the string map, the other [objects](super::objects), and each session's latest sequence number and reply.
+//! It uses no clock or randomness, so replicas that apply the same commands in the same order have the same state.
 
 use super::objects::{Call, Object};
 use super::{Key, Operation, Reply, Value};
@@ -11,15 +9,15 @@ use serde::{Deserialize, Serialize};
 use simulator::Payload;
 use std::collections::BTreeMap;
 
-/// An operation of a client's session, as it travels between nodes and stands on their disks.
+/// A client operation tagged with its session, in the form that nodes replicate and persist.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename = "command")]
 pub struct Command {
-    /// Whose it is.
+    /// The session of the client that issued the operation.
     pub session: u32,
-    /// Its number within the session.
+    /// The operation's sequence number within the session.
     pub sequence: u64,
-    /// What is to be done: an operation of a client, no operator's order.
+    /// The client operation to apply; never an operator command.
     #[serde(with = "compact")]
     pub operation: Operation,
 }
@@ -27,7 +25,7 @@ pub struct Command {
 impl Payload for Command {}
 
 impl Command {
-    /// The command for an operation of a client; `None` for an operator's order.
+    /// Wraps a client operation. Returns `None` for an operator command.
     pub fn new(session: u32, sequence: u64, operation: Operation) -> Option<Self> {
         (!operation.is_order()).then_some(Self {
             session,
@@ -37,9 +35,9 @@ impl Command {
     }
 }
 
-/// An operation in encodings that do not say of themselves what they hold, such as that of
-/// [`Records`](crate::records::Records): there is no way back to an [`Operation`], whose JSON names it within its
-/// fields.
+/// Serializes an operation for formats that are not self-describing, such as that of
+/// [`Records`](crate::records::Records). They cannot deserialize [`Operation`] directly because it is internally
+/// tagged.
 mod compact {
     use super::{Call, Key, Operation, Value};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -65,7 +63,7 @@ mod compact {
             Operation::Call { key, call } => Compact::Call(key, call),
             order => {
                 return Err(serde::ser::Error::custom(format!(
-                    "{order:?} is no operation of a client"
+                    "{order:?} is not a client operation"
                 )));
             }
         };
@@ -86,7 +84,7 @@ mod compact {
     }
 }
 
-/// The state. It serves every [model](crate::scenario::Model).
+/// The replicated state machine. It supports every [model](crate::scenario::Model).
 ///
 /// ```
 /// use squall::operation::{Command, Operation, Reply, Store};
@@ -95,7 +93,7 @@ mod compact {
 /// let append = ask(7, Operation::Append { key: 1, value: "a".into() });
 /// let mut store = Store::default();
 /// assert_eq!(store.apply(&append), Some(Reply::Done));
-/// assert_eq!(store.apply(&append), Some(Reply::Done), "answered again, and not carried out again");
+/// assert_eq!(store.apply(&append), Some(Reply::Done), "a duplicate is answered but not applied");
 /// assert_eq!(store.apply(&ask(8, Operation::Read { key: 1 })), Some(Reply::Value { value: "a".into() }));
 /// ```
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -106,8 +104,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Carries a command out, unless it was before: then this is the reply that it got. `None` if its session has gone
-    /// on to a later operation, so that nobody waits for a reply.
+    /// Applies a command and returns its reply. A duplicate gets the cached reply and is not applied again. Returns
+    /// `None` if the session has moved on to a later operation, in which case no client is waiting.
     pub fn apply(&mut self, command: &Command) -> Option<Reply> {
         if let Some((latest, reply)) = self.sessions.get(&command.session) {
             match command.sequence.cmp(latest) {
@@ -121,7 +119,7 @@ impl Store {
         Some(reply)
     }
 
-    /// Carries an operation out, whoever asks and however often. An operator's order is refused.
+    /// Applies an operation without deduplication. Operator commands are refused.
     pub fn carry_out(&mut self, operation: &Operation) -> Reply {
         match operation {
             Operation::Read { key } => Reply::Value { value: self.text(*key) },
@@ -150,12 +148,12 @@ impl Store {
         }
     }
 
-    /// The text of a key; empty if it has none.
+    /// Returns the string stored at `key`, or the empty string if the key is absent.
     pub fn text(&self, key: Key) -> Value {
         self.texts.get(&key).cloned().unwrap_or_default()
     }
 
-    /// Forgets what was answered to whom, as a protocol does that hands over its data alone.
+    /// Clears the session table, as happens in a protocol that transfers only its data.
     pub fn forget_sessions(&mut self) {
         self.sessions.clear();
     }

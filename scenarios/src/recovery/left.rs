@@ -1,45 +1,44 @@
-//! What is left to do until a cluster has recovered, and whether it becomes less.
+//! Tracks the work that remains before a cluster has recovered, and whether it is shrinking.
 //!
-//! All of it is bounded and counted in one direction, each at its best so far: operations that clients are still to be
-//! served, entries of the log as it was when the faults ended that a node has not got, not applied, or does not know to
-//! be committed, bytes of a snapshot that is under way. So what moves for ever without coming any nearer is no
-//! progress. What clients have added to the log since then counts where less of it is left than when it was last looked
-//! at.
+//! Each measure is bounded and compared with its best value so far, so endless activity that gets no closer is not
+//! progress. The measures are: unserved client operations; entries that existed when the faults ended and that a node
+//! has not received, applied or seen committed; and bytes of a snapshot in flight. For entries added since then,
+//! progress means a smaller backlog than at the previous sample.
 
 use crate::system::System;
 use crate::workloads::WorldOf;
 use simulator::NodeId;
 use std::collections::BTreeSet;
 
-/// The best of each so far.
+/// The best value of each measure so far.
 #[derive(Clone, Debug)]
-pub struct Left {
+pub struct RemainingWork {
     /// The longest log when the faults ended.
     entries: u64,
-    nodes: Vec<Node>,
-    /// The fewest operations that each client had before it.
+    nodes: Vec<NodeSample>,
+    /// Each client's lowest number of remaining operations.
     clients: Vec<usize>,
-    /// How many entries the nodes had not committed or not got, all together, when it was last looked at.
+    /// The number of missing or uncommitted entries at the last sample, summed over all nodes.
     behind: u64,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
-struct Node {
+struct NodeSample {
     up: bool,
     entries: u64,
     applied: u64,
     committed: u64,
-    /// The last entry of the snapshot that it receives, and how much of it has come.
+    /// The last index of the snapshot being received, and the bytes received so far.
     snapshot: (u64, u64),
 }
 
-impl Left {
-    /// As it is now.
+impl RemainingWork {
+    /// Takes the initial sample.
     pub fn new<S: System>(system: &S, world: &WorldOf<S>) -> Self {
-        let ends = |id: NodeId| world.process(id).map_or(0, |node| system.advance(node).has);
+        let ends = |id: NodeId| world.process(id).map_or(0, |node| system.progress(node).has);
         let mut left = Self {
             entries: world.nodes().map(ends).max().unwrap_or(0),
-            nodes: vec![Node::default(); world.nodes().count()],
+            nodes: vec![NodeSample::default(); world.nodes().count()],
             clients: Vec::new(),
             behind: u64::MAX,
         };
@@ -47,23 +46,23 @@ impl Left {
         left
     }
 
-    /// Looks again. Whether anything has become less since the last time.
+    /// Takes a new sample. Returns whether any measure has improved.
     pub fn has_moved<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let mut has_moved = false;
         let mut ends: Vec<(u64, u64)> = Vec::new();
         for id in world.nodes().filter(|id| !lost.contains(id)) {
             let Some(process) = world.process(id) else { continue };
-            let advance = system.advance(process);
-            let now = Node {
+            let progress = system.progress(process);
+            let now = NodeSample {
                 up: true,
-                entries: advance.has.min(self.entries),
-                applied: advance.applied.min(self.entries),
-                committed: advance.decided.min(self.entries),
-                snapshot: advance.receiving,
+                entries: progress.has.min(self.entries),
+                applied: progress.applied.min(self.entries),
+                committed: progress.decided.min(self.entries),
+                snapshot: progress.receiving,
             };
-            ends.push((advance.has, advance.decided));
+            ends.push((progress.has, progress.decided));
             let best = &mut self.nodes[id.index()];
-            let better = Node {
+            let better = NodeSample {
                 up: true,
                 entries: best.entries.max(now.entries),
                 applied: best.applied.max(now.applied),

@@ -1,22 +1,21 @@
-//! Which nodes the second phase has to do without.
-//! Whether the others can go on is for the system to say.
+//! Chooses the nodes that stay unavailable during recovery. The system decides which losses it can tolerate.
 
 use crate::operation::Operation;
-use crate::scenario::Lasting;
+use crate::scenario::PermanentLoss;
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
-use crate::workloads::operator::Operator;
+use crate::workloads::operator::RandomOperator;
 use simulator::{CutId, FaultAction, NodeId, OneWay, Stream, Target};
 use std::collections::BTreeSet;
 
-/// Which nodes never come back, and what keeps them: a random set without which the others can go on. Those that were
-/// down when the faults ended come first: who dies in the middle of something, and is never seen again, leaves more
-/// behind than who had long been idle.
+/// Returns faults that permanently crash or isolate a random set of nodes that the cluster can do without. Nodes that
+/// were down when the faults ended are preferred, because a node that dies mid-operation leaves more unfinished work
+/// than an idle one.
 pub fn losses<S: System>(
     system: &S,
     world: &WorldOf<S>,
     fallen: &[NodeId],
-    lasting: Lasting,
+    lasting: PermanentLoss,
     seed: u64,
 ) -> Vec<FaultAction> {
     let mut stream = Stream::new(seed, "lasting", 0);
@@ -34,10 +33,10 @@ pub fn losses<S: System>(
     let mut losses = Vec::new();
     for (number, node) in lost.into_iter().enumerate() {
         let is_down = match lasting {
-            Lasting::None => continue,
-            Lasting::Down => true,
-            Lasting::Cut => false,
-            Lasting::Any => stream.below(2) == 0,
+            PermanentLoss::None => continue,
+            PermanentLoss::Down => true,
+            PermanentLoss::Cut => false,
+            PermanentLoss::Any => stream.below(2) == 0,
         };
         let target = Target::Node(node);
         let cut = FaultAction::Isolate {
@@ -56,15 +55,15 @@ pub fn losses<S: System>(
     losses
 }
 
-/// Cuts that last are named from here on, out of the way of all others.
+/// The first ID for permanent cuts, high enough not to collide with other cuts.
 const FIRST_LASTING_CUT: u32 = 1 << 28;
 
 fn can_go_on_without<S: System>(system: &S, world: &WorldOf<S>, lost: &[NodeId]) -> bool {
-    // An order that is still under way may be carried out when the faults are over.
+    // An operator command still in flight may take effect after the faults end.
     let actors = || world.clients().map(|client| world.client(client));
     let asked = actors()
         .filter_map(|actor| actor.operator())
-        .flat_map(Operator::asked)
+        .flat_map(RandomOperator::asked)
         .cloned()
         .collect();
     let scripted = actors().filter_map(|actor| actor.scripted());

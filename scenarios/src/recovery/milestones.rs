@@ -1,7 +1,7 @@
-//! What a cluster must have reached once the faults have ended, each within a bound of its own in election timeouts.
+//! The milestones that a cluster must reach after the faults end. Each has its own deadline, in election timeouts.
 
 use super::clients_are_served;
-use super::left::Left;
+use super::left::RemainingWork;
 use crate::scenario::{Pace, Scenario};
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
@@ -9,12 +9,12 @@ use crate::workloads::client::Client;
 use simulator::{Duration, NodeId, Time};
 use std::collections::BTreeSet;
 
-/// One of them, in the order in which they are listed.
+/// A step of recovery. The variants are in report order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Milestone {
-    /// A node of the core leads.
+    /// A node of the core is leader.
     Elect,
-    /// All members of the core are in the leader's state.
+    /// All members of the core have the leader's state.
     Converge,
     /// Each client has been served a fresh operation.
     Serve,
@@ -23,10 +23,10 @@ pub enum Milestone {
 }
 
 impl Milestone {
-    /// All of them.
+    /// All milestones, in report order.
     pub const ALL: [Self; 4] = [Self::Elect, Self::Converge, Self::Serve, Self::Durable];
 
-    /// The key of its bound in `[recovery]`.
+    /// Returns the `[recovery]` key that sets this milestone's bound.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Elect => "elect",
@@ -36,7 +36,7 @@ impl Milestone {
         }
     }
 
-    /// What is reached with it, in a few words.
+    /// Returns a short description.
     pub const fn about(self) -> &'static str {
         match self {
             Self::Elect => "a leader is elected",
@@ -46,7 +46,7 @@ impl Milestone {
         }
     }
 
-    /// Its bound in a scenario, in election timeouts of the longest kind.
+    /// Returns the scenario's bound for this milestone, in maximum election timeouts.
     fn bound(self, scenario: &Scenario) -> u32 {
         let recovery = &scenario.recovery;
         match self {
@@ -58,17 +58,17 @@ impl Milestone {
     }
 }
 
-/// When each milestone was first reached, counted from the end of the faults; none that was not.
+/// The time from the end of the faults until each milestone was first reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Reached([Option<Duration>; 4]);
 
 impl Reached {
-    /// When one was.
+    /// Returns the time taken to reach `milestone`, or `None` if it was not reached.
     pub fn at(&self, milestone: Milestone) -> Option<Duration> {
         self.0[milestone as usize]
     }
 
-    /// The same in thousandths of an election timeout, rounded up; 0 for what was not reached.
+    /// Returns all times in thousandths of an election timeout, rounded up. An unreached milestone gives 0.
     pub fn in_timeouts(&self, scenario: &Scenario) -> [u64; 4] {
         let timeout = scenario.cluster.election.max_ns;
         self.0
@@ -76,33 +76,34 @@ impl Reached {
     }
 }
 
-/// The way of a cluster back, in a run.
+/// Tracks a cluster's recovery in one run.
 #[derive(Clone, Debug)]
-pub struct Progress {
+pub struct RecoveryProgress {
     faults_end: Time,
-    /// By when each milestone must have been reached.
+    /// The deadline of each milestone.
     deadlines: [Time; 4],
-    /// By when all of them must hold at once.
+    /// The deadline for all milestones to hold at once.
     last: Time,
     reached: Reached,
-    /// What is still to be done, when it was last looked at, and when it last was less than before.
-    left: Left,
+    /// The remaining work. It is next sampled at `next_look`, and last shrank at `moved`.
+    left: RemainingWork,
     next_look: Time,
     moved: Time,
-    /// For so long nothing may move where there is something left.
+    /// The maximum time without progress while work remains.
     patience: Duration,
-    /// The same where clients wait: one may have waited long, and now waits as long again.
+    /// Like `patience`, for waiting clients. It is longer because a client may have backed off.
     waiting: Duration,
 }
 
-/// How many operations may pass between two that are served, and how often what is left is looked at in that time.
+/// The number of operation latencies allowed between two served operations. The remaining work is sampled `LOOKS` times
+/// in that period.
 const OPERATIONS: u64 = 8;
 const LOOKS: u64 = 4;
 
-impl Progress {
-    /// At the end of the faults. Members that are far behind have `allowance` more; nothing takes longer than
-    /// `time.settle` and that. But nobody is judged by less than what elections and operations may take at the
-    /// latencies and sync times of the scenario, and whoever is on the way has more time: see [`Progress::goes_on`].
+impl RecoveryProgress {
+    /// Computes the deadlines when the faults end. Lagging members get `allowance` extra time, and deadlines are capped
+    /// at `time.settle` plus `allowance`. However, a deadline always leaves enough time for elections and operations at
+    /// the scenario's latencies and sync times, and progress extends it: see [`RecoveryProgress::extend_deadline`].
     pub fn new<S: System>(
         system: &S,
         scenario: &Scenario,
@@ -131,7 +132,7 @@ impl Progress {
             deadlines: Milestone::ALL.map(deadline),
             last: last.max(begin + operations),
             reached: Reached::default(),
-            left: Left::new(system, world),
+            left: RemainingWork::new(system, world),
             next_look: faults_end,
             moved: faults_end,
             patience,
@@ -139,22 +140,22 @@ impl Progress {
         }
     }
 
-    /// When what is left is to be looked at again.
+    /// Returns when the remaining work should next be sampled.
     pub fn next_look(&self) -> Time {
         self.next_look
     }
 
-    /// Looks at what is left.
-    pub fn look_at_what_is_left<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) {
+    /// Samples the remaining work.
+    pub fn sample_remaining_work<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) {
         self.next_look = world.now() + Duration((self.patience.0 / LOOKS).max(1));
         if self.left.has_moved(system, world, lost) {
             self.moved = world.now();
         }
     }
 
-    /// A deadline has come. Whether the cluster is still on its way, so that the deadline moves: what was left of the
-    /// work has become less within the time that the slowest links, disks and clients of the run need for a part of it.
-    pub fn goes_on<S: System>(
+    /// Extends an expired deadline if the cluster is still making progress, and returns whether it did. The remaining
+    /// work must have shrunk within the time that the run's slowest links, disks and clients need for one step of it.
+    pub fn extend_deadline<S: System>(
         &mut self,
         system: &S,
         milestone: Milestone,
@@ -164,7 +165,7 @@ impl Progress {
         if milestone == Milestone::Elect {
             return false;
         }
-        self.look_at_what_is_left(system, world, lost);
+        self.sample_remaining_work(system, world, lost);
         let patience = match milestone {
             Milestone::Serve | Milestone::Durable => self.waiting,
             Milestone::Elect | Milestone::Converge => self.patience,
@@ -179,12 +180,12 @@ impl Progress {
         true
     }
 
-    /// What has been reached.
+    /// Returns the milestones reached so far.
     pub fn reached(&self) -> Reached {
         self.reached
     }
 
-    /// Looks which milestones the cluster has come to. Gives whether all of them are behind it, and it still is well.
+    /// Records newly reached milestones. Returns whether all have been reached and the cluster is still healthy.
     pub fn look<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let survivors = &Survivors::of(world, lost);
         let now = world.now();
@@ -196,7 +197,7 @@ impl Progress {
         obstacle_free && served
     }
 
-    /// Notes a milestone that once reached stays so.
+    /// Checks a milestone that stays reached once it has been reached.
     fn note(&mut self, milestone: Milestone, now: Time, is_reached: impl FnOnce() -> bool) -> bool {
         self.reached.at(milestone).is_some() || self.note_now(milestone, now, is_reached)
     }
@@ -210,8 +211,8 @@ impl Progress {
         is_reached
     }
 
-    /// The next milestone that is missed, and when. When each has been reached, but they do not hold all at once, what
-    /// is left is to converge again.
+    /// Returns the unreached milestone with the earliest deadline, and that deadline. If all were reached but do not
+    /// hold at once, the cluster must converge again.
     pub fn next_deadline(&self) -> (Milestone, Time) {
         let open = Milestone::ALL
             .into_iter()
@@ -222,8 +223,8 @@ impl Progress {
     }
 }
 
-/// By when every node that is up has come to its next timer. A clock that was set back makes a node wait longer for a
-/// leader that it has heard of, and ignore candidates meanwhile; it goes by its own clock, and does not know better.
+/// Returns the time by which every running node's next timer has fired. A node whose clock was set back legitimately
+/// waits longer for its known leader, and ignores candidates in the meantime.
 fn elections_begin_by<S: System>(system: &S, world: &WorldOf<S>) -> Time {
     let timer = |id: NodeId| {
         let deadline = system.waits_until(world.process(id)?)?;

@@ -4,7 +4,7 @@ use crate::raft_kv::find;
 use crate::run::{RunOptions, run};
 use crate::scenario::parse;
 
-/// Signature and message of the first failure of a few runs under these settings.
+/// Returns the signature and message of the first failure in a few runs with these settings.
 fn failure(name: &str, settings: &[(&str, &str)]) -> Option<(String, String)> {
     let settings: Vec<_> = settings
         .iter()
@@ -53,7 +53,7 @@ fn a_milestone_that_is_not_come_to_is_missed_by_its_name() {
 
 #[test]
 fn a_deadline_moves_on_while_clients_are_served_one_after_another() {
-    // 64 keys, one after another, each for seconds: far beyond all bounds, and always on the way.
+    // 64 keys in sequence, each taking seconds: this exceeds every bound but always makes progress.
     let slow = [
         ("time.chaos", "1s"),
         ("network.client_latency", "400ms"),

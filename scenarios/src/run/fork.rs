@@ -1,29 +1,28 @@
-//! A run that stands still at a moment, from which it may go on in many ways.
+//! Pauses a run and explores different futures from that point.
 //!
-//! The world, the checkers and what they have seen are cloned; chance is another from there on (`World::reseed`), and
-//! the plan of faults stays. So one moment has as many futures as there are numbers, and how many of them fail says
-//! what that moment has decided already.
+//! Each future clones the world and the checkers, reseeds the randomness (`World::reseed`) and keeps the fault plan.
+//! The fraction of futures that fail shows how far the failure was already determined at that point.
 
 use super::judgement::Judgement;
 use super::runner::runner;
-use super::{Checked, Given, LINEARIZABLE, Run, RunOptions, is_listed};
-use crate::course::Course;
-use crate::draw::Draw;
+use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
+use crate::draw::Parameters;
 use crate::panics;
+use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
 use crate::system::{PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
-use simulator::{Chance, ConfigError, Time};
+use simulator::{ConfigError, DecisionSource, Time};
 use std::sync::Arc;
 
-/// A run up to a moment.
+/// A paused run that can be continued in different ways.
 pub struct Fork<'a> {
     run: Box<dyn Forked<'a> + 'a>,
 }
 
-/// A run of some system that stands still at a moment.
+/// A paused run with its system type erased.
 pub(super) trait Forked<'a> {
-    /// Lets the checkers see what has booted. Whether the run can have more futures than one.
+    /// Reports the initial boots to the checkers. Returns whether the run can be copied.
     fn begin(&mut self) -> Result<bool, Box<Failure>>;
     /// See [`Fork::copied`].
     fn copied(&self) -> Box<dyn Forked<'a> + 'a>;
@@ -33,21 +32,21 @@ pub(super) trait Forked<'a> {
     fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>>;
 }
 
-/// A run of this system.
-pub(super) struct Begun<'a, S: System> {
+/// A paused run of system `S`.
+pub(super) struct PausedRun<'a, S: System> {
     pub run: Run<'a, S>,
 }
 
 impl<'a> Fork<'a> {
-    /// A run before its first event. `draw` is what the seed draws of the scenario, which is the one that the seed
-    /// runs: [`swarm::resolve`](crate::swarm::resolve).
+    /// Creates a run paused before its first event. `scenario` must already be resolved for `seed` by
+    /// [`swarm::resolve`](crate::swarm::resolve), and `draw` must be the parameters that the seed draws from it.
     ///
     /// # Errors
-    /// The failure of a run that fails before anything happens, and one that is inconclusive for a system whose nodes
+    /// Returns the failure if the run fails before its first event, or an inconclusive failure if the system's nodes
     /// cannot be copied.
     pub fn new(
         scenario: &'a Scenario,
-        draw: &'a Draw,
+        draw: &'a Parameters,
         seed: u64,
         bug: Option<&'static PlantedBug>,
     ) -> Result<Self, Box<Failure>> {
@@ -55,12 +54,12 @@ impl<'a> Fork<'a> {
             bug,
             ..RunOptions::default()
         };
-        let given = Given {
+        let given = RunInputs {
             scenario,
             draw,
             seed,
-            course: None,
-            chance: Chance::Drawn,
+            run_plan: None,
+            chance: DecisionSource::Drawn,
         };
         let run = runner(scenario).begin(given, options);
         Self::begun(
@@ -69,26 +68,26 @@ impl<'a> Fork<'a> {
         )
     }
 
-    /// A run on a course of its own before its first event: a capsule's. `draw` is what a run of its scenario draws,
-    /// with the course's own damageable nodes.
+    /// Creates a run that follows a capsule's run plan, paused before its first event. `draw` holds the scenario's
+    /// parameters, with the damageable nodes taken from the plan.
     ///
     /// # Errors
-    /// As [`new`](Self::new), and of a course that does not fit its scenario.
-    pub fn on_course(
-        (scenario, course): (&'a Scenario, &'a Course),
-        draw: &'a Draw,
+    /// Fails like [`new`](Self::new), and also if the plan does not match the scenario.
+    pub fn with_run_plan(
+        (scenario, run_plan): (&'a Scenario, &'a RunPlan),
+        draw: &'a Parameters,
         bug: Option<&'static PlantedBug>,
     ) -> Result<Self, Box<Failure>> {
         let options = RunOptions {
             bug,
             ..RunOptions::default()
         };
-        let given = Given {
+        let given = RunInputs {
             scenario,
             draw,
             seed: 0,
-            course: Some(course),
-            chance: Chance::Given(Arc::clone(&course.decisions)),
+            run_plan: Some(run_plan),
+            chance: DecisionSource::Given(Arc::clone(&run_plan.decisions)),
         };
         let run = runner(scenario).begin(given, options);
         let misfit = |error: ConfigError| {
@@ -101,7 +100,7 @@ impl<'a> Fork<'a> {
     fn begun(mut run: Box<dyn Forked<'a> + 'a>, scenario: &Scenario) -> Result<Self, Box<Failure>> {
         if !run.begin()? {
             let message = format!(
-                "the nodes of the system `{}` cannot be copied, so a run of it has no other futures: implement `System::copy`",
+                "the nodes of the system `{}` cannot be copied, so its runs cannot be forked: implement `System::copy`",
                 scenario.known.system
             );
             let kind = FailureKind::Inconclusive;
@@ -110,27 +109,27 @@ impl<'a> Fork<'a> {
         Ok(Self { run })
     }
 
-    /// The same run, standing still at the same moment.
+    /// Returns a copy paused at the same point.
     pub fn copied(&self) -> Self {
         Self { run: self.run.copied() }
     }
 
-    /// Goes on to a true time, as the run itself did.
+    /// Advances to true time `to`, exactly as the original run did.
     ///
     /// # Errors
-    /// The failure of the run, if it comes before.
+    /// Returns the run's failure if it occurs before then.
     pub fn advance(&mut self, to: Time) -> Result<(), Box<Failure>> {
         self.run.advance(to)
     }
 
-    /// How one of its futures fails, if it does so until a true time. Futures of the same number are the same. What
-    /// clients have seen by then is held against the model only with `judge`, for that takes its time.
+    /// Runs one future up to true time `until` and returns its failure, if any. The same `number` gives the same
+    /// future. Checking the client history is slow, so it is done only if `judge` is set.
     pub fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
         self.run.future(number, until, judge)
     }
 }
 
-impl<'a, S: System> Forked<'a> for Begun<'a, S> {
+impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
     fn begin(&mut self) -> Result<bool, Box<Failure>> {
         self.run.observe_all()?;
         Ok(self.run.copied().is_some())
@@ -186,7 +185,7 @@ mod tests {
             ..RunOptions::default()
         };
         let whole = run(&scenario, SEED, options).failure.expect("it fails");
-        let draw = Draw::new(&scenario, SEED);
+        let draw = Parameters::new(&scenario, SEED);
         let mut fork = Fork::new(&scenario, &draw, SEED, bug).unwrap();
         for tenths in 0..=60 {
             fork.advance(Time(tenths * 100_000_000)).unwrap();
@@ -197,7 +196,7 @@ mod tests {
     #[test]
     fn what_is_on_its_way_is_decided_and_what_is_not_yet_drawn_is_open() {
         let (scenario, bug) = stale_reads();
-        let draw = Draw::new(&scenario, SEED);
+        let draw = Parameters::new(&scenario, SEED);
         let mut fork = Fork::new(&scenario, &draw, SEED, bug).unwrap();
         let failed_at = 6_356_178_072;
         let until = Time(failed_at + 250_000_000);
@@ -215,7 +214,7 @@ mod tests {
     #[test]
     fn a_run_that_passes_is_over_however_often_it_stands_still() {
         let (scenario, _) = stale_reads();
-        let draw = Draw::new(&scenario, SEED);
+        let draw = Parameters::new(&scenario, SEED);
         let mut fork = Fork::new(&scenario, &draw, SEED, None).unwrap();
         for seconds in [19, 20, 20, 21] {
             fork.advance(Time(seconds * 1_000_000_000)).unwrap();

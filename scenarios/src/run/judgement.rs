@@ -1,30 +1,30 @@
-//! What the run makes of its clients' history: held once against the scenario's model, and told as it is.
+//! Checks a run's client history against the scenario's model and records the result.
 //!
-//! Owns the one judgement of a run. The failure, the trace, and through it `explain`, the page and the exports say what
-//! came of it here; nobody judges again.
+//! This is the only source of that verdict. The failure and the trace carry it; `explain`, the viewer and the exports
+//! read it from the trace and do not check again.
 
 use super::LINEARIZABLE;
 use crate::scenario::Model;
 use crate::verdict::{Failure, FailureKind};
-use crate::workloads::history::{self, Seen};
+use crate::workloads::history::{self, ClientHistory};
 use checker::history::OperationId;
 use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict};
-use simulator::trace::events::{EnabledProperties, HistoryVerdict};
+use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 
-/// Most steps of the search.
+/// The maximum number of search steps.
 const STEPS_MAX: u64 = 2_000_000;
 
-/// What came of it.
+/// The result of the linearizability check.
 pub(super) struct Judgement<'s> {
     model: Model,
-    seen: &'s Seen,
+    seen: &'s ClientHistory,
     report: Report,
 }
 
 impl<'s> Judgement<'s> {
-    /// Holds what clients saw against a model.
-    pub fn of(model: Model, seen: &'s Seen) -> Self {
+    /// Checks the client history against `model`.
+    pub fn of(model: Model, seen: &'s ClientHistory) -> Self {
         let options = Options {
             steps_max: STEPS_MAX,
             ..Options::default()
@@ -33,7 +33,7 @@ impl<'s> Judgement<'s> {
         Self { model, seen, report }
     }
 
-    /// Why the run does not pass, if it does not.
+    /// Returns the failure, unless the history is linearizable.
     pub fn failure(&self) -> Option<Failure> {
         match &self.report.verdict {
             Verdict::Linearizable(_) => None,
@@ -60,14 +60,14 @@ impl<'s> Judgement<'s> {
         }
     }
 
-    /// Tells in the trace what came of it.
+    /// Records the result in the trace.
     pub fn tell<P: Process, C: ClientOf<P>>(&self, world: &mut World<P, C>) {
         world.tell(None, None, || self.told());
     }
 
-    fn told(&self) -> EnabledProperties {
+    fn told(&self) -> HistoryChecked {
         let lines = |lines: &[OperationLine]| self.calls(lines.iter().map(|line| line.id));
-        let told = EnabledProperties {
+        let told = HistoryChecked {
             model: self.model.name().to_owned(),
             verdict: HistoryVerdict::Linearizable,
             operations: self.report.operations as u64,
@@ -80,14 +80,14 @@ impl<'s> Judgement<'s> {
             details: String::new(),
         };
         match &self.report.verdict {
-            Verdict::Linearizable(witness) => EnabledProperties {
+            Verdict::Linearizable(witness) => HistoryChecked {
                 orders: witness
                     .orders()
                     .map(|order| self.calls(order.iter().copied()))
                     .collect(),
                 ..told
             },
-            Verdict::NotLinearizable(refusal) => EnabledProperties {
+            Verdict::NotLinearizable(refusal) => HistoryChecked {
                 verdict: HistoryVerdict::NotLinearizable,
                 orders: vec![self.calls(refusal.legal_prefix.iter().copied())],
                 stuck: Some(self.seen.call(refusal.stuck.id)),
@@ -97,7 +97,7 @@ impl<'s> Judgement<'s> {
                 details: refusal.to_string(),
                 ..told
             },
-            Verdict::Unknown(unfinished) => EnabledProperties {
+            Verdict::Unknown(unfinished) => HistoryChecked {
                 verdict: HistoryVerdict::Undecided,
                 sentence: unfinished.to_string(),
                 ..told

@@ -1,9 +1,9 @@
-//! The two phases: faults strike while clients work; then the faults end, and the cluster has to recover.
+//! The two phases of a run: faults are injected while clients work, then the faults end and the cluster must recover.
 
 use super::watch::links;
 use super::{Checked, Phase, Recovering, Run};
-use crate::recovery::{self, Milestone, Progress};
-use crate::scenario::Lasting;
+use crate::recovery::{self, Milestone, RecoveryProgress};
+use crate::scenario::PermanentLoss;
 use crate::setup;
 use crate::situations::Situation;
 use crate::system::{Cluster, Survivors, System};
@@ -12,7 +12,7 @@ use crate::workloads::WorldOf;
 use simulator::{Duration, NodeId, Step, StepKind, Target, Time};
 use std::collections::BTreeSet;
 
-/// Within this time of the end of the faults, whoever has stopped of its own accord is back.
+/// A node that stopped itself restarts within this time after the faults end.
 const BACK_WITHIN: Duration = Duration::from_millis(1_000);
 
 impl<S: System> Run<'_, S> {
@@ -21,11 +21,11 @@ impl<S: System> Run<'_, S> {
         self.resume()
     }
 
-    /// Goes on until the run is over, or to the time at which it is to stand still.
+    /// Continues until the run ends or reaches its pause time.
     pub(super) fn resume(&mut self) -> Checked {
         if matches!(self.phase, Phase::Faults) {
-            self.suffer_faults()?;
-            if self.stands_still() {
+            self.run_fault_phase()?;
+            if self.is_paused() {
                 return Ok(());
             }
             self.end_faults()?;
@@ -33,7 +33,7 @@ impl<S: System> Run<'_, S> {
         self.recover()
     }
 
-    /// The second phase: from milestone to milestone.
+    /// Runs the recovery phase until all milestones are reached or one is missed.
     fn recover(&mut self) -> Checked {
         loop {
             let (Recovering { progress, .. }, _) = self.recovering();
@@ -47,10 +47,10 @@ impl<S: System> Run<'_, S> {
                 }
                 continue;
             }
-            if self.stands_still() {
+            if self.is_paused() {
                 return Ok(());
             }
-            if self.world.halted().is_none() && self.goes_on(milestone, deadline) {
+            if self.world.halted().is_none() && self.has_time_left(milestone, deadline) {
                 continue;
             }
             let missed = (milestone, self.faults_end, deadline);
@@ -63,7 +63,7 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// The state of the second phase, and the world that it looks at.
+    /// Borrows the recovery state together with the world.
     fn recovering(&mut self) -> (&mut Recovering, &WorldOf<S>) {
         match &mut self.phase {
             Phase::Recovery(recovery) => (recovery, &self.world),
@@ -71,32 +71,32 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Whether there is time left until the deadline, or more because the cluster is on its way.
-    fn goes_on(&mut self, milestone: Milestone, deadline: Time) -> bool {
+    /// Returns whether the deadline is still ahead, or was extended because the cluster is making progress.
+    fn has_time_left(&mut self, milestone: Milestone, deadline: Time) -> bool {
         let system = self.system;
         let (Recovering { progress, lost, .. }, world) = self.recovering();
         if world.now() < deadline {
-            progress.look_at_what_is_left(system, world, lost);
+            progress.sample_remaining_work(system, world, lost);
             true
         } else {
-            progress.goes_on(system, milestone, world, lost)
+            progress.extend_deadline(system, milestone, world, lost)
         }
     }
 
-    /// Whether the cluster has come to all milestones.
+    /// Returns whether the cluster has reached all milestones.
     fn look(&mut self) -> bool {
         let system = self.system;
         let (Recovering { progress, lost, .. }, world) = self.recovering();
         progress.look(system, world, lost)
     }
 
-    fn stands_still(&self) -> bool {
+    fn is_paused(&self) -> bool {
         self.stop.is_some_and(|stop| self.world.now() >= stop)
     }
 
     fn end_faults(&mut self) -> Checked {
         let cluster = Cluster {
-            flips: setup::flips(self.scenario, self.course),
+            flips: setup::flips(self.scenario, self.run_plan),
             ..Cluster::new(self.scenario, &self.draw)
         };
         let nobody = BTreeSet::new();
@@ -107,35 +107,35 @@ impl<S: System> Run<'_, S> {
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
         self.phase = Phase::Recovery(Box::new(Recovering {
             struck,
-            progress: Progress::new(self.system, self.scenario, self.faults_end, allowance, &self.world),
+            progress: RecoveryProgress::new(self.system, self.scenario, self.faults_end, allowance, &self.world),
             lost: retired.collect(),
         }));
         self.watcher.links(links::<S>(&self.world));
         self.observe_all()?;
-        self.leave_some_behind(&fallen)
+        self.apply_permanent_losses(&fallen)
     }
 
-    /// Some nodes do not come back from the faults, if the scenario says so.
-    fn leave_some_behind(&mut self, fallen: &[NodeId]) -> Checked {
+    /// Keeps some nodes unavailable after the faults end, if the scenario asks for it.
+    fn apply_permanent_losses(&mut self, fallen: &[NodeId]) -> Checked {
         let lasting = self.scenario.recovery.lasting;
-        if lasting == Lasting::None && self.course.is_none_or(|course| course.losses.is_empty()) {
+        if lasting == PermanentLoss::None && self.run_plan.is_none_or(|run_plan| run_plan.losses.is_empty()) {
             return Ok(());
         }
-        // Those that restart now do so first.
+        // First let the restarts that are due now happen.
         while let Some(step) = self.world.step_until(self.faults_end) {
             self.stepped(&step)?;
         }
-        // So do those that have stopped of their own accord: whoever is down already cannot be kept down, and what its
-        // log says counts too.
+        // Also wait for nodes that stopped themselves: a node that is already down cannot be crashed permanently, and
+        // its log affects the choice.
         let is_away = |world: &WorldOf<S>, node| !world.is_up(node) && !world.is_retired(node);
         while self.world.nodes().any(|node| is_away(&self.world, node))
             && let Some(step) = self.world.step_until(self.faults_end + BACK_WITHIN)
         {
             self.stepped(&step)?;
         }
-        let losses = match self.course {
+        let losses = match self.run_plan {
             None => recovery::losses(self.system, &self.world, fallen, lasting, self.seed),
-            Some(course) => course.losses.clone(),
+            Some(run_plan) => run_plan.losses.clone(),
         };
         for action in losses {
             let node = match action.target() {
@@ -149,8 +149,8 @@ impl<S: System> Run<'_, S> {
         Ok(())
     }
 
-    /// The first phase.
-    fn suffer_faults(&mut self) -> Checked {
+    /// Runs the fault phase.
+    fn run_fault_phase(&mut self) -> Checked {
         loop {
             let until = self
                 .triggers
@@ -160,7 +160,7 @@ impl<S: System> Run<'_, S> {
             if let Some(step) = self.world.step_until(next) {
                 self.stepped(&step)?;
                 self.strike(self.world.events_of_instant())?;
-            } else if self.world.halted().is_some() || (next < until && self.stands_still()) {
+            } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
                 return Ok(());
             } else {
                 self.strike(u64::MAX)?;
@@ -171,7 +171,7 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Applies the faults that are due after so many events of this instant, and those that they bring about in turn.
+    /// Applies the faults that are due after `events` events at this instant, and any faults that they trigger.
     fn strike(&mut self, events: u64) -> Checked {
         loop {
             let now = self.world.now();
@@ -197,8 +197,8 @@ impl<S: System> Run<'_, S> {
     }
 }
 
-/// Whether a step can have brought the cluster closer to its recovery: nodes become alike by a message, a sync or what
-/// they have applied, and clients are through with their share at a timer of their own.
+/// Returns whether a step could advance recovery. Nodes converge through messages, syncs and applied entries; clients
+/// finish their share on a timer.
 fn may_recover(step: &Step) -> bool {
     matches!(
         step.kind,

@@ -1,50 +1,50 @@
-//! A run before its first event: the world, the plan, and the checks that the scenario asks for.
+//! Sets up a run: the world, the fault plan, and the checks that the scenario asks for.
 
-use super::{Alone, Given, LINEARIZABLE, Phase, Run, RunOptions, Steering};
-use crate::draw::Draw;
+use super::{LINEARIZABLE, NotForked, Phase, Run, RunInputs, RunOptions, Steering};
+use crate::draw::Parameters;
 use crate::nemesis::{self, Triggers};
 use crate::scenario::{Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
-use crate::system::{self as registered, Cluster, System};
-use crate::workloads::history::Effects;
+use crate::system::{self, Cluster, System};
+use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
 use simulator::{ConfigError, Time};
 
-/// A run before its first event.
+/// Builds a run that is ready for its first event.
 pub(super) fn prepared<'a, S: System>(
     system: &'static S,
-    given: &Given<'a>,
+    given: &RunInputs<'a>,
     options: RunOptions,
     steering: &mut Steering<'_>,
 ) -> Result<Run<'a, S>, ConfigError> {
-    let Given {
+    let RunInputs {
         scenario,
         draw,
         seed,
-        course,
+        run_plan,
         ref chance,
     } = *given;
-    let (plan, origins) = match (steering.plan, course) {
+    let (plan, origins) = match (steering.plan, run_plan) {
         (Some(plan), _) => (plan.to_vec(), Vec::new()),
-        (None, Some(course)) => (course.planned().collect(), Vec::new()),
+        (None, Some(run_plan)) => (run_plan.planned().collect(), Vec::new()),
         (None, None) => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
-    let is_own = steering.plan.is_none() && course.is_none();
+    let is_own = steering.plan.is_none() && run_plan.is_none();
     let inputs = WorldInputs {
         seed,
         chance,
-        course,
+        run_plan,
         bug: options.bug,
         trace: options.trace,
     };
     let world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
-    let info = registered::of(scenario);
+    let info = system::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
-    let mut triggers = match course {
+    let mut triggers = match run_plan {
         None => Triggers::new(scenario, draw, seed, &mut watcher),
-        Some(course) => Triggers::given(scenario, draw, course.afterwards()),
+        Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
     if steering.without_triggers {
         triggers.disarm();
@@ -54,7 +54,7 @@ pub(super) fn prepared<'a, S: System>(
     watcher.forbid(never, scenario.expect.never_from_ns);
     let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE);
     let cluster = Cluster {
-        flips: setup::flips(scenario, course),
+        flips: setup::flips(scenario, run_plan),
         bug: options.bug,
         ..Cluster::new(scenario, draw)
     };
@@ -66,38 +66,38 @@ pub(super) fn prepared<'a, S: System>(
         world,
         scenario,
         draw: *draw,
-        properties: properties(system, (scenario, draw), setup::flips(scenario, course)),
+        properties: properties(system, (scenario, draw), setup::flips(scenario, run_plan)),
         watcher,
         triggers,
-        course,
+        run_plan,
         phase: Phase::Faults,
         stop: None,
         origins,
-        struck: is_own.then(nemesis::Effects::default),
+        struck: is_own.then(nemesis::FaultEffects::default),
         marks: Vec::new(),
         mark_every: options.marks,
         events_max: options.events_max,
-        effects: Effects::default(),
+        effects: EffectIndexes::default(),
         states: steering.states.is_some().then(Vec::new),
         has_changed: false,
-        online: Alone(online.then(|| Online::new(scenario.workload.model, draw.clients))),
-        probe: Alone(None),
+        online: NotForked(online.then(|| Online::new(scenario.workload.model, draw.clients))),
+        probe: NotForked(None),
         broken_promises: vec![0; draw.all_nodes().into()],
-        stands: vec![None; draw.all_nodes().into()],
+        statuses: vec![None; draw.all_nodes().into()],
         observes: !system.log_properties().is_empty(),
         seed,
         faults_end: Time(scenario.time.chaos_ns),
     })
 }
 
-/// Whether a property is judged: those that `[expect] properties` may name only if it does.
+/// Returns whether a property is checked. Properties that `[expect] properties` cannot name are always checked.
 pub(super) fn is_listed(scenario: &Scenario, property: &str) -> bool {
     let listed = scenario.expect.properties.iter().any(|listed| listed == property);
     listed || !scenario.known.properties.contains(&property)
 }
 
-/// The online checks that the scenario asks for.
-fn properties<S: System>(system: &S, (scenario, draw): (&Scenario, &Draw), flips: Option<Flips>) -> Properties {
+/// Builds the online checks that the scenario asks for.
+fn properties<S: System>(system: &S, (scenario, draw): (&Scenario, &Parameters), flips: Option<Flips>) -> Properties {
     let online = |name: &&str| PROPERTIES.iter().any(|property| property.name == *name);
     let listed: Vec<&str> = scenario
         .expect
@@ -106,7 +106,7 @@ fn properties<S: System>(system: &S, (scenario, draw): (&Scenario, &Draw), flips
         .map(String::as_str)
         .filter(online)
         .collect();
-    // What an upgrade changes holds only on some nodes, and not all the time.
+    // A setting that an upgrade flips does not hold on all nodes at all times.
     let is_sure = |flip| !flips.is_some_and(|flips| flips.has(flip));
     let rules = scenario.log_rules();
     let timing = Timing {

@@ -1,9 +1,9 @@
-//! What came of a run, and what a trace says of it at its beginning and its end.
+//! The result of a run, and the header and footer of its trace.
 
-use super::{Mark, Run};
-use crate::course::Course;
-use crate::draw::Draw;
+use super::{DigestMark, Run};
+use crate::draw::Parameters;
 use crate::recovery::Reached;
+use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
 use crate::situations::{Situation, Situations};
 use crate::system::System;
@@ -13,67 +13,73 @@ use simulator::trace::format::{TraceFooter, TraceHeader};
 use simulator::{Digest, Exposure, Time, TraceEvent};
 use std::collections::BTreeMap;
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct RunReport {
-    /// The seed.
+    /// The seed that was run.
     pub seed: u64,
-    /// What it drew.
-    pub draw: Draw,
-    /// The scenario that it drew, where that has a `[swarm]`.
+    /// The scenario parameters drawn from the seed.
+    pub draw: Parameters,
+    /// The scenario as resolved for this seed, if it has a `[swarm]` section.
     pub resolved: Option<Box<Scenario>>,
     /// Why the run did not pass; `None` if it did.
     pub failure: Option<Failure>,
-    /// What happened beside what follows from it, if it was asked for.
-    pub course: Option<Box<Course>>,
-    /// Marks, at the numbers of events that were asked for.
-    pub marks: Vec<Mark>,
+    /// The run plan, if requested. It holds the inputs from which the rest of the run follows.
+    pub run_plan: Option<Box<RunPlan>>,
+    /// Digest samples, at the requested interval.
+    pub marks: Vec<DigestMark>,
     /// The digest of all events.
     pub digest: Digest,
     /// How often each fault fired.
     pub exposure: Exposure,
-    /// Of each `[[fault]]`, whether it had an effect; empty where the faults were not the scenario's own.
+    /// Whether each `[[fault]]` had an effect. Empty if the faults did not come from the scenario.
     pub effective: Vec<bool>,
     /// How often each situation was reached.
     pub situations: Situations,
-    /// When after the faults the cluster reached each [`Milestone`](crate::recovery::Milestone): in thousandths of the
-    /// longest election timeout, rounded up, and 0 where it did not.
+    /// The time from the end of the faults to each [`Milestone`](crate::recovery::Milestone), in thousandths of the
+    /// maximum election timeout, rounded up. An unreached milestone gives 0.
     pub recovered: [u64; 4],
     /// Events handled.
     pub events: u64,
     /// True time at the end.
     pub end: Time,
-    /// Operations that clients started, and those of unknown outcome.
+    /// The number of operations that clients started, including those with an unknown outcome.
     pub operations: usize,
-    /// Of those, how many have an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub unknown_outcomes: usize,
     /// The highest log index that was committed.
     pub committed: u64,
-    /// What the clients saw.
+    /// The history of client operations.
     pub history: History,
-    /// What was recorded in memory, if it was asked for.
+    /// The in-memory trace, if requested.
     pub trace: Vec<TraceEvent>,
-    /// How many events the trace has, in memory or wherever it went.
+    /// The number of trace events, whether kept in memory or sent to a sink.
     pub trace_events: u64,
     /// How many events did not fit into the trace.
     pub trace_left_out: u64,
 }
 
 impl<S: System> Run<'_, S> {
-    /// Of each of the scenario's faults, whether it had an effect.
+    /// Returns whether each of the scenario's faults had an effect.
     fn effective(&mut self) -> Vec<bool> {
         let Some(mut struck) = self.struck.take() else {
             return Vec::new();
         };
         for (index, origin) in self.origins.iter().enumerate() {
-            if let Some(origin) = origin.filter(|_| self.world.has_struck(index)) {
+            if let Some(origin) = origin.filter(|_| self.world.has_fired(index)) {
                 struck.struck(origin);
             }
         }
         struck.of_faults(self.scenario.faults.len(), &self.world)
     }
 
-    pub(super) fn report(mut self, seed: u64, draw: Draw, failure: Option<Failure>, history: History) -> RunReport {
+    pub(super) fn report(
+        mut self,
+        seed: u64,
+        draw: Parameters,
+        failure: Option<Failure>,
+        history: History,
+    ) -> RunReport {
         let effective = self.effective();
         let mut situations = *self.watcher.situations();
         situations.reached(Situation::OutcomeUnknown, history.unknown_outcomes() as u64);
@@ -82,7 +88,7 @@ impl<S: System> Run<'_, S> {
             draw,
             resolved: None,
             failure,
-            course: None,
+            run_plan: None,
             marks: self.marks,
             digest: self.world.digest(),
             exposure: self.world.exposure().clone(),
@@ -107,14 +113,14 @@ impl<S: System> Run<'_, S> {
 }
 
 impl RunReport {
-    /// Of a run that never came to its first event.
-    pub fn without_events(seed: u64, draw: Draw, failure: Failure) -> Self {
+    /// Creates the report of a run that failed before its first event.
+    pub fn without_events(seed: u64, draw: Parameters, failure: Failure) -> Self {
         Self {
             seed,
             draw,
             resolved: None,
             failure: Some(failure),
-            course: None,
+            run_plan: None,
             marks: Vec::new(),
             digest: Digest([0; 32]),
             exposure: Exposure::default(),

@@ -1,11 +1,10 @@
-//! The systems of this program as what runs them: one step from a scenario, which names its system, to code that was
-//! made for it.
+//! Dispatches from a scenario, which names its system, to the run code compiled for that system.
 //!
-//! Whatever is above a run (sweeps, shrinking, capsules, the command line) knows no system's types; one call through a
-//! table leads to a run, and everything within one is made for its system.
+//! The layers above a run (sweeps, shrinking, capsules, the command line) are not generic over the system. Starting a
+//! run takes one dynamic call, and everything inside it is monomorphized.
 
-use super::fork::{Begun, Forked};
-use super::{Given, RunOptions, RunReport, Steering, carry_out, prepared};
+use super::fork::{Forked, PausedRun};
+use super::{RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
 use crate::system::{self, Info, System};
 use simulator::ConfigError;
@@ -13,50 +12,53 @@ use std::sync::{PoisonError, RwLock};
 
 /// Runs a system.
 pub(super) trait Runner: Send + Sync {
-    /// Carries out one run.
-    fn carry_out(
+    /// Executes one run.
+    fn execute(
         &self,
-        given: Given<'_>,
+        given: RunInputs<'_>,
         options: RunOptions,
         steering: Steering<'_>,
     ) -> Result<RunReport, ConfigError>;
 
-    /// Makes a run that stands still before its first event.
-    fn begin<'a>(&self, given: Given<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError>;
+    /// Creates a run paused before its first event.
+    fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError>;
 }
 
-struct Of<S: System>(&'static S);
+struct SystemRunner<S: System>(&'static S);
 
-impl<S: System> Runner for Of<S> {
-    fn carry_out(
+impl<S: System> Runner for SystemRunner<S> {
+    fn execute(
         &self,
-        given: Given<'_>,
+        given: RunInputs<'_>,
         options: RunOptions,
         steering: Steering<'_>,
     ) -> Result<RunReport, ConfigError> {
-        carry_out(self.0, &given, options, steering)
+        execute(self.0, &given, options, steering)
     }
 
-    fn begin<'a>(&self, given: Given<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError> {
+    fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError> {
         let run = prepared(self.0, &given, options, &mut Steering::default())?;
-        Ok(Box::new(Begun { run }))
+        Ok(Box::new(PausedRun { run }))
     }
 }
 
 static RUNNERS: RwLock<Vec<(&'static str, &'static dyn Runner)>> = RwLock::new(Vec::new());
 
-/// Makes a system known to this program under its name; the first one is the default. A second system of the same name
-/// is not taken: what is known of the first is given.
+/// Registers a system under its name and returns its metadata. The first system registered is the default. If the name
+/// is already taken, this ignores `system` and returns the existing metadata.
 pub fn register<S: System>(system: S) -> &'static Info {
     let mut runners = RUNNERS.write().unwrap_or_else(PoisonError::into_inner);
     let info = system::register(&system);
     if runners.iter().all(|(name, _)| *name != info.name) {
-        runners.push((info.name, Box::leak(Box::new(Of(Box::leak(Box::new(system)))))));
+        runners.push((
+            info.name,
+            Box::leak(Box::new(SystemRunner(Box::leak(Box::new(system))))),
+        ));
     }
     info
 }
 
-/// What runs the system of a scenario.
+/// Returns the runner for the scenario's system.
 pub(super) fn runner(scenario: &Scenario) -> &'static dyn Runner {
     let name = scenario.known.system;
     let runners = RUNNERS.read().unwrap_or_else(PoisonError::into_inner);

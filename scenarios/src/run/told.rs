@@ -1,27 +1,26 @@
-//! Who gets to see what nodes tell of themselves: the properties, the situations, and the check of what clients are
-//! told.
+//! Routes node reports to the properties, the situation watcher and the linearizability check.
 
-use crate::situations::{Sign, Situation, Watcher};
-use crate::system::Tell;
-use crate::workloads::history::Effects;
+use crate::situations::{ServiceSignal, Situation, Watcher};
+use crate::system::Reporter;
+use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{At, EntryMark, Observation, Properties, Violation};
 use simulator::{Clock, LocalTime};
 
-/// What one node tells at one event.
-pub(super) struct Told<'a> {
+/// Receives one node's reports for one event.
+pub(super) struct NodeReport<'a> {
     pub at: At,
     pub node: u32,
-    /// The node tells its own time; everybody else speaks of true time.
+    /// Converts the node's local time to the true time that the checkers use.
     pub clock: &'a Clock,
     pub properties: &'a mut Properties,
     pub watcher: &'a mut Watcher,
-    pub effects: &'a mut Effects,
+    pub effects: &'a mut EffectIndexes,
     pub online: Option<&'a mut Online>,
     pub has_changed: &'a mut bool,
 }
 
-impl Tell for Told<'_> {
+impl Reporter for NodeReport<'_> {
     type Stop = Box<Violation>;
 
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
@@ -56,7 +55,7 @@ impl Tell for Told<'_> {
             effect: true,
             reply: 0,
         };
-        // The system tells of no log: nobody but the check of what clients are told is to know.
+        // The system reports no log, so only the linearizability check may see these synthetic observations.
         for observation in [applied, effect] {
             self.effects.observe(&observation);
             if let Some(online) = &mut self.online {
@@ -72,8 +71,8 @@ impl Tell for Told<'_> {
         self.watcher.reached(situation, self.node as usize);
     }
 
-    fn sign(&mut self, sign: Sign) {
+    fn signal(&mut self, signal: ServiceSignal) {
         *self.has_changed = true;
-        self.watcher.sign(self.node, sign);
+        self.watcher.signal(self.node, signal);
     }
 }

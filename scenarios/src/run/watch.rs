@@ -1,23 +1,23 @@
-//! What the checkers get to see of each step, and what they say.
+//! Feeds each step to the checkers and turns violations into failures.
 
 use super::judgement::Judgement;
-use super::told::Told;
-use super::{Checked, MUST_NOT_HAPPEN, Mark, Run};
-use crate::situations::Links;
-use crate::system::{Moment, Stand, System};
+use super::told::NodeReport;
+use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
+use crate::situations::Connectivity;
+use crate::system::{Moment, NodeStatus, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
-use crate::workloads::history::{self, Seen};
+use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
-use simulator::trace::events::{Stood, Verdict, Violated};
+use simulator::trace::events::{StatusChanged, Verdict, Violated};
 use simulator::{ClientId, NodeId, Step, StepKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
 /// The property that compares the states of nodes.
 const SAME_STATE: &str = "state-determinism";
-/// A node of which nothing is known but that it runs.
+/// The boot observation for a node that reports nothing itself.
 const UP: Observation<'static> = Observation::Booted {
     term: 0,
     voted_for: None,
@@ -26,14 +26,14 @@ const UP: Observation<'static> = Observation::Booted {
 };
 
 impl<S: System> Run<'_, S> {
-    /// Lets the checkers see what a step did.
+    /// Runs all checks after a step.
     pub(super) fn stepped(&mut self, step: &Step) -> Checked {
         self.seen_by_checkers(step)?;
         self.own_properties_hold(Some(step))?;
         self.nothing_forbidden(step)
     }
 
-    /// Whether the system's own properties hold after a step, or at the end.
+    /// Checks the system's custom properties after a step, or at the end of the run if `step` is `None`.
     fn own_properties_hold(&mut self, step: Option<&Step>) -> Checked {
         if self.own_properties.is_empty() {
             return Ok(());
@@ -59,7 +59,7 @@ impl<S: System> Run<'_, S> {
         Ok(())
     }
 
-    /// Whether the situations of `[expect] never` are still unreached.
+    /// Checks that no situation in `[expect] never` has been reached.
     fn nothing_forbidden(&self, step: &Step) -> Checked {
         let Some((situation, node)) = self.watcher.broken() else {
             return Ok(());
@@ -108,8 +108,8 @@ impl<S: System> Run<'_, S> {
         }
         match step.kind {
             StepKind::Crashed => {
-                // What it was it is no more, as everybody knows.
-                self.stands[node.index()] = None;
+                // A crash implies that the node loses its status, so no trace event is needed.
+                self.statuses[node.index()] = None;
                 self.watcher.observe(node.0.into(), &Observation::Crashed);
                 let verdict = self.properties.observe(at, node.0.into(), &Observation::Crashed);
                 return verdict.or_else(|violation| self.violated(&violation));
@@ -124,25 +124,22 @@ impl<S: System> Run<'_, S> {
         verdict
     }
 
-    /// Breaks off a run that goes on for longer than it may.
+    /// Stops a run that exceeds its event or time limit.
     fn within_limits(&self, step: &Step) -> Checked {
         let timing = &self.scenario.time;
         let steps = self.world.steps();
         let (place, message) = if let Some(most) = self.events_max.filter(|most| steps > *most) {
-            (
-                "events",
-                format!("the run broke off after {most} events, as it was told to"),
-            )
+            ("events", format!("the run stopped after {most} events, as requested"))
         } else if steps > timing.max_events.into() {
             (
                 "events",
-                format!("the run broke off after {steps} events: `time.max_events` allows no more"),
+                format!("the run stopped after {steps} events: `time.max_events` was exceeded"),
             )
         } else if step.time.0 > timing.max_time_ns {
             let longest = simulator::Duration(timing.max_time_ns);
             (
                 "time",
-                format!("the run broke off after {longest} of simulated time: `time.max_time` allows no more"),
+                format!("the run stopped after {longest} of simulated time: `time.max_time` was exceeded"),
             )
         } else {
             return Ok(());
@@ -150,14 +147,14 @@ impl<S: System> Run<'_, S> {
         Err(Box::new(Failure::new(FailureKind::Inconclusive, "run", place, message)))
     }
 
-    /// A node runs again. Where nothing else is observed of it, that is all that the situations go by.
+    /// Informs the situation watcher of a restart, for systems that do not report their own boots.
     fn restarted(&mut self, node: NodeId) {
         if !self.observes {
             self.watcher.observe(node.0.into(), &UP);
         }
     }
 
-    /// Notes the cluster's abstract state, if somebody wants it and something was observed.
+    /// Records the cluster's abstract state, if requested and if anything was observed.
     fn note_state(&mut self) {
         let Some(states) = &mut self.states else { return };
         if std::mem::take(&mut self.has_changed) {
@@ -168,19 +165,19 @@ impl<S: System> Run<'_, S> {
                     .position(|known| *known == kind)
                     .map_or(0, |place| 1 << place)
             };
-            let under_way = self.world.kinds_under_way().fold(0, |set, kind| set | kind_bit(kind));
+            let under_way = self.world.kinds_in_flight().fold(0, |set, kind| set | kind_bit(kind));
             states.push(self.watcher.abstraction(under_way));
         }
     }
 
-    /// Lets the online check see what a client did.
+    /// Feeds a client's new invocations and responses to the online check.
     fn look_at(&mut self, client: ClientId) {
         if let (Some(online), Some(kv)) = (&mut self.online.0, self.world.client(client).client()) {
             online.look(client.0, kv);
         }
     }
 
-    /// Asks the whole check, once the log's order does not explain what clients were told.
+    /// Runs the full linearizability check once the log order no longer explains the replies.
     fn judge_clients(&mut self, step: &Step) -> Checked {
         let Some(online) = self.online.0.take_if(|online| online.is_broken()) else {
             return Ok(());
@@ -194,7 +191,7 @@ impl<S: System> Run<'_, S> {
                 let (event, time) = (failure.event.or(Some(step.seq)), failure.time.or(Some(step.time.0)));
                 return Err(Box::new(Failure { event, time, ..failure }));
             }
-            // Too hard for now; the end of the run decides.
+            // The check was inconclusive. Retry at the end of the run.
             Some(_) => {}
         }
         Ok(())
@@ -203,13 +200,14 @@ impl<S: System> Run<'_, S> {
     #[cold]
     fn mark(&mut self, step: &Step) {
         let [first, second, ..] = self.world.digest().0;
-        self.marks.push(Mark {
+        self.marks.push(DigestMark {
             seq: step.seq,
             digest: u16::from_be_bytes([first, second]),
         });
     }
 
-    /// Tells the properties before a node's boot is judged that its disk has not kept its promises since the last one.
+    /// Informs the properties, before they check a boot, if the node's disk violated its guarantees since the previous
+    /// boot.
     fn judge_disk(&mut self, at: At, node: NodeId) -> Checked {
         let broken = self.world.broken_promises(node);
         let before = std::mem::replace(&mut self.broken_promises[node.index()], broken);
@@ -225,7 +223,7 @@ impl<S: System> Run<'_, S> {
         let Some(process) = self.world.process_mut(node) else {
             return Ok(());
         };
-        let mut told = Told {
+        let mut told = NodeReport {
             at,
             node: node.0.into(),
             clock: &clock,
@@ -236,25 +234,25 @@ impl<S: System> Run<'_, S> {
             has_changed: &mut self.has_changed,
         };
         let verdict = self.system.observe(process, &mut told);
-        let stand = self.system.stand(process);
-        // Before it is judged: what a node was then stands in the trace before the verdict.
-        self.stood(at, node, stand);
+        let status = self.system.status(process);
+        // Trace the status first, so that it precedes any verdict.
+        self.trace_status(at, node, status);
         let properties = &mut self.properties;
         let verdict = verdict.and_then(|()| properties.event_over());
         verdict.or_else(|violation| self.violated(&violation))
     }
 
-    /// Tells what a node stands as, if that is not what was told last.
+    /// Traces a node's status if it has changed.
     #[inline]
-    fn stood(&mut self, at: At, node: NodeId, stand: Option<Stand>) {
-        let before = std::mem::replace(&mut self.stands[node.index()], stand);
-        if before == stand {
+    fn trace_status(&mut self, at: At, node: NodeId, status: Option<NodeStatus>) {
+        let before = std::mem::replace(&mut self.statuses[node.index()], status);
+        if before == status {
             return;
         }
-        let stood = || Stood {
-            word: stand.map(|stand| stand.word.to_owned()),
-            epoch: stand.map_or(0, |stand| stand.epoch),
-            primary: stand.is_some_and(|stand| stand.is_primary == Some(true)),
+        let stood = || StatusChanged {
+            word: status.map(|status| status.word.to_owned()),
+            epoch: status.map_or(0, |status| status.epoch),
+            primary: status.is_some_and(|status| status.is_primary == Some(true)),
         };
         self.world.tell(Some(node.into()), Some(at.event), stood);
     }
@@ -272,14 +270,13 @@ impl<S: System> Run<'_, S> {
         Err(Box::new(failure))
     }
 
-    /// In what the states of two nodes differ, as a sentence. Nothing is said of nodes that have not applied the same
-    /// entries.
+    /// Describes how two nodes' states differ. Returns `None` if they have not applied the same entries.
     fn difference(&self, nodes: &[u32]) -> Option<String> {
         const SHOWN_MAX: usize = 3;
         let &[one, other] = nodes else { return None };
         let process = |node: u32| self.world.process(NodeId(u16::try_from(node).ok()?));
         let (first, second) = (process(one)?, process(other)?);
-        if self.system.advance(first).applied != self.system.advance(second).applied {
+        if self.system.progress(first).applied != self.system.progress(second).applied {
             return None;
         }
         let (first, second) = (self.system.state(first), self.system.state(second));
@@ -304,7 +301,7 @@ impl<S: System> Run<'_, S> {
         (!told.is_empty()).then(|| format!(" They differ: {}{more}.", told.join("; ")))
     }
 
-    /// The number of the event at which a command of a session was called.
+    /// Returns the event number of a session command's invocation.
     fn call_of(&self, command: (u32, u64)) -> Option<u64> {
         let client = ClientId(u16::try_from(command.0).ok()?);
         let client = self.world.clients().find(|other| *other == client)?;
@@ -312,8 +309,7 @@ impl<S: System> Run<'_, S> {
         recorded.find(|one| one.command == command).map(|one| one.event)
     }
 
-    /// Tells in the trace why the run did not pass: which event was judged and whom it is about, or that it is no
-    /// event's doing.
+    /// Records the failure in the trace, with the offending event and the nodes involved if a specific event caused it.
     pub(super) fn tell(&mut self, failure: &Failure) {
         let Failure {
             property,
@@ -366,17 +362,17 @@ impl<S: System> Run<'_, S> {
         self.own_properties_hold(None)
     }
 
-    /// A damaged frame that its receiver took for a sound one.
+    /// Returns a failure if a receiver accepted a corrupt frame as valid.
     pub(super) fn undetected_damage(&self) -> Option<Box<Failure>> {
         let count = self.world.exposure().undetected();
         (count > 0).then(|| {
-            let message = format!("{count} damaged frames were decoded as if they were sound");
+            let message = format!("{count} damaged frames were decoded as if they were intact");
             Box::new(Failure::new(FailureKind::Safety, "wire", "undetected-damage", message))
         })
     }
 
-    /// What all clients saw.
-    pub(super) fn seen(&self) -> Seen {
+    /// Builds the combined history of all clients.
+    pub(super) fn seen(&self) -> ClientHistory {
         let clients = self
             .world
             .clients()
@@ -385,8 +381,8 @@ impl<S: System> Run<'_, S> {
     }
 }
 
-/// Which links between nodes are cut.
-pub(super) fn links<S: System>(world: &WorldOf<S>) -> Links {
+/// Returns the current connectivity between nodes.
+pub(super) fn links<S: System>(world: &WorldOf<S>) -> Connectivity {
     let node = |index: usize| NodeId(index as u16);
-    Links::new(world.nodes().count(), |from, to| world.is_cut(node(from), node(to)))
+    Connectivity::new(world.nodes().count(), |from, to| world.is_cut(node(from), node(to)))
 }

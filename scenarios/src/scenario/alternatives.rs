@@ -1,52 +1,51 @@
-//! Lists in place of single values: each seed draws one of them, from a stream that is named after the setting.
+//! Lists in place of single values. Each seed draws one element, from a stream named after the setting.
 //!
-//! The settings whose type is a [`Choice`](super::Choice) keep their list themselves. For all others a list means
-//! several scenarios of one text, and a seed gets its own by [`Scenario::of_seed`]. Every combination is read once, so
-//! that none can turn out to contradict itself in the middle of a sweep; a system's own settings, which nothing is held
-//! against, need no combinations.
+//! Settings of type [`Choice`](super::Choice) store their own list. For any other setting, a list makes the file
+//! describe several scenarios, and [`Scenario::of_seed`] picks one per seed. Every combination is validated up front,
+//! so no contradiction can surface in the middle of a sweep. System settings that are not checked against other
+//! settings are left out of the combinations.
 //!
-//! Owns finding the lists, checking their combinations and drawing. Leaves to others: which keys may be lists
-//! (`section.rs`).
+//! This module finds the lists, checks their combinations and draws from them. `section.rs` decides which keys may be
+//! lists.
 
-use super::document::{self, Node, Table, Value};
-use super::error::Misfit;
+use super::document::{self, TomlNode, TomlTable, TomlValue};
+use super::error::ReadError;
 use super::setting::{Setting, SettingValue};
 use super::write::quoted;
-use super::{Known, Result, Scenario, ScenarioError, log, parse, read};
+use super::{KnownNames, Result, Scenario, ScenarioError, log, parse, read};
 use simulator::Stream;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// Most combinations of values that the lists of a scenario may have.
+/// The maximum number of value combinations across a scenario's lists.
 const MAX_COMBINATIONS: usize = 4_096;
 
-/// A setting with the values of which each seed draws one.
+/// A setting and the list of values that seeds draw from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alternatives {
-    /// The dotted path of the setting, as overrides write it: `network.queue`, `fault.0.max_down`.
+    /// The dotted path of the setting, as used in overrides: `network.queue`, `fault.0.max_down`.
     pub path: String,
-    /// The values as they are written in TOML, in the order of the file; at least one. One that is listed twice is
-    /// drawn twice as often.
+    /// The values in TOML syntax, in file order; never empty. A value listed twice is drawn twice as often.
     pub options: Vec<String>,
-    /// The same as values, for a setting that the system declares; empty for all others.
+    /// The parsed `options` if the system declares this setting, and empty otherwise.
     pub(super) values: Vec<SettingValue>,
 }
 
 impl Alternatives {
-    /// Whether it is a setting that the system declares.
-    pub(super) fn is_of_system(&self) -> bool {
+    /// Returns whether the system declares this setting.
+    pub(super) fn is_system_setting(&self) -> bool {
         !self.values.is_empty()
     }
 }
 
-/// Where the reader notes lists that stand for one value: their paths.
-pub(super) type Lists = Rc<RefCell<Vec<String>>>;
+/// Collects the paths at which the reader found a list in place of a single value.
+pub(super) type ListPaths = Rc<RefCell<Vec<String>>>;
 
-/// Reads a document in which lists may stand for single values. What comes back has the first value of each list, and
-/// the lists beside it.
-pub(super) fn read(document: &mut Table, known: &Known) -> Result<Scenario> {
-    let lists = Lists::default();
+/// Reads a document in which lists may replace single values. The returned scenario uses the first value of each list
+/// and stores the lists in `alternatives`.
+pub(super) fn read(document: &mut TomlTable, known: &KnownNames) -> Result<Scenario> {
+    let lists = ListPaths::default();
     watch(document, &lists);
     let mut scenario = read::scenario(document, known)?;
     let paths = lists.take();
@@ -59,38 +58,38 @@ pub(super) fn read(document: &mut Table, known: &Known) -> Result<Scenario> {
         .map(|path| alternatives(document, path, settings))
         .collect();
     scenario.alternatives = all?;
-    let is_held_against_others = |list: &&Alternatives| {
+    let is_cross_checked = |list: &&Alternatives| {
         let name = list.path.rsplit('.').next().unwrap_or_default();
-        !list.is_of_system() || log::RELATED.contains(&name)
+        !list.is_system_setting() || log::RELATED.contains(&name)
     };
-    let related: Vec<&Alternatives> = scenario.alternatives.iter().filter(is_held_against_others).collect();
+    let related: Vec<&Alternatives> = scenario.alternatives.iter().filter(is_cross_checked).collect();
     combinations(document, &related, known)?;
     Ok(scenario)
 }
 
-fn watch(table: &mut Table, lists: &Lists) {
+fn watch(table: &mut TomlTable, lists: &ListPaths) {
     table.lists = Some(Rc::clone(lists));
     for entry in &mut table.entries {
         watch_node(&mut entry.node, lists);
     }
 }
 
-fn watch_node(node: &mut Node, lists: &Lists) {
+fn watch_node(node: &mut TomlNode, lists: &ListPaths) {
     match &mut node.value {
-        Value::Table(table) => watch(table, lists),
-        Value::List(items) => items.iter_mut().for_each(|item| watch_node(item, lists)),
+        TomlValue::Table(table) => watch(table, lists),
+        TomlValue::List(items) => items.iter_mut().for_each(|item| watch_node(item, lists)),
         _ => {}
     }
 }
 
-fn alternatives(document: &mut Table, path: String, settings: &[Setting]) -> Result<Alternatives> {
+fn alternatives(document: &mut TomlTable, path: String, settings: &[Setting]) -> Result<Alternatives> {
     let options: Vec<String> = list(document, &path)
         .iter()
         .map(|item| match &item.value {
-            Value::Text(text) => quoted(text),
-            Value::Integer(number) => number.to_string(),
-            Value::Flag(flag) => flag.to_string(),
-            Value::List(_) | Value::Table(_) | Value::Alien(..) => {
+            TomlValue::Text(text) => quoted(text),
+            TomlValue::Integer(number) => number.to_string(),
+            TomlValue::Flag(flag) => flag.to_string(),
+            TomlValue::List(_) | TomlValue::Table(_) | TomlValue::Unsupported(..) => {
                 unreachable!("`{path}` was read, and has {}", item.described())
             }
         })
@@ -106,27 +105,27 @@ fn alternatives(document: &mut Table, path: String, settings: &[Setting]) -> Res
     })
 }
 
-fn list<'t>(document: &'t mut Table, path: &str) -> &'t [Node] {
+fn list<'t>(document: &'t mut TomlTable, path: &str) -> &'t [TomlNode] {
     match document::find(document, path).map(|node| &node.value) {
-        Some(Value::List(items)) => items,
+        Some(TomlValue::List(items)) => items,
         _ => unreachable!("`{path}` was noted as a list"),
     }
 }
 
-/// Reads every combination of the values, so that those which contradict each other are refused now.
-fn combinations(document: &mut Table, alternatives: &[&Alternatives], known: &Known) -> Result<()> {
+/// Reads every combination of values, so that contradictory ones are rejected up front.
+fn combinations(document: &mut TomlTable, alternatives: &[&Alternatives], known: &KnownNames) -> Result<()> {
     let sizes = || alternatives.iter().map(|setting| setting.options.len());
     let count = sizes().try_fold(1_usize, |count, size| {
         count.checked_mul(size).filter(|count| *count <= MAX_COMBINATIONS)
     });
     let Some(count) = count else {
         let last = alternatives.last().expect("without lists there is one combination");
-        let mark = document::find(document, &last.path).map_or(document::Mark::Whole, |node| node.mark);
+        let mark = document::find(document, &last.path).map_or(document::SourceMark::Whole, |node| node.mark);
         let paths: Vec<String> = alternatives
             .iter()
             .map(|setting| format!("`{}`", setting.path))
             .collect();
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             mark,
             format!(
                 "the lists of {} have more than {MAX_COMBINATIONS} combinations, and each is checked",
@@ -135,13 +134,13 @@ fn combinations(document: &mut Table, alternatives: &[&Alternatives], known: &Kn
             "shorten the lists, or split the scenario",
         ));
     };
-    // The first has been read.
+    // The caller has already read combination 0.
     for number in 1..count {
         let mut rest = number;
         let mut chosen = document.clone();
         for (setting, size) in alternatives.iter().zip(sizes()) {
             let node = document::find(&mut chosen, &setting.path).expect("it was found before");
-            if let Value::List(items) = &mut node.value {
+            if let TomlValue::List(items) = &mut node.value {
                 *node = items.swap_remove(rest % size);
             }
             rest /= size;
@@ -152,17 +151,16 @@ fn combinations(document: &mut Table, alternatives: &[&Alternatives], known: &Kn
 }
 
 impl Scenario {
-    /// The scenario that a seed runs, with one value of each list; it draws nothing for a swarm.
+    /// Returns the scenario for `seed`, with one value drawn from each list. Does not expand a swarm.
     ///
     /// # Errors
-    /// Never for a scenario that was parsed: every combination has been read. A value that was built by hand may be
-    /// refused.
+    /// Never fails for a parsed scenario, because every combination was validated. A hand-built one may be rejected.
     pub fn of_seed(&self, seed: u64) -> std::result::Result<Cow<'_, Self>, ScenarioError> {
         if self.alternatives.is_empty() {
             return Ok(Cow::Borrowed(self));
         }
         let (of_system, others): (Vec<&Alternatives>, Vec<&Alternatives>) =
-            self.alternatives.iter().partition(|list| list.is_of_system());
+            self.alternatives.iter().partition(|list| list.is_system_setting());
         let mut chosen = Self {
             alternatives: Vec::new(),
             ..self.clone()
@@ -173,7 +171,7 @@ impl Scenario {
                 (list.path.clone(), list.options[place as usize].clone())
             };
             let drawn: Vec<_> = others.iter().map(draw).collect();
-            // A swarm keeps the overrides for what it draws, and must not take these for its own.
+            // A swarm stores overrides to apply to the scenarios it draws, and must not pick up these ones.
             let swarm = chosen.swarm.take();
             let name = format!("{} as drawn by seed {seed:#018x}", self.name);
             chosen = parse(&name, &chosen.to_toml(), &drawn, &self.known)?;

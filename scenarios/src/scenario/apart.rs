@@ -1,34 +1,34 @@
-//! `[[node]]`: settings that some nodes have apart from the others.
+//! `[[node]]`: per-node overrides of settings.
 //!
-//! What a system declares, each of its nodes may have in its own way: a node with a window of one message in a cluster
-//! of wide ones, say. Settings that every system has (`election`, `heartbeat`) are those of the whole cluster, because
-//! properties and recovery go by them.
+//! Any setting that a system declares can differ per node. For example, one node can have a window of one message while
+//! the rest have wide windows. Settings common to all systems (`election`, `heartbeat`) are cluster-wide, because
+//! properties and recovery depend on them.
 
-use super::document::{Mark, Value};
-use super::error::Misfit;
+use super::document::{SourceMark, TomlValue};
+use super::error::ReadError;
 use super::section::{Section, wrong_type};
 use super::setting::{Setting, SettingValue, Settings};
 use super::spec::Cluster;
-use super::{Known, Result, Scenario, named};
+use super::{KnownNames, Result, Scenario, named};
 
-/// Most `[[node]]` sections of a scenario.
+/// The maximum number of `[[node]]` sections in a scenario.
 const MOST: usize = 10;
 
-/// Settings that some nodes have apart from the others.
+/// Settings that override the cluster-wide values on some nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Apart {
-    /// `nodes`: whose they are, by number; at least one, and none in two sections.
+pub struct NodeOverrides {
+    /// `nodes`: the IDs of the affected nodes; never empty, and no node appears in two sections.
     pub nodes: Vec<u16>,
-    /// The settings that they have in their own way, by their place among the system's, with their values.
+    /// The overrides, as pairs of an index into the system's settings and a value.
     pub(crate) values: Vec<(usize, SettingValue)>,
 }
 
 /// Reads the `[[node]]` sections.
-pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &Known) -> Result<Vec<Apart>> {
+pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) -> Result<Vec<NodeOverrides>> {
     let Some(node) = top.get("node") else {
         return Ok(Vec::new());
     };
-    let Value::List(items) = &node.value else {
+    let TomlValue::List(items) = &node.value else {
         return Err(wrong_type(
             node,
             "node",
@@ -38,29 +38,29 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &Known) -> Resu
     };
     if items.len() > MOST {
         let what = format!("there are {} [[node]] sections", items.len());
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             node.mark,
             what,
             format!("keep at most {MOST}, and name several nodes in one"),
         ));
     }
-    let mut all: Vec<Apart> = Vec::new();
+    let mut all: Vec<NodeOverrides> = Vec::new();
     for (index, item) in items.iter().enumerate() {
         let (prefix, title) = (format!("node.{index}."), format!("[[node]] {index}"));
         let section = Section::of(item, &prefix, &title, "[[node]] above the keys of each")?;
         section.only(known.node_keys)?;
         let path = section.path("nodes");
         let Some(words) = section.words("nodes", "[\"n2\"]")? else {
-            return Err(section.missing("nodes", "nodes = [\"n2\"], whose settings these are"));
+            return Err(section.missing("nodes", "nodes = [\"n2\"], the nodes that these settings apply to"));
         };
-        let number = |(name, mark): &(&str, Mark)| {
+        let number = |(name, mark): &(&str, SourceMark)| {
             let number = named::number(*mark, &path, name, cluster)? as u16;
             match all.iter().position(|other| other.nodes.contains(&number)) {
                 None => Ok(number),
-                Some(other) => Err(Misfit::unfit(
+                Some(other) => Err(ReadError::unfit(
                     *mark,
                     format!("`{path}` names {name}, and so does [[node]] {other}"),
-                    "write all that a node has apart in one section",
+                    "put all of a node's overrides in one section",
                 )),
             }
         };
@@ -68,11 +68,11 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &Known) -> Resu
         let given = known.settings.iter().enumerate();
         let given = given.filter(|(_, setting)| section.is_observed() || section.get(setting.name).is_some());
         let values: Result<Vec<_>> = given.map(|(at, setting)| Ok((at, setting.read(&section)?))).collect();
-        let apart = Apart { nodes, values: values? };
+        let apart = NodeOverrides { nodes, values: values? };
         if apart.nodes.is_empty() || apart.values.is_empty() {
-            return Err(Misfit::unfit(
+            return Err(ReadError::unfit(
                 section.mark_of(&["nodes"]),
-                format!("{title} sets nothing apart"),
+                format!("{title} overrides nothing"),
                 "name at least one node, and at least one setting of the system",
             ));
         }
@@ -81,10 +81,10 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &Known) -> Resu
     Ok(all)
 }
 
-/// A setting as each group of nodes has it: those that nothing is said of, and those that have it apart.
+/// Returns the cluster-wide value of a setting, followed by each of its per-node overrides.
 pub(super) fn everywhere<'a>(
     setting: &'a Setting,
-    (known, settings, apart): (&'a Known, &Settings, &'a [Apart]),
+    (known, settings, apart): (&'a KnownNames, &Settings, &'a [NodeOverrides]),
 ) -> impl Iterator<Item = SettingValue> + 'a {
     let at = known.settings.iter().position(|own| own.name == setting.name);
     let usual = settings.get(known, setting.name).unwrap_or(setting.default());
@@ -94,7 +94,7 @@ pub(super) fn everywhere<'a>(
 }
 
 impl Scenario {
-    /// The value that a node has of a setting; `None` if the system declares none of that name.
+    /// Returns the value of a setting on `node`, or `None` if the system declares no such setting.
     pub fn setting_of(&self, node: u16, name: &str) -> Option<SettingValue> {
         let at = self.known.settings.iter().position(|own| own.name == name)?;
         let apart = self.apart.iter().find(|apart| apart.nodes.contains(&node));

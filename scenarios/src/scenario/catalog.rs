@@ -1,20 +1,20 @@
-//! Scenarios that come with a system, embedded in the binary. They are written in the users' format and are read by the
-//! users' path; nothing about them is special but that they can be named without a path.
+//! Scenarios that ship with a system, embedded in the binary. They use the same format and parser as user scenarios,
+//! but can be referred to by name instead of by path.
 
 use super::{document, read, section::Section};
 
 /// A scenario that comes with the binary.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Builtin {
-    /// Its name: that of the file, and the one in the file.
+    /// The scenario's name, which matches both the file name and the `name` key.
     pub name: &'static str,
-    /// What it is for, in one paragraph: the `about` of the file.
+    /// A one-paragraph description, from the `about` key.
     pub about: String,
-    /// The file.
+    /// The contents of the file.
     pub text: &'static str,
 }
 
-/// A name that no built-in scenario has.
+/// The error returned when no built-in scenario has the requested name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in .toml \
@@ -33,8 +33,8 @@ macro_rules! files {
     ($($name:literal),+ $(,)?) => { &[$(($name, include_str!(concat!("../../catalog/", $name, ".toml")))),+] };
 }
 
-/// Scenarios for any system, name and text of each, from the gentlest to the harshest: the files of `catalog/`. They
-/// ask for nothing that only some systems have, and destroy nothing that a disk has vouched for.
+/// The name and text of each scenario in `catalog/`, from gentlest to harshest. These work with any system: they need
+/// no optional capability and never destroy synced data.
 pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "calm",
     "bad-network",
@@ -57,15 +57,15 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
 ];
 
 impl Builtin {
-    /// A scenario that comes with a system.
+    /// Creates a built-in scenario from its name and text.
     ///
     /// # Panics
-    /// When the text is no document of the format: a program's own scenarios are read in its tests.
+    /// Panics if `text` is not a valid document. A program's tests are expected to parse its built-in scenarios.
     pub fn new(name: &'static str, text: &'static str) -> Self {
         let about = document::read(text).and_then(|document| read::about(&Section::top(&document)));
         Self {
             name,
-            about: about.unwrap_or_else(|_| panic!("the built-in scenario `{name}` is no valid document")),
+            about: about.unwrap_or_else(|_| panic!("the built-in scenario `{name}` is not a valid document")),
             text,
         }
     }

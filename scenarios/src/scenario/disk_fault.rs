@@ -1,55 +1,54 @@
-//! What a `[[fault]]` does to a disk.
+//! The `[[fault]]` kinds that affect disks.
 
 use super::fault::Target;
 use super::spec::DurationRange;
 
-/// The kinds that strike disks. Those without a target destroy durable data: they strike the nodes that `[budget]`
-/// admits.
+/// A kind of disk fault. Kinds without a target destroy durable data, and hit only the nodes that `[budget]` allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskKind {
     /// `disk-error`: every sync of one node fails with an I/O error.
     Error {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `for`: until syncs succeed again; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `disk-full`: the disk of one node takes nothing more.
+    /// `disk-full`: the disk of one node runs out of space.
     Full {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `for`: until space comes back; 1 us to 1 h.
         lasts: DurationRange,
     },
     /// `disk-stall`: no sync of one node completes; then all do, in order.
     Stall {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `for`: until the disk goes on; 1 us to 1 h.
+        /// `for`: until the disk resumes; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `disk-lie`: syncs of one node complete, and what they cover stays volatile: it is lost at the next crash.
+    /// `disk-lie`: one node's syncs report success, but the data stays volatile and is lost in the next crash.
     Lie {
         /// `for`: until syncs are honest again; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `disk-rot`: something durable on one disk decays, where it is at least `disk.rot_age` old.
+    /// `disk-rot`: corrupts durable data that is at least `disk.rot_age` old on one disk.
     Rot {
-        /// `how`: what becomes of it; default `any`.
+        /// `how`: the form of corruption; default `any`.
         form: RotForm,
     },
-    /// `disk-misdirect`: the next write of one node that becomes durable lands on other durable bytes.
+    /// `disk-misdirect`: one node's next write to become durable lands on top of other durable data.
     Misdirect,
 }
 
-/// How bytes decay.
+/// The form of corruption that `disk-rot` causes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RotForm {
-    /// `any`: one of the two, drawn for each strike.
+    /// `any`: either form, drawn for each injection.
     Any,
     /// `bits`: up to eight bits flip.
     Bits,
-    /// `sector`: a sector of 512 bytes cannot be read any more.
+    /// `sector`: a 512-byte sector becomes unreadable.
     Sector,
 }
 
@@ -66,7 +65,7 @@ impl DiskKind {
         }
     }
 
-    /// The node that it strikes, for the kinds that may strike any.
+    /// Returns the target, for kinds that may hit any node.
     pub fn target(mut self) -> Option<Target> {
         self.target_mut().copied()
     }
@@ -78,7 +77,7 @@ impl DiskKind {
         }
     }
 
-    /// How long it lasts; decay and misdirected writes are never taken back.
+    /// Returns the duration, or `None` for rot and misdirected writes, which are permanent.
     pub fn lasts(self) -> Option<DurationRange> {
         match self {
             Self::Error { lasts, .. } | Self::Full { lasts, .. } | Self::Stall { lasts, .. } | Self::Lie { lasts } => {

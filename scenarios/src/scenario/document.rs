@@ -1,63 +1,63 @@
-//! A TOML document as a tree in which each key and value knows where it was written, with overrides applied.
+//! A TOML document tree with overrides applied and a source location on every key and value.
 //!
-//! Owns parsing of the text and the paths of overrides. Knows nothing of the format: what a key means is for the
-//! reading modules to say.
+//! This module parses the text and the override paths. It knows nothing about the scenario format: the reader modules
+//! interpret the keys.
 
-use super::error::{Misfit, Problem, shown};
+use super::error::{Problem, ReadError, shown};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// Where something was written.
+/// The source location of a key or value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mark {
+pub enum SourceMark {
     /// Bytes `start..end` of the text.
     Text { start: usize, end: usize },
-    /// The override of this index.
+    /// The override at this index.
     Override(usize),
     /// Nowhere in particular: the document as a whole.
     Whole,
 }
 
-/// A value and where it was written.
+/// A value and its source location.
 #[derive(Debug, Clone)]
-pub struct Node {
-    pub mark: Mark,
-    pub value: Value,
+pub struct TomlNode {
+    pub mark: SourceMark,
+    pub value: TomlValue,
 }
 
-/// A TOML value. Numbers that are not integers keep their spelling: the format has none.
+/// A TOML value. Non-integer numbers are kept as text, because the format does not use them.
 #[derive(Debug, Clone)]
-pub enum Value {
+pub enum TomlValue {
     Text(String),
     Integer(i64),
     Flag(bool),
-    List(Vec<Node>),
-    Table(Table),
-    /// A value of a type that the format never uses, with what it is called.
-    Alien(&'static str, String),
+    List(Vec<TomlNode>),
+    Table(TomlTable),
+    /// A value of a type that the format never uses: the name of the type and the value's text.
+    Unsupported(&'static str, String),
 }
 
-/// The entries of a table, in the order in which they were written; those of overrides come last.
+/// The entries of a table in source order, followed by the entries that overrides added.
 #[derive(Debug, Clone, Default)]
-pub struct Table {
-    pub entries: Vec<Entry>,
-    /// Where the reader notes which keys it asks for, when somebody wants to know.
-    pub record: Option<super::schema::Record>,
-    /// Where the reader notes lists that stand for one value, when that is allowed.
-    pub lists: Option<super::alternatives::Lists>,
+pub struct TomlTable {
+    pub entries: Vec<TomlEntry>,
+    /// If set, records the keys that the reader asks for.
+    pub record: Option<super::schema::KeyRecorder>,
+    /// If set, allows lists in place of single values and records their paths.
+    pub lists: Option<super::alternatives::ListPaths>,
 }
 
 /// A key with its value.
 #[derive(Debug, Clone)]
-pub struct Entry {
+pub struct TomlEntry {
     pub key: String,
-    pub key_mark: Mark,
-    pub node: Node,
+    pub key_mark: SourceMark,
+    pub node: TomlNode,
 }
 
-impl Table {
+impl TomlTable {
     /// The value of `key`.
-    pub fn get(&self, key: &str) -> Option<&Node> {
+    pub fn get(&self, key: &str) -> Option<&TomlNode> {
         self.entries
             .iter()
             .find(|entry| entry.key == key)
@@ -69,37 +69,37 @@ impl Table {
     }
 }
 
-impl Node {
-    /// What the value is, for a message: "the integer 5".
+impl TomlNode {
+    /// Describes the value for an error message, such as "the integer 5".
     pub fn described(&self) -> String {
         match &self.value {
-            Value::Text(text) => format!("the text \"{}\"", shown(text)),
-            Value::Integer(number) => format!("the integer {number}"),
-            Value::Flag(flag) => format!("the flag {flag}"),
-            Value::List(items) => format!("a list of {}", items.len()),
-            Value::Table(_) => "a table".to_owned(),
-            Value::Alien(noun, spelling) => format!("the {noun} {}", shown(spelling)),
+            TomlValue::Text(text) => format!("the string \"{}\"", shown(text)),
+            TomlValue::Integer(number) => format!("the integer {number}"),
+            TomlValue::Flag(flag) => format!("the flag {flag}"),
+            TomlValue::List(items) => format!("a list of {}", items.len()),
+            TomlValue::Table(_) => "a table".to_owned(),
+            TomlValue::Unsupported(noun, spelling) => format!("the {noun} {}", shown(spelling)),
         }
     }
 }
 
 /// Parses the text of a document.
-pub fn read(text: &str) -> Result<Table, Misfit> {
+pub fn read(text: &str) -> Result<TomlTable, ReadError> {
     let document = DeTable::parse(text).map_err(|error| syntax(text, &error))?;
     Ok(table(document.get_ref(), None))
 }
 
-/// The parser's complaint, in clearer words where it is a frequent one.
-fn syntax(text: &str, error: &toml::de::Error) -> Misfit {
+/// Converts a parser error, rewording the common ones.
+fn syntax(text: &str, error: &toml::de::Error) -> ReadError {
     let Some(span) = error.span() else {
-        return Misfit::new(
-            Mark::Whole,
+        return ReadError::new(
+            SourceMark::Whole,
             Problem::Syntax {
                 message: shown(error.message()),
             },
         );
     };
-    let mark = Mark::Text {
+    let mark = SourceMark::Text {
         start: span.start,
         end: span.end,
     };
@@ -110,7 +110,7 @@ fn syntax(text: &str, error: &toml::de::Error) -> Misfit {
             let message = if there.is_empty() {
                 "there is no value here"
             } else {
-                "a text must stand in double quotes"
+                "a string must be in double quotes"
             };
             Problem::Syntax {
                 message: message.to_owned(),
@@ -120,17 +120,18 @@ fn syntax(text: &str, error: &toml::de::Error) -> Misfit {
             message: shown(message),
         },
     };
-    Misfit::new(mark, problem)
+    ReadError::new(mark, problem)
 }
 
-/// Most parts of an override's path: more than the format's deepest key has, and few enough to build without a thought.
+/// The maximum number of segments in an override path. It exceeds the format's deepest key, yet keeps the tree cheap to
+/// build.
 const DEEPEST: usize = 8;
 
-/// Sets the value at a dotted path, such as `cluster.nodes` or `fault.0.every`; tables that are missing on the way come
-/// into being. The value is read as TOML where it is TOML, and is a text otherwise.
-pub fn set(document: &mut Table, index: usize, path: &str, value: &str) -> Result<(), Misfit> {
-    let mark = Mark::Override(index);
-    let unfit = |what: String, remedy: &str| Err(Misfit::unfit(mark, what, remedy));
+/// Sets the value at a dotted path, such as `cluster.nodes` or `fault.0.every`, creating any missing tables. The value
+/// is parsed as TOML if possible and treated as a string otherwise.
+pub fn set(document: &mut TomlTable, index: usize, path: &str, value: &str) -> Result<(), ReadError> {
+    let mark = SourceMark::Override(index);
+    let unfit = |what: String, remedy: &str| Err(ReadError::unfit(mark, what, remedy));
     let segments: Vec<&str> = path.split('.').map(str::trim).collect();
     if segments.len() > DEEPEST || segments.iter().any(|segment| segment.is_empty()) {
         return unfit(
@@ -146,15 +147,15 @@ pub fn set(document: &mut Table, index: usize, path: &str, value: &str) -> Resul
         at += 1;
         let described = node.described();
         table = match &mut node.value {
-            Value::Table(table) => table,
-            Value::List(items) => {
+            TomlValue::Table(table) => table,
+            TomlValue::List(items) => {
                 let count = items.len();
                 let item = way
                     .get(at)
                     .and_then(|digits| digits.parse::<usize>().ok())
                     .and_then(|n| items.get_mut(n));
-                let Some(Node {
-                    value: Value::Table(table),
+                let Some(TomlNode {
+                    value: TomlValue::Table(table),
                     ..
                 }) = item
                 else {
@@ -184,33 +185,33 @@ pub fn set(document: &mut Table, index: usize, path: &str, value: &str) -> Resul
 }
 
 /// The value at a dotted path such as `cluster.nodes` or `fault.0.every`, if there is one.
-pub fn find<'t>(document: &'t mut Table, path: &str) -> Option<&'t mut Node> {
+pub fn find<'t>(document: &'t mut TomlTable, path: &str) -> Option<&'t mut TomlNode> {
     let mut segments = path.split('.');
     let first = segments.next()?;
     let mut node = entry(document, first)?;
     for segment in segments {
         node = match &mut node.value {
-            Value::Table(table) => entry(table, segment)?,
-            Value::List(items) => items.get_mut(segment.parse::<usize>().ok()?)?,
+            TomlValue::Table(table) => entry(table, segment)?,
+            TomlValue::List(items) => items.get_mut(segment.parse::<usize>().ok()?)?,
             _ => return None,
         };
     }
     Some(node)
 }
 
-fn entry<'t>(table: &'t mut Table, key: &str) -> Option<&'t mut Node> {
+fn entry<'t>(table: &'t mut TomlTable, key: &str) -> Option<&'t mut TomlNode> {
     let place = table.position(key)?;
     Some(&mut table.entries[place].node)
 }
 
-/// The value of `key` in `table`; an empty table of that name if there is none.
-fn child<'t>(table: &'t mut Table, key: &str, mark: Mark) -> &'t mut Node {
+/// Returns the value of `key` in `table`, inserting an empty table if the key is missing.
+fn child<'t>(table: &'t mut TomlTable, key: &str, mark: SourceMark) -> &'t mut TomlNode {
     let position = table.position(key).unwrap_or_else(|| {
-        let node = Node {
+        let node = TomlNode {
             mark,
-            value: Value::Table(Table::default()),
+            value: TomlValue::Table(TomlTable::default()),
         };
-        table.entries.push(Entry {
+        table.entries.push(TomlEntry {
             key: key.to_owned(),
             key_mark: mark,
             node,
@@ -220,71 +221,73 @@ fn child<'t>(table: &'t mut Table, key: &str, mark: Mark) -> &'t mut Node {
     &mut table.entries[position].node
 }
 
-fn override_value(text: &str, mark: Mark) -> Node {
+fn override_value(text: &str, mark: SourceMark) -> TomlNode {
     match DeValue::parse(text) {
         Ok(value) => node(&value, Some(mark)),
-        Err(_) => Node {
+        Err(_) => TomlNode {
             mark,
-            value: Value::Text(text.to_owned()),
+            value: TomlValue::Text(text.to_owned()),
         },
     }
 }
 
-/// Copies the parser's tree; `within` replaces the places in it, for a value that comes from an override.
-fn table(source: &DeTable<'_>, within: Option<Mark>) -> Table {
+/// Copies the parser's tree. For a value from an override, `within` replaces all source locations.
+fn table(source: &DeTable<'_>, within: Option<SourceMark>) -> TomlTable {
     let mut spanned: Vec<_> = source.iter().collect();
     spanned.sort_by_key(|(key, _)| key.span().start);
-    let entries = spanned.into_iter().map(|(key, value)| Entry {
+    let entries = spanned.into_iter().map(|(key, value)| TomlEntry {
         key: key.get_ref().to_string(),
-        key_mark: within.unwrap_or(Mark::Text {
+        key_mark: within.unwrap_or(SourceMark::Text {
             start: key.span().start,
             end: key.span().end,
         }),
         node: node(value, within),
     });
-    Table {
+    TomlTable {
         entries: entries.collect(),
         record: None,
         lists: None,
     }
 }
 
-fn node(source: &Spanned<DeValue<'_>>, within: Option<Mark>) -> Node {
+fn node(source: &Spanned<DeValue<'_>>, within: Option<SourceMark>) -> TomlNode {
     let span = source.span();
-    let mark = within.unwrap_or(Mark::Text {
+    let mark = within.unwrap_or(SourceMark::Text {
         start: span.start,
         end: span.end,
     });
     let value = match source.get_ref() {
-        DeValue::String(text) => Value::Text(text.to_string()),
-        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
-            .map_or_else(|_| Value::Alien("integer", number.to_string()), Value::Integer),
-        DeValue::Float(number) => Value::Alien("decimal number", number.to_string()),
-        DeValue::Boolean(flag) => Value::Flag(*flag),
-        DeValue::Datetime(moment) => Value::Alien("date", moment.to_string()),
-        DeValue::Array(items) => Value::List(items.iter().map(|item| node(item, within)).collect()),
-        DeValue::Table(entries) => Value::Table(table(entries, within)),
+        DeValue::String(text) => TomlValue::Text(text.to_string()),
+        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix()).map_or_else(
+            |_| TomlValue::Unsupported("integer", number.to_string()),
+            TomlValue::Integer,
+        ),
+        DeValue::Float(number) => TomlValue::Unsupported("decimal number", number.to_string()),
+        DeValue::Boolean(flag) => TomlValue::Flag(*flag),
+        DeValue::Datetime(moment) => TomlValue::Unsupported("date", moment.to_string()),
+        DeValue::Array(items) => TomlValue::List(items.iter().map(|item| node(item, within)).collect()),
+        DeValue::Table(entries) => TomlValue::Table(table(entries, within)),
     };
-    Node { mark, value }
+    TomlNode { mark, value }
 }
 
-/// Where the value at a dotted path was written; the nearest of what it is part of where it was not.
-pub fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> Mark {
+/// Returns the source location of the value at a dotted path, or of its nearest ancestor if the value is absent.
+pub fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> SourceMark {
     let Ok(mut document) = read(text) else {
-        return Mark::Whole;
+        return SourceMark::Whole;
     };
     for (index, (path, value)) in overrides.iter().enumerate() {
         if set(&mut document, index, path, value).is_err() {
-            return Mark::Whole;
+            return SourceMark::Whole;
         }
     }
-    let mut mark = Mark::Whole;
+    let mut mark = SourceMark::Whole;
     let mut table = &document;
     let mut segments = path.split('.');
     while let Some(node) = segments.next().and_then(|key| table.get(key)) {
         mark = node.mark;
         let inner = match &node.value {
-            Value::List(items) => segments
+            TomlValue::List(items) => segments
                 .next()
                 .and_then(|digits| digits.parse::<usize>().ok())
                 .and_then(|index| items.get(index)),
@@ -292,7 +295,7 @@ pub fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> Mark {
         };
         let Some(inner) = inner else { break };
         mark = inner.mark;
-        let Value::Table(next) = &inner.value else { break };
+        let TomlValue::Table(next) = &inner.value else { break };
         table = next;
     }
     mark

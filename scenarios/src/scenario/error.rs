@@ -1,15 +1,15 @@
-//! What is wrong with a scenario, where, and what to write instead.
+//! Scenario errors, with their locations and suggested fixes.
 //!
-//! Owns the wording of every problem and the picture of the line that it stands in. Leaves finding problems to the
-//! reading modules; how an error reaches the terminal, and with which exit code, is the caller's.
+//! This module words each problem and renders the source excerpt. The reader modules detect problems, and the caller
+//! prints the error and picks the exit code.
 
-use super::document::Mark;
+use super::document::SourceMark;
 use super::quantity::QuantityError;
 use std::fmt;
 
-/// A scenario that cannot be used: the file, the place in it, the problem and the remedy.
+/// An error in a scenario: the file, the location, the problem and a suggested fix.
 ///
-/// [`Display`](fmt::Display) gives the whole paragraph, without a final line break:
+/// [`Display`](fmt::Display) renders the full diagnostic, without a trailing newline:
 ///
 /// ```text
 /// my.toml:9:11: `network.latency`: "10" has no unit
@@ -29,77 +29,77 @@ struct Report {
     problem: Problem,
 }
 
-/// Where a problem stands.
+/// The location of a problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Place {
     /// In the text of the scenario.
     Text {
-        /// Line, counted from 1.
+        /// The 1-based line number.
         line: usize,
-        /// Column in characters, counted from 1.
+        /// The 1-based column, in characters.
         column: usize,
         /// Offset in bytes from the start of the text.
         byte: usize,
-        /// The part of the line around the place, fit for a terminal.
+        /// The part of the line around the location, sanitized for a terminal.
         excerpt: String,
-        /// Characters of the excerpt before the place.
+        /// The number of characters in the excerpt before the location.
         indent: usize,
         /// Characters to underline; at least one.
         width: usize,
     },
-    /// In an override; `key=value` as it was given, shortened if need be.
+    /// In an override. Holds the original `key=value`, truncated if necessary.
     Override(String),
     /// In the scenario as a whole: something is missing.
     Whole,
 }
 
-/// What is wrong. The display form names the problem; [`Problem::remedy`] says what to write instead.
+/// A problem in a scenario. `Display` describes it, and [`Problem::remedy`] suggests a fix.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// Not TOML.
+    /// The text is not valid TOML.
     #[error("this is not TOML: {message}")]
     Syntax {
-        /// The parser's words.
+        /// The parser's error message.
         message: String,
     },
-    /// More text than a scenario can need.
+    /// The text exceeds the size limit.
     #[error("the scenario is {bytes} bytes long")]
     TooLong {
-        /// Its length.
+        /// The length of the text, in bytes.
         bytes: usize,
-        /// The limit.
+        /// The limit, in bytes.
         max: usize,
     },
-    /// The same key or section twice.
+    /// A key or section appears twice.
     #[error("`{key}` is given twice")]
     DuplicateKey {
-        /// The key as it stands at the second place.
+        /// The key as written at its second occurrence.
         key: String,
     },
     /// A schema that this version does not read.
     #[error("the schema \"{found}\" is not supported")]
     Schema {
-        /// What the file says.
+        /// The schema named in the file.
         found: String,
-        /// What this version reads.
+        /// The schema that this version supports.
         supported: &'static str,
     },
-    /// A key that no section, or not this one, has.
+    /// A key that is not valid in its section.
     #[error("{section} has no key `{key}`")]
     UnknownKey {
         /// The section, as `[network]` or "the top of the file".
         section: String,
-        /// The key.
+        /// The unrecognized key.
         key: String,
-        /// What was probably meant.
+        /// The closest valid key, if any is similar.
         nearest: Option<&'static str>,
         /// All keys of the section.
         known: &'static [&'static str],
     },
-    /// A key of another kind of fault.
+    /// A key that belongs to a different fault kind.
     #[error("`{key}` does not belong to a fault of kind \"{kind}\"")]
     ForeignKey {
-        /// The key.
+        /// The misplaced key.
         key: &'static str,
         /// The fault's kind.
         kind: &'static str,
@@ -108,14 +108,14 @@ pub enum Problem {
         /// The keys of the fault's kind.
         known: &'static [&'static str],
     },
-    /// A key that has no default.
+    /// A required key is missing.
     #[error("{section} lacks `{key}`")]
     Missing {
         /// The section, as `[[fault]]` 0 or "the top of the file".
         section: String,
-        /// The key.
+        /// The missing key.
         key: &'static str,
-        /// A line that would do.
+        /// An example of a valid line.
         example: &'static str,
     },
     /// A value of the wrong type.
@@ -123,29 +123,29 @@ pub enum Problem {
     WrongType {
         /// The key with its section.
         path: String,
-        /// The type wanted, with an article.
+        /// The expected type, with an article.
         expected: String,
-        /// What is there.
+        /// A description of the actual value.
         found: String,
-        /// A value that would do, as it is written in TOML.
+        /// An example of a valid value, in TOML syntax.
         example: String,
     },
-    /// A text that is not the quantity which it should be.
+    /// A string that does not parse as the expected quantity.
     #[error("`{path}`: {error}")]
     Quantity {
         /// The key with its section.
         path: String,
-        /// What is wrong with the text.
+        /// The parse error.
         error: QuantityError,
-        /// What to write, with an example.
+        /// The suggested fix, with an example.
         instead: String,
     },
-    /// A value beyond its bounds.
+    /// A value is out of bounds.
     #[error("`{path}` is {value}, outside {min} to {max}")]
     OutOfRange {
         /// The key with its section.
         path: String,
-        /// The value.
+        /// The rejected value.
         value: String,
         /// The smallest value allowed.
         min: String,
@@ -162,35 +162,35 @@ pub enum Problem {
         /// The value written second.
         second: String,
     },
-    /// A word that is none of those that are allowed.
+    /// A word that is not one of the allowed values.
     #[error("`{path}` cannot be \"{word}\"")]
     UnknownWord {
         /// The key with its section.
         path: String,
-        /// The word.
+        /// The unrecognized word.
         word: String,
-        /// What was probably meant.
+        /// The closest allowed word, if any is similar.
         nearest: Option<String>,
-        /// All words allowed.
+        /// The allowed words.
         known: Vec<String>,
     },
-    /// A list that is empty, too long or repeats itself where it must not; a text that is not formed as it must be;
-    /// values that contradict each other.
+    /// Any other invalid input: a list that is empty, too long or has forbidden duplicates, a malformed string, or
+    /// contradictory values.
     #[error("{what}")]
     Unfit {
         /// The problem, with the values.
         what: String,
-        /// What to write instead.
+        /// The suggested fix.
         remedy: String,
     },
 }
 
 impl Problem {
-    /// What to write instead; one sentence without a full stop.
+    /// Returns a suggested fix, as one sentence without a full stop.
     pub fn remedy(&self) -> String {
         match self {
             Self::Syntax { .. } => {
-                "write `key = value` with texts in double quotes, and sections as [network] or [[fault]]".to_owned()
+                "write `key = value` with strings in double quotes, and sections as [network] or [[fault]]".to_owned()
             }
             Self::TooLong { max, .. } => format!("keep it to {max} bytes at most"),
             Self::DuplicateKey { .. } => "keep one of the two".to_owned(),
@@ -216,30 +216,30 @@ impl Problem {
             Self::OutOfRange { min, max, .. } => format!("write a value from {min} to {max}, both included"),
             Self::Inverted { first, second, .. } => format!("write \"{second}..{first}\""),
             Self::UnknownWord { nearest, known, .. } => {
-                suggestion(nearest.as_ref()) + &format!("possible are {}", list(known))
+                suggestion(nearest.as_ref()) + &format!("expected one of {}", list(known))
             }
             Self::Unfit { remedy, .. } => remedy.clone(),
         }
     }
 }
 
-/// A problem with its place in a document, before the file's name and text are at hand to show it.
+/// A problem and its location, without the file name and text needed to render it.
 #[derive(Debug)]
-pub struct Misfit {
-    pub mark: Mark,
+pub struct ReadError {
+    pub mark: SourceMark,
     pub problem: Box<Problem>,
 }
 
-impl Misfit {
-    pub fn new(mark: Mark, problem: Problem) -> Self {
+impl ReadError {
+    pub fn new(mark: SourceMark, problem: Problem) -> Self {
         Self {
             mark,
             problem: Box::new(problem),
         }
     }
 
-    /// Values that do not fit, each alone or together; see [`Problem::Unfit`].
-    pub fn unfit(mark: Mark, what: impl Into<String>, remedy: impl Into<String>) -> Self {
+    /// Creates an error for values that are invalid alone or in combination; see [`Problem::Unfit`].
+    pub fn unfit(mark: SourceMark, what: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self::new(
             mark,
             Problem::Unfit {
@@ -251,20 +251,20 @@ impl Misfit {
 }
 
 impl ScenarioError {
-    /// Puts the problem into its place: a line of `text`, or one of `overrides`.
-    pub(super) fn new(source_name: &str, text: &str, overrides: &[(String, String)], misfit: Misfit) -> Self {
-        let place = match misfit.mark {
-            Mark::Text { start, end } => locate(text, start, end),
-            Mark::Override(index) => {
+    /// Resolves the problem's location to a line of `text` or to one of `overrides`.
+    pub(super) fn new(source_name: &str, text: &str, overrides: &[(String, String)], error: ReadError) -> Self {
+        let place = match error.mark {
+            SourceMark::Text { start, end } => locate(text, start, end),
+            SourceMark::Override(index) => {
                 let (key, value) = &overrides[index];
                 Place::Override(format!("{}={}", shown(key), shown(value)))
             }
-            Mark::Whole => Place::Whole,
+            SourceMark::Whole => Place::Whole,
         };
         Self(Box::new(Report {
             source_name: shown(source_name),
             place,
-            problem: *misfit.problem,
+            problem: *error.problem,
         }))
     }
 
@@ -273,12 +273,12 @@ impl ScenarioError {
         &self.0.source_name
     }
 
-    /// Where the problem stands.
+    /// Returns the location of the problem.
     pub fn place(&self) -> &Place {
         &self.0.place
     }
 
-    /// What is wrong.
+    /// Returns the problem without its location.
     pub fn problem(&self) -> &Problem {
         &self.0.problem
     }
@@ -315,7 +315,7 @@ impl Report {
     }
 }
 
-/// Characters of a line that are shown at most.
+/// The maximum number of characters shown from a line.
 const EXCERPT: usize = 120;
 
 fn locate(text: &str, start: usize, end: usize) -> Place {
@@ -325,7 +325,7 @@ fn locate(text: &str, start: usize, end: usize) -> Place {
     let line_end = text[start..].find('\n').map_or(text.len(), |newline| start + newline);
     let before = text[line_start..start].chars().count();
     let width = text[start..end.min(line_end)].chars().count().max(1);
-    // A long line is shown from a little before the place.
+    // For a long line, start the excerpt shortly before the location.
     let skipped = if before < EXCERPT * 2 / 3 {
         0
     } else {
@@ -355,7 +355,7 @@ fn floor_boundary(text: &str, mut index: usize) -> usize {
     index
 }
 
-/// A word of the user's as it may stand in a message: no control characters, and no longer than a line.
+/// Sanitizes user input for a message: replaces control characters and truncates it to fit a line.
 pub fn shown(word: &str) -> String {
     const LONGEST: usize = 60;
     let mut shown: String = word

@@ -1,7 +1,7 @@
-//! What a `[[fault]]` says: a kind with its own settings, and when it strikes.
+//! The contents of a `[[fault]]`: its kind, the kind's settings and its schedule.
 //!
-//! Owns the types. Leaves to others: reading them (`read_fault.rs`), and turning them into a plan of timed actions for
-//! a seed (whoever runs the scenario).
+//! This module only defines the types. `read_fault.rs` parses them, and the nemesis turns them into a plan of timed
+//! actions for a seed.
 
 use super::disk_fault::DiskKind;
 use super::flips::Flips;
@@ -10,34 +10,34 @@ use super::named::{Groups, NamedLinks};
 use super::rate::Rate;
 use super::spec::{DurationRange, OffsetRange};
 
-/// One `[[fault]]`: what happens and when. Faults strike during `time.chaos` only; when it ends, all of them heal.
+/// One `[[fault]]` section. Faults fire only during `time.chaos`, and all of them heal when it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
-    /// Once, or again and again.
+    /// When the fault fires.
     pub when: When,
-    /// What happens.
+    /// The kind of fault and its settings.
     pub kind: FaultKind,
-    /// `fires`: in how many of the runs it has an effect.
+    /// `fires`: the fraction of runs in which the fault is expected to have an effect.
     pub fires: Fires,
-    /// `until`: the situation that ends it, on whichever node, if `for` is not over sooner; only for kinds that
-    /// [may end early](FaultKind::may_end_early). With it, `for` may be left out: then the fault lasts as long as
-    /// faults do.
+    /// `until`: a situation that ends the fault when reached on any node, unless `for` elapses first. Only valid for
+    /// kinds that [may end early](FaultKind::may_end_early). It makes `for` optional, in which case the fault can last
+    /// for the rest of the fault phase.
     pub until: Option<&'static str>,
 }
 
-/// In how many of the runs of a sweep a fault has an effect at least.
+/// The minimum fraction of a sweep's runs in which a fault is expected to have an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Fires {
-    /// The key is left out: what a sweep goes by is derived from when the fault strikes.
+    /// The key is omitted, and the rate is derived from the fault's schedule.
     #[default]
     Derived,
-    /// `"off"`: nothing is expected of it.
+    /// `"off"`: the fault need not have an effect.
     Off,
-    /// `"1/50"`: in so many.
+    /// An explicit rate, such as `"1/50"`.
     At(Rate),
 }
 
-/// When a fault strikes; a `[[fault]]` gives exactly one of `at`, `every` and `when`.
+/// When a fault fires. A `[[fault]]` sets exactly one of `at`, `every` and `when`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
     /// `at = "3s"`: once, this many nanoseconds after the start of the run; less than `time.chaos`.
@@ -45,72 +45,70 @@ pub enum When {
         /// Nanoseconds after the start of the run.
         ns: u64,
     },
-    /// `every = "2s..4s"`: throughout `time.chaos`; each pause, the first one included, is drawn from the range. 1 ms
-    /// to 1 h. Pauses are counted from strike to strike, so a fault that lasts longer than the pause overlaps with
-    /// itself.
+    /// `every = "2s..4s"`: repeatedly throughout `time.chaos`; 1 ms to 1 h. Each interval, including the first, is
+    /// drawn from the range. Intervals run from one injection to the next, so a fault that outlasts its interval
+    /// overlaps with itself.
     Every(DurationRange),
-    /// `when = "leader-elected"`: as often as a situation is reached during `time.chaos`, within limits.
+    /// `when = "leader-elected"`: whenever a situation is reached during `time.chaos`, subject to the trigger's limits.
     Reached(Trigger),
 }
 
-/// A situation that makes a fault strike.
+/// A situation that fires a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Trigger {
     /// `when`: the situation's name.
     pub situation: &'static str,
-    /// `probability`: in what share of the cases it strikes (ppm); 1 ppm to 100%; default 100%.
+    /// `probability`: the probability of firing each time (ppm); 1 ppm to 100%; default 100%.
     pub probability_ppm: u32,
-    /// `after`: how long after the situation was reached; up to 1 h; default 0: at once, before any other event.
+    /// `after`: the delay after the situation is reached; up to 1 h; default 0, which fires before any other event.
     pub after: DurationRange,
-    /// `limit`: how often it strikes at most in one run; 1 to 100,000; default 10.
+    /// `limit`: the maximum number of injections per run; 1 to 100,000; default 10.
     pub limit: u32,
 }
 
-/// What a fault does. Durations are drawn for each strike.
+/// A kind of fault and its settings. Durations are drawn for each injection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultKind {
-    /// `partition`: the nodes fall apart at random in the shape of `split`. Nothing to split with one node.
+    /// `partition`: splits the nodes at random into the topology given by `split`. Has no effect on a single node.
     Partition {
-        /// `for`: until the links mend; 1 us to 1 h.
+        /// `for`: until the links heal; 1 us to 1 h.
         lasts: DurationRange,
-        /// `split`: who still reaches whom; default `random`.
+        /// `split`: the topology of the partition; default `random`.
         split: Split,
-        /// `clients`: whether each client falls into a group at random as well; default false (clients reach every
-        /// node).
+        /// `clients`: whether each client is also assigned to a random group; default false (clients reach every node).
         clients: bool,
     },
-    /// `cut-clients`: some of the clients, at least one, are cut off from some of the nodes, at least one; both at
-    /// random.
+    /// `cut-clients`: cuts a random non-empty subset of the clients off from a random non-empty subset of the nodes.
     CutClients {
-        /// `for`: until the links mend; 1 us to 1 h.
+        /// `for`: until the links heal; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `cut-links`: these links are cut.
+    /// `cut-links`: cuts the named links.
     CutLinks {
-        /// `links`: which, and which way.
+        /// `links`: the links and directions to cut.
         links: NamedLinks,
-        /// `for`: until they mend; 1 us to 1 h.
+        /// `for`: until the links heal; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `isolate`: one node cannot reach the others, nor they it.
+    /// `isolate`: cuts one node off from the others in both directions.
     Isolate {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `for`: until the links mend; 1 us to 1 h.
+        /// `for`: until the links heal; 1 us to 1 h.
         lasts: DurationRange,
         /// `clients`: whether the node is cut from the clients too; default false.
         clients: bool,
-        /// `keeps`: how many of the other nodes it still reaches, both ways; who they are is drawn when it strikes; 0
-        /// to 6; default 0.
+        /// `keeps`: the number of peers that stay connected in both directions, drawn when the fault fires; 0 to 6;
+        /// default 0.
         keeps: u32,
     },
     /// `one-way`: one node is cut in one direction only.
     OneWay {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `direction`: which way is cut; default `any`.
         direction: Direction,
-        /// `for`: until the links mend; 1 us to 1 h.
+        /// `for`: until the links heal; 1 us to 1 h.
         lasts: DurationRange,
         /// `clients`: whether the same direction is cut between the node and the clients; default false.
         clients: bool,
@@ -119,28 +117,28 @@ pub enum FaultKind {
     Impair {
         /// `target`, `between` or `links`: which links.
         links: Impaired,
-        /// `loss`, `latency` and `bandwidth`: by what they are worse.
+        /// `loss`, `latency` and `bandwidth`: how the links are degraded.
         by: Impairment,
-        /// `for`: until they are as before; 1 us to 1 h. What is late then comes at once.
+        /// `for`: until the links are restored; 1 us to 1 h. Delayed messages then arrive immediately.
         lasts: DurationRange,
     },
-    /// `clog`: messages from or to one node do not arrive until it is over; then all of them do.
+    /// `clog`: holds back messages from or to one node, and delivers them all when the fault ends.
     Clog {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `side`: what is clogged; default `both`.
+        /// `side`: the direction to clog; default `both`.
         side: Side,
         /// `for`: until the messages arrive; 1 us to 1 h.
         lasts: DurationRange,
         /// `clients`: whether messages between the node and the clients are clogged too; default false.
         clients: bool,
     },
-    /// `clog-link`: one direction of the link between two nodes, drawn for each strike, is clogged.
+    /// `clog-link`: clogs one direction of a link between two nodes, drawn for each injection.
     ClogLink {
         /// `for`: until the messages arrive; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `swizzle-clog`: a random set of nodes is clogged one after another, and unclogged in another order.
+    /// `swizzle-clog`: clogs a random set of nodes one by one, then unclogs them in a different order.
     SwizzleClog {
         /// `for`: from the last clogging to the first unclogging; 1 us to 1 h.
         lasts: DurationRange,
@@ -149,61 +147,64 @@ pub enum FaultKind {
     },
     /// `hold`: chosen messages from or to one node are held, and delivered later.
     Hold {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `side`: whether what it sends, what it receives, or both is held; default `out`.
+        /// `side`: whether to hold outgoing messages, incoming messages or both; default `out`.
         side: Side,
-        /// `message`: only messages of this kind, one of [`Known::message_kinds`](super::Known::message_kinds);
-        /// default: every kind.
+        /// `message`: only messages of this kind, one of
+        /// [`KnownNames::message_kinds`](super::KnownNames::message_kinds); default: every kind.
         message: Option<&'static str>,
-        /// `skip`: so many that would fit pass first, 0 to 1,000,000; default 0.
+        /// `skip`: the number of matching messages to let through first, 0 to 1,000,000; default 0.
         skip: u32,
-        /// `count`: at most so many are held, 1 to 1,000,000; default 1.
+        /// `count`: the maximum number of messages to hold, 1 to 1,000,000; default 1.
         count: u32,
         /// `for`: until they are delivered; 1 us to 1 h.
         lasts: DurationRange,
         /// `reversed`: whether they are delivered in the opposite order; default false.
         reversed: bool,
     },
-    /// `replay-old`: messages of the past are delivered again; 256 of them are remembered, some recent, some old.
+    /// `replay-old`: redelivers earlier messages, from a sample of 256 recent and old ones.
     ReplayOld {
-        /// `messages`: how many at each strike, 1 to 1,000; default 5.
+        /// `messages`: the number of messages per injection, 1 to 1,000; default 5.
         messages: u32,
     },
-    /// `crash`: one node stops at once, its unsynced writes suffer as `[disk]` says, and it restarts from its disk.
+    /// `crash`: one node stops immediately and later restarts from its disk. `[disk]` determines what happens to its
+    /// unsynced writes.
     Crash {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `for`: time until the restart; 1 us to 1 h.
         lasts: DurationRange,
-        /// `max_down`: a strike that would take more nodes down at once than this is skipped; 1 to 7; `None`: see
+        /// `max_down`: a crash is skipped if it would leave more than this many nodes down; 1 to 7. For `None`, see
         /// [`FaultKind::max_down_of`].
         max_down: Option<u32>,
     },
-    /// `pause`: one node stands still and later goes on with what has arrived meanwhile; its clock runs on.
+    /// `pause`: suspends one node while its clock keeps running. On resuming, it handles everything that arrived
+    /// meanwhile.
     Pause {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `for`: until it resumes; 1 us to 1 h.
         lasts: DurationRange,
     },
     /// `clock-step`: the clock of one node jumps.
     ClockStep {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `by`: how far, forward or back; at most 1 h either way.
         by: OffsetRange,
     },
     /// `clock-drift`: the clock of one node runs fast or slow for a while.
     ClockDrift {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `drift`: the rate is drawn between minus and plus this (ppm); 1 ppm to 10%.
+        /// `drift`: the maximum drift in either direction (ppm); 1 ppm to 10%. The actual rate is drawn within that
+        /// bound.
         drift_max_ppm: u32,
-        /// `for`: until the rate that the node started with returns; 1 us to 1 h.
+        /// `for`: until the node's baseline drift is restored; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `rolling-restart`: each node in turn crashes and restarts, in the order of their numbers.
+    /// `rolling-restart`: crashes and restarts each node in turn, in ID order.
     RollingRestart {
         /// `for`: how long each is down; 1 us to 1 h.
         lasts: DurationRange,
@@ -215,58 +216,57 @@ pub enum FaultKind {
         /// `for`: time until the restart, drawn for each node; 1 us to 1 h.
         lasts: DurationRange,
     },
-    /// `crash-at-disk`: one node crashes at one of its next disk operations, between it and the one before or in its
-    /// middle.
+    /// `crash-at-disk`: one node crashes just before or during one of its next disk operations.
     CrashAtDisk {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
         /// `for`: time until the restart; 1 us to 1 h.
         lasts: DurationRange,
-        /// `within`: how many of the next operations it may be, each as likely, 1 to 100,000; default 20. Operations
-        /// are writes, the starts of syncs, and their completions.
+        /// `within`: the crash hits one of this many upcoming operations, chosen uniformly; 1 to 100,000; default 20.
+        /// Writes, sync starts and sync completions each count as an operation.
         within: u32,
-        /// `middle`: how often it is in the middle of one (ppm): a part of the write, a sync under way, a completion
-        /// that nobody is told of; default 50%.
+        /// `middle`: the probability of crashing mid-operation (ppm), leaving a partial write, an in-flight sync or an
+        /// unreported completion; default 50%.
         middle_ppm: u32,
     },
-    /// `crash-loop`: one node crashes, and crashes again each time that it has started.
+    /// `crash-loop`: one node crashes, and crashes again after each restart.
     CrashLoop {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `for`: how long it is down each time, drawn for each strike; 1 us to 1 h.
+        /// `for`: the downtime per cycle, drawn for each injection; 1 us to 1 h.
         lasts: DurationRange,
-        /// `up`: how long it is up each time, drawn for each strike; up to 1 h; default 0 ms to 100 ms.
+        /// `up`: the uptime per cycle, drawn for each injection; up to 1 h; default 0 ms to 100 ms.
         up: DurationRange,
-        /// `times`: how often it crashes at each strike, 2 to 1,000; default 5.
+        /// `times`: the number of crashes per injection, 2 to 1,000; default 5.
         times: u32,
     },
-    /// `wipe`: the disk of one node, which the budget admits, is gone, and the node with it.
+    /// `wipe`: a node within the damage budget loses its disk and goes down.
     Wipe {
-        /// `for`: until somebody has put a new disk in; 1 us to 1 h.
+        /// `for`: until the disk is replaced; 1 us to 1 h.
         lasts: DurationRange,
-        /// `identity`: under which name the node comes back; default `new`.
+        /// `identity`: the identity with which the node returns; default `new`.
         identity: Identity,
     },
-    /// `upgrade`: each node in turn stops and starts with other settings: those of `[cluster]` with some flipped, and
-    /// at the next strike those of `[cluster]` again.
+    /// `upgrade`: restarts each node in turn with some of the `[cluster]` settings flipped. The next injection restores
+    /// the original settings.
     Upgrade {
         /// `for`: how long each is down; 1 us to 1 h.
         lasts: DurationRange,
         /// `gap`: from one node's start to the next one's stop; up to 1 h; default 200 ms to 1 s.
         gap: DurationRange,
-        /// `flips`: which settings; default all.
+        /// `flips`: the settings to flip; default all.
         flips: Flips,
     },
-    /// `clock-freeze`: the clock of one node stands still.
+    /// `clock-freeze`: stops the clock of one node.
     ClockFreeze {
-        /// `target`: which node; default `any`.
+        /// `target`: the affected node; default `any`.
         target: Target,
-        /// `for`: until it goes on; 1 us to 1 h.
+        /// `for`: until the clock resumes; 1 us to 1 h.
         lasts: DurationRange,
-        /// `then`: how it goes on; default `any`.
+        /// `then`: how the clock resumes; default `any`.
         then: Thaw,
     },
-    /// `disk-...`: something happens to the disk of one node.
+    /// `disk-...`: a fault on the disk of one node.
     Disk(DiskKind),
 }
 
@@ -300,13 +300,13 @@ impl FaultKind {
         }
     }
 
-    /// The node that it strikes, for the kinds that strike one.
+    /// Returns the target, for kinds that hit a single node.
     pub fn target(&self) -> Option<Target> {
         let mut copy = *self;
         copy.target_mut().copied()
     }
 
-    /// The same fault, aimed elsewhere if it strikes one node.
+    /// Returns the fault with its target replaced, if it has one.
     #[must_use]
     pub fn aimed(mut self, at: Target) -> Self {
         if let Some(target) = self.target_mut() {
@@ -347,7 +347,7 @@ impl FaultKind {
         }
     }
 
-    /// How many nodes a cluster must have to have all that it names.
+    /// Returns the smallest cluster size that includes every node the fault names.
     pub fn fewest_nodes(&self) -> u32 {
         match self {
             Self::Partition {
@@ -370,7 +370,7 @@ impl FaultKind {
         }
     }
 
-    /// How long it lasts; a step of a clock is never taken back.
+    /// Returns the duration, or `None` for faults that are never undone, such as a clock step.
     pub fn lasts(&self) -> Option<DurationRange> {
         match *self {
             Self::Partition { lasts, .. }
@@ -398,7 +398,8 @@ impl FaultKind {
         }
     }
 
-    /// Whether a situation can end it: it is one thing that lasts, and no series of strikes.
+    /// Returns whether a situation can end the fault. That requires a single ongoing condition, not a sequence of
+    /// actions.
     pub fn may_end_early(&self) -> bool {
         match self {
             Self::SwizzleClog { .. }
@@ -412,14 +413,14 @@ impl FaultKind {
         }
     }
 
-    /// How many nodes may be down at once while a `crash` strikes a cluster of `nodes`, where the scenario does not
-    /// say: half of them, rounded down, but at least one. (With 4 nodes this takes the quorum away for a while.)
+    /// Returns how many of `nodes` nodes a `crash` may leave down at once. The default is half, rounded down, but at
+    /// least one. (With 4 nodes, this temporarily loses the quorum.)
     pub fn max_down_of(max_down: Option<u32>, nodes: u32) -> u32 {
         max_down.unwrap_or((nodes / 2).max(1))
     }
 }
 
-/// Which node a fault strikes; found out at the instant when it strikes.
+/// The node that a fault hits, resolved when the fault fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target {
     /// `leader`: the current leader, or any node if there is none.
@@ -428,9 +429,10 @@ pub enum Target {
     Backup,
     /// `any`: any node that is up.
     Any,
-    /// `n2`: the node of this number, counted from 0; it exists under every choice of `cluster.nodes`.
+    /// `n2`: the node with this 0-based ID, which exists for every choice of `cluster.nodes`.
     Node(u32),
-    /// `observed`: the node on which the situation of `when` was observed; any node where it was on none in particular.
+    /// `observed`: the node on which the `when` situation was observed, or any node if the situation has no particular
+    /// node.
     Observed,
 }
 
@@ -439,7 +441,7 @@ pub enum Target {
 pub enum Split {
     /// `random`: the size of one group is drawn from 1 to all but one.
     Random,
-    /// `even`: the groups differ by at most one node; no side has a majority of an even number.
+    /// `even`: the groups differ by at most one node. With an even node count, neither side has a majority.
     Even,
     /// `minority`: one group has fewer than half of the nodes, at least one; the other has a majority.
     Minority,
@@ -449,49 +451,48 @@ pub enum Split {
     Ring,
     /// `bridge`: two groups that differ by at most one node, and one node that belongs to both.
     Bridge,
-    /// `n0 n1 | n2`: these groups, the same at each strike.
+    /// `n0 n1 | n2`: explicit groups, the same for every injection.
     Named(Groups),
 }
 
 /// Which way a `one-way` fault cuts its node off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    /// `in`: it can send and does not receive.
+    /// `in`: the node can send but not receive.
     In,
-    /// `out`: it receives and cannot send.
+    /// `out`: the node can receive but not send.
     Out,
-    /// `any`: one of the two, drawn for each strike.
+    /// `any`: either direction, drawn for each injection.
     Any,
 }
 
-/// Which messages of a node a `clog`, `hold` or `impair` is about.
+/// The messages of a node that a `clog`, `hold` or `impair` affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// `both`: what it sends and what it receives.
+    /// `both`: incoming and outgoing messages.
     Both,
-    /// `in`: what it receives.
+    /// `in`: incoming messages.
     In,
-    /// `out`: what it sends.
+    /// `out`: outgoing messages.
     Out,
 }
 
-/// Under which name a node whose disk is gone comes back.
+/// The identity with which a wiped node returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Identity {
-    /// `new`: a spare takes its place, when the operator has removed the old name and added the spare's; the old one
-    /// never returns.
+    /// `new`: the operator removes the wiped node and adds a spare in its place. The old identity never returns.
     New,
-    /// `old`: its own, told that its disk is new: it gets the log, and never votes again.
+    /// `old`: the node keeps its identity and knows that its disk is new. It receives the log but never votes again.
     Old,
 }
 
-/// How a clock that stood still goes on.
+/// How a frozen clock resumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Thaw {
-    /// `any`: one of the two, drawn for each strike.
+    /// `any`: either way, drawn for each injection.
     Any,
-    /// `leap`: with a leap to what it would read if it had not stood still.
+    /// `leap`: jumps to the time it would show had it not frozen.
     Leap,
-    /// `on`: from where it stood.
+    /// `on`: continues from where it stopped.
     On,
 }

@@ -1,24 +1,24 @@
-//! `[time]` and `[recovery]`, and whether a cluster can keep the bounds that they set.
+//! Reads `[time]` and `[recovery]`, and checks that a cluster can meet their bounds.
 //!
-//! A bound that no cluster could keep would make every run of the scenario fail, whatever the code under test does.
-//! What is certain to be so is refused here, with the reason; a bound that is merely tight is for the run to see to. So
-//! is a combination in which Raft itself promises no progress.
+//! An impossible bound would fail every run, regardless of the code under test. This module rejects bounds that are
+//! certainly impossible and explains why; bounds that are merely tight are left to the run. It also rejects
+//! configurations in which Raft itself does not guarantee progress.
 
 use super::Result;
-use super::document::{Mark, Value};
-use super::error::Misfit;
+use super::document::{SourceMark, TomlValue};
+use super::error::ReadError;
 use super::fault::{Fault, FaultKind};
 use super::flips::Flip;
 use super::log::LogRules;
 use super::pace::{CHANCE_MIN, Pace};
-use super::read::{HOUR, LASTINGS, MILLISECOND, MINUTE, SECOND, duration};
+use super::read::{HOUR, MILLISECOND, MINUTE, PERMANENT_LOSSES, SECOND, duration};
 use super::section::Section;
-use super::spec::{Cluster, Lasting, Operator, Order, Recovery, ScriptedOrder, Timing, Verdict};
+use super::spec::{Cluster, Operator, Order, PermanentLoss, Recovery, ScriptedOrder, Timing, Verdict};
 
-/// Refuses a cluster whose elections cannot end.
+/// Rejects a cluster whose elections cannot complete.
 pub fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
     if pace.votes_ns < cluster.election.max_ns {
-        return apart_enough(top, cluster, pace);
+        return timeout_spread(top, cluster, pace);
     }
     let section = |name, prefix, title| top.child(name, prefix, title);
     let network = section("network", "network.", "[network]")?;
@@ -29,39 +29,39 @@ pub fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()
         .find_map(|(section, key)| section.get(key).map(|node| node.mark))
         .unwrap_or_else(|| network.mark_of(&["latency"]));
     let (votes, longest) = (duration(pace.votes_ns), duration(cluster.election.max_ns));
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         mark,
         format!(
-            "no election can end: asking for votes takes some {votes} with this `network.latency` and `disk.sync`, and whoever \
-             asks begins anew after {longest} at most (`cluster.election`)"
+            "no election can end: asking for votes takes about {votes} with this `network.latency` and `disk.sync`, and a \
+             candidate starts over after at most {longest} (`cluster.election`)"
         ),
         "raise `cluster.election` to several times that, or lower `network.latency` or `disk.sync`",
     ))
 }
 
-/// Refuses a cluster whose nodes stand for election together, again and again: their timeouts must differ by more than
-/// a request for votes takes.
-fn apart_enough(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
+/// Rejects a cluster whose nodes would keep campaigning simultaneously. Their timeouts must differ by more than the
+/// time a vote request takes.
+fn timeout_spread(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
     if pace.chance_ppm >= CHANCE_MIN {
         return Ok(());
     }
     let spread = cluster.election.max_ns - cluster.election.min_ns;
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         top.child("cluster", "cluster.", "[cluster]")?.mark_of(&["election"]),
         format!(
-            "hardly any election can end: the nodes' timeouts differ by {} at most (`cluster.election`), so that they stand up together while the \
-             first one's request for votes is under way",
+            "hardly any election can end: the nodes' timeouts differ by {} at most (`cluster.election`), so others campaign while the \
+             first one's request for votes is in flight",
             duration(spread)
         ),
         "write `cluster.election` as a range that is several times as wide as `network.latency` and `disk.sync` together, as in \"150ms..300ms\"",
     ))
 }
 
-/// Refuses members that are removed in a cluster that has neither pre-vote nor the quorum check all the time: a server
-/// that misses its removal hears from no leader any more, stands for election again and again and deposes whoever leads
-/// (Raft thesis, section 4.2.3). A scenario that expects such a failure may have it.
+/// Rejects member removal unless pre-vote or check-quorum is always on. Without either, a server that misses its own
+/// removal stops hearing from the leader, campaigns repeatedly and deposes every leader (Raft thesis, section 4.2.3). A
+/// scenario that expects this failure is allowed.
 pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
-    let Some(removes) = read.who_removes() else {
+    let Some(removes) = read.removal_source() else {
         return Ok(());
     };
     if read.verdict == Verdict::LivenessViolation {
@@ -71,8 +71,8 @@ pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
         pre_vote, check_quorum, ..
     } = read.rules;
     let (Some((fault, no_pre_vote)), Some((_, no_check_quorum))) = (
-        read.who_switches_off(Flip::PreVote, "pre_vote", pre_vote),
-        read.who_switches_off(Flip::CheckQuorum, "check_quorum", check_quorum),
+        read.disabled_by(Flip::PreVote, "pre_vote", pre_vote),
+        read.disabled_by(Flip::CheckQuorum, "check_quorum", check_quorum),
     ) else {
         return Ok(());
     };
@@ -80,21 +80,21 @@ pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
         Some(index) => mark_of_flips(top, index)?,
         None => top.child("cluster", "cluster.", "[cluster]")?.mark_of(&["pre_vote"]),
     };
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         mark,
         format!(
-            "{no_pre_vote} and {no_check_quorum}, while {removes} takes nodes out of the cluster: one that misses its removal may stand \
-             for election for ever, and depose each leader (Raft thesis, section 4.2.3)"
+            "{no_pre_vote} and {no_check_quorum}, while {removes} takes nodes out of the cluster: one that misses its removal may \
+             campaign forever and depose every leader (Raft thesis, section 4.2.3)"
         ),
-        "keep pre-vote or check-quorum on in all nodes all the time, or let nobody be removed, or write verdict = \"liveness-violation\" \
-         in [expect] if that is what the scenario is to show",
+        "keep pre-vote or check-quorum on in all nodes all the time, or remove no nodes, or write verdict = \"liveness-violation\" \
+         in [expect] if that is what the scenario should show",
     ))
 }
 
-/// Where a fault says what it flips.
-fn mark_of_flips(top: &Section<'_>, index: usize) -> Result<Mark> {
+/// Returns the source location of a fault's `flips`.
+fn mark_of_flips(top: &Section<'_>, index: usize) -> Result<SourceMark> {
     let faults = top.get("fault").map(|node| &node.value);
-    let Some(Value::List(items)) = faults else {
+    let Some(TomlValue::List(items)) = faults else {
         unreachable!("[[fault]] {index} was read");
     };
     let title = format!("[[fault]] {index}");
@@ -102,20 +102,20 @@ fn mark_of_flips(top: &Section<'_>, index: usize) -> Result<Mark> {
     Ok(section.mark_of(&["flips", "kind"]))
 }
 
-/// Refuses upgrades that take from some voters what a lease rests on.
+/// Rejects upgrades that disable check-quorum on some voters while leases depend on it.
 pub fn leases(top: &Section<'_>, rules: LogRules, faults: &[Fault]) -> Result<()> {
     let flips = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { flips, .. } if flips.has(Flip::CheckQuorum));
     let Some(index) = faults.iter().position(flips).filter(|_| rules.lease) else {
         return Ok(());
     };
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         mark_of_flips(top, index)?,
-        "an upgrade that flips `check-quorum` takes from some voters what a lease rests on, and `cluster.lease` may be on",
+        "an upgrade that flips `check-quorum` stops some voters from honouring leases, and `cluster.lease` may be on",
         "list other settings in `flips`, or write lease = \"off\" in [cluster]",
     ))
 }
 
-/// What [`removals`] looks at.
+/// The parts of a scenario that [`removals`] inspects.
 pub struct Removals<'a> {
     pub cluster: &'a Cluster,
     pub rules: LogRules,
@@ -126,9 +126,9 @@ pub struct Removals<'a> {
 }
 
 impl Removals<'_> {
-    /// What makes a setting be off on some node at some time, if anything does: the place of the fault that flips it,
-    /// and words.
-    fn who_switches_off(&self, flip: Flip, key: &str, is_on: bool) -> Option<(Option<usize>, String)> {
+    /// If a setting can be off on some node at some time, returns the index of the fault that flips it (if any) and a
+    /// description of the cause.
+    fn disabled_by(&self, flip: Flip, key: &str, is_on: bool) -> Option<(Option<usize>, String)> {
         let flips = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { flips, .. } if flips.has(flip));
         if let Some(index) = self.faults.iter().position(flips) {
             return Some((Some(index), format!("[[fault]] {index} flips `{key}`")));
@@ -136,8 +136,8 @@ impl Removals<'_> {
         (!is_on).then(|| (None, format!("`cluster.{key}` may be false")))
     }
 
-    /// Whose orders may take a node out of the cluster.
-    fn who_removes(&self) -> Option<&'static str> {
+    /// Names the section whose commands may remove a node from the cluster, if any.
+    fn removal_source(&self) -> Option<&'static str> {
         let at_random = |operator: &Operator| operator.mix.change + operator.mix.replace + operator.mix.single > 0;
         if self.operator.is_some_and(at_random) {
             return Some("[operator]");
@@ -177,7 +177,7 @@ pub fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
         max_time_ns: section.duration("max_time", Timing::MAX_TIME_NS, SECOND..=24 * HOUR)?,
     };
     if timing.settle_ns < least {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["settle"]),
             format!(
                 "`time.settle` is {}, and one election and one operation may take {}",
@@ -199,7 +199,7 @@ pub fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result
         if bound >= least.min(MOST) {
             return Ok(bound);
         }
-        Err(Misfit::unfit(
+        Err(ReadError::unfit(
             section.mark_of(&[key]),
             format!(
                 "`recovery.{key}` is {bound} election timeouts, {}, and it may take {}",
@@ -211,7 +211,7 @@ pub fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result
     };
     const MOST: u32 = 100_000;
     Ok(Recovery {
-        lasting: section.word("lasting", Lasting::None, &LASTINGS)?,
+        lasting: section.word("lasting", PermanentLoss::None, &PERMANENT_LOSSES)?,
         elect: bound("elect", 20, pace.election_ns)?,
         converge: bound("converge", 40, pace.election_ns + pace.trip_ns)?,
         serve: bound("serve", 40, pace.first_service_ns())?,
@@ -219,15 +219,15 @@ pub fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result
     })
 }
 
-/// A range within the first phase, whatever its length.
+/// Formats a range that fits within a fault phase of `chaos_ns`.
 pub fn soon(chaos_ns: u64) -> String {
     format!("{}..{}", duration(chaos_ns / 4), duration(chaos_ns / 2))
 }
 
-/// How what would come too late comes in time: by a longer first phase, or by a value that fits into it.
+/// Suggests fixes for an event scheduled too late: a longer fault phase, or a value that fits within it.
 pub fn in_time(sooner: &str, path: &str, late_ns: u64, fits: &str) -> String {
     format!(
-        "let `time.chaos` be longer than {}, or {sooner} sooner, as with --set {path}={fits}",
+        "make `time.chaos` longer than {}, or {sooner} sooner, as with --set {path}={fits}",
         duration(late_ns)
     )
 }

@@ -1,7 +1,7 @@
-//! Which settings of a cluster an upgrade flips: type, reading, writing.
+//! The set of cluster settings that an upgrade flips, with its parsing and serialization.
 
 use super::Result;
-use super::error::Misfit;
+use super::error::ReadError;
 use super::section::{Section, unknown_word};
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ pub enum Flip {
     CheckQuorum,
     /// `batches`: one entry and 256 bytes in an append, or 64 entries and 64 KiB.
     Batches,
-    /// `window`: one append that waits for an answer, or 16.
+    /// `window`: one in-flight append, or 16.
     Window,
     /// `compression`: frames are compressed, or not; `cluster.codec`.
     Compression,
@@ -28,19 +28,19 @@ const ALL: [(&str, Flip); 5] = [
     ("compression", Flip::Compression),
 ];
 
-/// A set of [`Flip`]s, not empty; in JSON a list of their names.
+/// A non-empty set of [`Flip`]s, serialized as a list of names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
 pub struct Flips(u8);
 
-/// A list of names that is no set of [`Flip`]s.
+/// The error for a list of names that is not a valid set of [`Flip`]s.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FlipsError {
-    /// It is empty.
+    /// The list is empty.
     #[error("an upgrade that flips no setting: name one, or leave `flips` out where there is no upgrade")]
     Empty,
-    /// It has a name that is none.
-    #[error("`{0}` is no setting that an upgrade flips: write one or more of {names}", names = Flips::ALL.names().join(", "))]
+    /// The list contains an unknown name.
+    #[error("`{0}` is not a setting that an upgrade flips: write one or more of {names}", names = Flips::ALL.names().join(", "))]
     Unknown(String),
 }
 
@@ -67,29 +67,29 @@ impl From<Flips> for Vec<String> {
 }
 
 impl Flips {
-    /// All of them.
+    /// The set of all flips.
     pub const ALL: Self = Self((1 << ALL.len()) - 1);
 
-    /// Those of all that a predicate picks; `None` if it picks none.
+    /// Returns the flips that satisfy a predicate, or `None` if there are none.
     pub fn of(mut picks: impl FnMut(Flip) -> bool) -> Option<Self> {
         let picked = ALL.into_iter().filter(|(_, flip)| picks(*flip));
         let bits = picked.fold(0, |bits, (_, flip)| bits | 1 << flip as u8);
         (bits != 0).then_some(Self(bits))
     }
 
-    /// Whether a setting is among them.
+    /// Returns whether the set contains `flip`.
     pub fn has(self, flip: Flip) -> bool {
         self.0 >> flip as u8 & 1 == 1
     }
 
-    /// The names of those in the set.
+    /// Returns the names of the flips in the set.
     pub fn names(self) -> Vec<String> {
         let picked = ALL.into_iter().filter(|(_, flip)| self.has(*flip));
         picked.map(|(name, _)| name.to_owned()).collect()
     }
 }
 
-/// Reads the key `flips`; all of them if it is absent.
+/// Reads the `flips` key, which defaults to all flips.
 pub fn read(section: &Section<'_>) -> Result<Flips> {
     let Some(words) = section.words("flips", "[\"pre-vote\", \"batches\"]")? else {
         return Ok(Flips::ALL);
@@ -107,7 +107,7 @@ pub fn read(section: &Section<'_>) -> Result<Flips> {
         bits |= 1 << flip as u8;
     }
     if bits == 0 {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["flips"]),
             format!("`{}` is an empty list", section.path("flips")),
             "name a setting that changes, or leave `flips` out for all of them",

@@ -1,64 +1,66 @@
-//! What a scenario switches on although nothing can come of it, whatever a seed draws.
+//! Detects faults and settings that are enabled but cannot have an effect under any seed.
 //!
-//! Says only what is certain: a fault or a setting that is merely unlikely to have an effect is for a sweep to notice.
-//! Each rule names the means that are missing, so that the remedy is to add them.
+//! Only certain cases are reported: a sweep detects the ones that are merely unlikely to have an effect. Each rule
+//! names the missing prerequisite, so the fix is to add it.
 
 use super::fault::{Fault, FaultKind, Split, Thaw, When};
 use super::flips::Flip;
 use super::impair::{Impaired, Impairment};
 use super::setting::{Setting, SettingValue};
 use super::spec::{Damage, Scenario};
-use super::{DiskKind, document, error::Misfit, error::ScenarioError, log};
+use super::{DiskKind, document, error::ReadError, error::ScenarioError, log};
 use std::fmt;
 
-/// Something that is on and can have no effect.
+/// A fault, setting or expectation that is enabled but cannot have an effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Idle {
-    /// What does not come about: the name of a fault class or of a situation, or the number of a fault as in `fault 2`.
+pub struct Ineffective {
+    /// The name of the fault class or situation that never occurs, or a fault's index as in `fault.2`.
     pub subject: String,
-    /// Its key, with its section: `disk.torn`; of a fault, `fault.2` or `fault.2.when`.
+    /// The dotted path of the key, such as `disk.torn`, `fault.2` or `fault.2.when`.
     pub path: String,
-    /// Why nothing can come of it.
+    /// The reason there can be no effect.
     pub why: String,
-    /// What to do about it.
+    /// The suggested fix.
     pub remedy: String,
 }
 
-impl fmt::Display for Idle {
+impl fmt::Display for Ineffective {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{}` can have no effect: {}", self.path, self.why)
     }
 }
 
-impl Idle {
-    /// With its place in the text that the scenario was read from.
+impl Ineffective {
+    /// Converts this into an error that points into the scenario's source text.
     pub fn located(&self, source_name: &str, text: &str, overrides: &[(String, String)]) -> ScenarioError {
-        let misfit = Misfit::unfit(
+        let error = ReadError::unfit(
             document::mark_of(text, overrides, &self.path),
             self.to_string(),
             self.remedy.clone(),
         );
-        ScenarioError::new(source_name, text, overrides, misfit)
+        ScenarioError::new(source_name, text, overrides, error)
     }
 }
 
-/// All of it in a scenario, in the order of its sections. Nothing is said of one whose seeds draw what is on, by
-/// `[swarm]` or by lists in place of single values; of a list of a system's own setting every value is looked at.
-pub fn idle(scenario: &Scenario) -> Vec<Idle> {
-    if scenario.swarm.is_some() || scenario.alternatives.iter().any(|list| !list.is_of_system()) {
+/// Returns everything in a scenario that cannot have an effect, in section order.
+///
+/// Returns nothing if seeds decide what is enabled, through `[swarm]` or through lists in place of single values. Lists
+/// for system settings are the exception: all their values are considered.
+pub fn idle(scenario: &Scenario) -> Vec<Ineffective> {
+    if scenario.swarm.is_some() || scenario.alternatives.iter().any(|list| !list.is_system_setting()) {
         return Vec::new();
     }
-    let means = Means::of(scenario);
-    let mut all = settings(scenario, &means);
+    let prerequisites = Prerequisites::of(scenario);
+    let mut all = settings(scenario, &prerequisites);
     for (index, fault) in scenario.faults.iter().enumerate() {
-        all.extend(of_fault(scenario, &means, index, fault));
+        all.extend(of_fault(scenario, &prerequisites, index, fault));
     }
-    all.extend(expected(scenario, &means));
+    all.extend(expected(scenario, &prerequisites));
     all
 }
 
-/// What a scenario has that others of its parts rest on, for some seed at least.
-struct Means {
+/// The prerequisites that a scenario provides for at least one seed.
+struct Prerequisites {
     operator: bool,
     snapshots: bool,
     lease: bool,
@@ -66,17 +68,17 @@ struct Means {
     pre_vote: bool,
     pauses: bool,
     cuts: bool,
-    /// Something ends processes, the failure of their disks included.
+    /// Whether any fault terminates processes, including through disk failure.
     ends: bool,
-    /// Something cuts a disk's power, or lets a sync fail.
+    /// Whether any fault cuts a disk's power or fails a sync.
     unsynced: bool,
-    /// Most nodes, spares included.
+    /// The maximum number of nodes, including spares.
     nodes: u32,
-    /// The budget admits somebody's disk.
+    /// Whether the budget allows damage to at least one disk.
     damage: bool,
 }
 
-impl Means {
+impl Prerequisites {
     fn of(scenario: &Scenario) -> Self {
         let cluster = &scenario.cluster;
         let any = |is: fn(&FaultKind) -> bool| scenario.faults.iter().any(|fault| is(&fault.kind));
@@ -85,7 +87,7 @@ impl Means {
             _ => false,
         });
         let fewest = scenario.fewest_voters(cluster.nodes.largest());
-        // What a system does not let scenarios set, it may have all the same.
+        // A system may have a feature even if it exposes no setting for it.
         let may_be = |setting: &Setting, is_such: fn(SettingValue) -> bool| {
             let is_set = scenario.known.settings.iter().any(|own| own.name == setting.name);
             !is_set || scenario.options(setting).into_iter().any(is_such)
@@ -115,7 +117,7 @@ fn cuts_links(kind: &FaultKind) -> bool {
     )
 }
 
-/// Whether it ends a process, itself or through its disk.
+/// Returns whether the fault terminates a process, directly or through its disk.
 fn ends_processes(kind: &FaultKind) -> bool {
     matches!(
         kind,
@@ -130,7 +132,7 @@ fn ends_processes(kind: &FaultKind) -> bool {
     )
 }
 
-fn settings(scenario: &Scenario, means: &Means) -> Vec<Idle> {
+fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {
     let mut all = Vec::new();
     let crashes = "add a fault that crashes nodes (kind = \"crash\"), or let syncs fail (`disk.error`)";
     let of_crashes = [
@@ -138,8 +140,8 @@ fn settings(scenario: &Scenario, means: &Means) -> Vec<Idle> {
         ("reorder", scenario.disk.reorder_ppm, "reordered-write"),
     ];
     for (key, ppm, class) in of_crashes {
-        if ppm > 0 && !means.unsynced {
-            all.push(Idle {
+        if ppm > 0 && !prerequisites.unsynced {
+            all.push(Ineffective {
                 subject: class.to_owned(),
                 path: format!("disk.{key}"),
                 why: "nothing crashes a node, and no sync fails".to_owned(),
@@ -150,11 +152,11 @@ fn settings(scenario: &Scenario, means: &Means) -> Vec<Idle> {
     all
 }
 
-/// Why a fault can have no effect, if it can't.
-fn of_fault(scenario: &Scenario, means: &Means, index: usize, fault: &Fault) -> Option<Idle> {
+/// Returns the reason a fault cannot have an effect, if there is one.
+fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fault: &Fault) -> Option<Ineffective> {
     let is_off = fault.fires == super::Fires::Off;
     let idle = |key: &str, why: &str, remedy: &str| {
-        Some(Idle {
+        Some(Ineffective {
             subject: format!("fault.{index}"),
             path: format!("fault.{index}{key}"),
             why: why.to_owned(),
@@ -165,13 +167,13 @@ fn of_fault(scenario: &Scenario, means: &Means, index: usize, fault: &Fault) -> 
         return None;
     }
     if let When::Reached(trigger) = fault.when
-        && let Some(why) = unreachable_because(trigger.situation, means)
+        && let Some(why) = unreachable_because(trigger.situation, prerequisites)
     {
         let why = format!("`{}` is never reached: {why}", trigger.situation);
         return idle(".when", &why, "add what is missing, or wait for another situation");
     }
     if let Some(situation) = fault.until
-        && let Some(why) = unreachable_because(situation, means)
+        && let Some(why) = unreachable_because(situation, prerequisites)
     {
         let why = format!("`{situation}` is never reached: {why}");
         return idle(
@@ -180,27 +182,27 @@ fn of_fault(scenario: &Scenario, means: &Means, index: usize, fault: &Fault) -> 
             "add what is missing, or name another situation, or leave `until` out",
         );
     }
-    let alone = means.nodes == 1;
+    let alone = prerequisites.nodes == 1;
     let destroys = matches!(
         fault.kind,
         FaultKind::Wipe { .. } | FaultKind::Disk(DiskKind::Lie { .. } | DiskKind::Rot { .. } | DiskKind::Misdirect)
     );
-    if destroys && !means.damage {
+    if destroys && !prerequisites.damage {
         let why = "with fewer than three voters there is no minority whose disks may be damaged";
         let remedy = "write nodes = 3 or more in [cluster], or min_voters = 3 or more in [operator], or damage = \"unlimited\" in [budget]";
         return idle("", why, remedy);
     }
     match fault.kind {
-        FaultKind::Partition { split, clients, .. } if !clients && parts_nobody(split, means.nodes) => {
-            let why = format!("in this shape it cuts no link between {} nodes", means.nodes);
+        FaultKind::Partition { split, clients, .. } if !clients && cuts_no_link(split, prerequisites.nodes) => {
+            let why = format!("in this shape it cuts no link between {} nodes", prerequisites.nodes);
             idle(
                 ".split",
                 &why,
                 "choose another `split`, or more nodes, or clients = true",
             )
         }
-        FaultKind::Isolate { clients, keeps, .. } if !clients && keeps + 1 >= means.nodes => {
-            let why = format!("the node keeps its links to all of {} nodes", means.nodes);
+        FaultKind::Isolate { clients, keeps, .. } if !clients && keeps + 1 >= prerequisites.nodes => {
+            let why = format!("the node keeps its links to all of {} nodes", prerequisites.nodes);
             idle(".keeps", &why, "lower `keeps`, or write clients = true, or more nodes")
         }
         FaultKind::OneWay { clients: false, .. } | FaultKind::Clog { clients: false, .. } | FaultKind::Hold { .. }
@@ -223,7 +225,7 @@ fn of_fault(scenario: &Scenario, means: &Means, index: usize, fault: &Fault) -> 
                 false => idle("", "there is one node, and no link between nodes", remedy),
                 true if only_loses && scenario.network.client_connections => idle(
                     ".loss",
-                    "there is one node, and connections of clients lose nothing",
+                    "there is one node, and client connections lose no messages",
                     remedy,
                 ),
                 true => None,
@@ -237,12 +239,12 @@ fn of_fault(scenario: &Scenario, means: &Means, index: usize, fault: &Fault) -> 
         FaultKind::Hold {
             message: Some(message), ..
         } => {
-            let why = never_sent_because(message, means)?;
+            let why = never_sent_because(message, prerequisites)?;
             let why = format!("no message of kind `{message}` is ever sent: {why}");
             idle(".message", &why, "add what is missing, or hold another kind")
         }
         FaultKind::Disk(DiskKind::Lie { .. }) if !ends_beside_lies(scenario) => {
-            let why = "what a disk lied about is lost at a crash, and nothing crashes a node";
+            let why = "falsely synced data is only lost in a crash, and nothing crashes a node";
             idle("", why, "add a fault that crashes nodes (kind = \"crash\")")
         }
         _ => None,
@@ -255,9 +257,9 @@ fn ends_beside_lies(scenario: &Scenario) -> bool {
     scenario.disk.error_ppm > 0 || kinds.any(|kind| ends_processes(kind) && !is_lie(kind))
 }
 
-fn parts_nobody(split: Split, nodes: u32) -> bool {
+fn cuts_no_link(split: Split, nodes: u32) -> bool {
     let fewest = match split {
-        // Groups that part nobody are refused.
+        // The parser already rejects groups that separate no nodes.
         Split::Named(_) => return false,
         Split::Ring => 4,
         Split::Bridge => 3,
@@ -266,30 +268,30 @@ fn parts_nobody(split: Split, nodes: u32) -> bool {
     nodes < fewest
 }
 
-/// Expected classes that nothing in the scenario can set off, and situations that it never reaches.
-fn expected(scenario: &Scenario, means: &Means) -> Vec<Idle> {
+/// Returns the expected fault classes that can never fire and the expected situations that are unreachable.
+fn expected(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffective> {
     let fired = scenario.expect.fired.iter().flatten();
-    let fired = fired.filter(|expected| !can_fire(&expected.name, scenario, means));
-    let fired = fired.map(|expected| Idle {
+    let fired = fired.filter(|expected| !can_fire(&expected.name, scenario, prerequisites));
+    let fired = fired.map(|expected| Ineffective {
         subject: expected.name.clone(),
         path: "expect.fired".to_owned(),
-        why: format!("nothing in the scenario sets `{}` off", expected.name),
-        remedy: "switch it on (`squall list faults` says how), or take it from the list".to_owned(),
+        why: format!("nothing in the scenario triggers `{}`", expected.name),
+        remedy: "switch it on (`squall list faults` says how), or remove it from the list".to_owned(),
     });
     let reached = scenario.expect.reach.iter().filter_map(|expected| {
-        let why = unreachable_because(&expected.name, means)?;
-        Some(Idle {
+        let why = unreachable_because(&expected.name, prerequisites)?;
+        Some(Ineffective {
             subject: expected.name.clone(),
             path: "expect.reach".to_owned(),
             why: format!("`{}` is never reached: {why}", expected.name),
-            remedy: "add what is missing, or take it from the list".to_owned(),
+            remedy: "add what is missing, or remove it from the list".to_owned(),
         })
     });
     fired.chain(reached).collect()
 }
 
-/// Why a situation cannot come about, if it can't.
-fn unreachable_because(situation: &str, means: &Means) -> Option<&'static str> {
+/// Returns the reason a situation is unreachable, if there is one.
+fn unreachable_because(situation: &str, prerequisites: &Prerequisites) -> Option<&'static str> {
     const OF_OPERATOR: [&str; 13] = [
         "joint-configuration",
         "joint-under-partition",
@@ -307,27 +309,27 @@ fn unreachable_because(situation: &str, means: &Means) -> Option<&'static str> {
     ];
     let missing = [
         (
-            !means.operator && OF_OPERATOR.contains(&situation),
-            "nobody gives the cluster orders (no [operator])",
+            !prerequisites.operator && OF_OPERATOR.contains(&situation),
+            "no operator commands are issued (no [operator])",
         ),
         (
-            !means.snapshots && situation.starts_with("snapshot-"),
+            !prerequisites.snapshots && situation.starts_with("snapshot-"),
             "no node takes snapshots (`cluster.snapshot_threshold` is 0)",
         ),
         (
-            !means.lease && situation.starts_with("lease-"),
+            !prerequisites.lease && situation.starts_with("lease-"),
             "there are no leases (`cluster.lease` is off)",
         ),
         (
-            !means.follower_reads && situation == "read-forwarded",
+            !prerequisites.follower_reads && situation == "read-forwarded",
             "clients read from the leader alone (`cluster.follower_reads` is off)",
         ),
         (
-            !means.pre_vote && situation == "pre-vote-lost",
+            !prerequisites.pre_vote && situation == "pre-vote-lost",
             "there are no pre-votes (`cluster.pre_vote` is off)",
         ),
         (
-            !means.pauses
+            !prerequisites.pauses
                 && [
                     "leader-paused",
                     "paused-leader-superseded",
@@ -338,7 +340,7 @@ fn unreachable_because(situation: &str, means: &Means) -> Option<&'static str> {
             "nothing pauses a node",
         ),
         (
-            !means.cuts
+            !prerequisites.cuts
                 && [
                     "leader-isolated",
                     "leader-reaches-one",
@@ -353,7 +355,7 @@ fn unreachable_because(situation: &str, means: &Means) -> Option<&'static str> {
             "nothing cuts links between nodes",
         ),
         (
-            !means.ends
+            !prerequisites.ends
                 && [
                     "leader-crashed",
                     "leader-crashed-with-tail",
@@ -375,23 +377,25 @@ fn unreachable_because(situation: &str, means: &Means) -> Option<&'static str> {
     missing.into_iter().find(|(is_so, _)| *is_so).map(|(_, why)| why)
 }
 
-/// Why no message of a kind is ever sent, if none is.
-fn never_sent_because(message: &str, means: &Means) -> Option<&'static str> {
+/// Returns the reason a kind of message is never sent, if there is one.
+fn never_sent_because(message: &str, prerequisites: &Prerequisites) -> Option<&'static str> {
     match message {
-        "install-snapshot" | "snapshot-progress" if !means.snapshots => {
+        "install-snapshot" | "snapshot-progress" if !prerequisites.snapshots => {
             Some("no node takes snapshots (`cluster.snapshot_threshold` is 0)")
         }
-        "pre-vote" | "pre-vote-reply" if !means.pre_vote => Some("there are no pre-votes (`cluster.pre_vote` is off)"),
-        "timeout-now" if !means.operator => Some("nobody hands the leadership over (no [operator])"),
-        "read-index" | "read-index-reply" if !means.follower_reads => {
+        "pre-vote" | "pre-vote-reply" if !prerequisites.pre_vote => {
+            Some("there are no pre-votes (`cluster.pre_vote` is off)")
+        }
+        "timeout-now" if !prerequisites.operator => Some("leadership is never transferred (no [operator])"),
+        "read-index" | "read-index-reply" if !prerequisites.follower_reads => {
             Some("clients read from the leader alone (`cluster.follower_reads` is off)")
         }
         _ => None,
     }
 }
 
-/// Whether something in the scenario can set a class of faults off.
-fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
+/// Returns whether anything in the scenario can cause a fault of this class.
+fn can_fire(class: &str, scenario: &Scenario, prerequisites: &Prerequisites) -> bool {
     let Scenario {
         network,
         disk,
@@ -412,7 +416,7 @@ fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
     match class {
         "loss" => network.loss_ppm > 0 || impaired(|by| by.loss_ppm > 0),
         "duplicate" => network.duplicate_ppm > 0,
-        // Whatever is delayed more than what follows it.
+        // Anything that delays a message more than its successors causes reordering.
         "reorder" => {
             network.reorder_ppm > 0
                 || links.huge_ppm > 0
@@ -428,7 +432,7 @@ fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
         }
         "delay-tail" => network.tail_ppm > 0,
         "partition" => {
-            recovery.lasting != super::Lasting::None
+            recovery.lasting != super::PermanentLoss::None
                 || any(|kind| {
                     matches!(
                         kind,
@@ -441,7 +445,7 @@ fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
         }
         "one-way-partition" => any(|kind| matches!(kind, FaultKind::OneWay { .. } | FaultKind::CutLinks { .. })),
         "isolate-primary" => {
-            recovery.lasting != super::Lasting::None
+            recovery.lasting != super::PermanentLoss::None
                 || any(|kind| matches!(kind, FaultKind::Isolate { .. } | FaultKind::OneWay { .. }))
         }
         "far-latency" => links.shape != super::Shape::Uniform,
@@ -458,13 +462,13 @@ fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
         "hold" => any(|kind| matches!(kind, FaultKind::Hold { .. })),
         "replay" => any(|kind| matches!(kind, FaultKind::ReplayOld { .. })),
         "corrupt" => links.corrupt_ppm > 0,
-        "crash" => recovery.lasting != super::Lasting::None || any(ends_processes),
-        "restart" => means.ends || recovery.lasting != super::Lasting::None,
-        "pause" => means.pauses,
-        "lost-write" => disk.lost_ppm > 0 && means.unsynced,
-        "kept-write" => disk.lost_ppm + disk.torn_ppm < 1_000_000 && means.unsynced,
-        "torn-write" => disk.torn_ppm > 0 && means.unsynced,
-        "reordered-write" => disk.reorder_ppm > 0 && means.unsynced,
+        "crash" => recovery.lasting != super::PermanentLoss::None || any(ends_processes),
+        "restart" => prerequisites.ends || recovery.lasting != super::PermanentLoss::None,
+        "pause" => prerequisites.pauses,
+        "lost-write" => disk.lost_ppm > 0 && prerequisites.unsynced,
+        "kept-write" => disk.lost_ppm + disk.torn_ppm < 1_000_000 && prerequisites.unsynced,
+        "torn-write" => disk.torn_ppm > 0 && prerequisites.unsynced,
+        "reordered-write" => disk.reorder_ppm > 0 && prerequisites.unsynced,
         "slow-sync" => disk.slow_ppm > 0,
         "disk-stall" => any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Stall { .. }))),
         "sync-error" => disk.error_ppm > 0 || any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Error { .. }))),
@@ -490,7 +494,7 @@ fn can_fire(class: &str, scenario: &Scenario, means: &Means) -> bool {
         "wipe" => any(|kind| matches!(kind, FaultKind::Wipe { .. })),
         "upgrade" => any(|kind| matches!(kind, FaultKind::Upgrade { .. })),
         "slow-apply" => cluster.apply.max_ns > 0,
-        // A class that this list does not know may be set off by anything.
+        // Assume that a class not listed here can fire.
         _ => true,
     }
 }

@@ -1,9 +1,9 @@
-//! `kind = "impair"`: links that are worse than usual for a while. Type, reading, writing.
+//! Types, parsing and serialization for `kind = "impair"`, which temporarily degrades links.
 //!
-//! Owns which links, and by what they are worse; what that does to a message is the simulator's.
+//! This module describes which links are degraded and how. The simulator applies the effect to messages.
 
 use super::Result;
-use super::error::Misfit;
+use super::error::ReadError;
 use super::fault::{Side, Target};
 use super::named::{self, Groups, NamedLinks};
 use super::read::{MINUTE, WHOLE};
@@ -15,35 +15,35 @@ use super::write::{Writer, word};
 /// Which links are impaired.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Impaired {
-    /// `target`: those between one node and the others.
+    /// `target`: the links between one node and the others.
     Around {
-        /// Which node; default `any`.
+        /// The affected node; default `any`.
         target: Target,
-        /// `side`: for what it sends, what it receives, or both; default `both`.
+        /// `side`: outgoing messages, incoming messages or both; default `both`.
         side: Side,
-        /// `clients`: whether those between it and the clients are too; default false.
+        /// `clients`: whether the node's links to clients are impaired too; default false.
         clients: bool,
     },
-    /// `between = "n0 n1 | n2"`: those from group to group, both ways.
+    /// `between = "n0 n1 | n2"`: the links between groups, in both directions.
     Between(Groups),
-    /// `links = ["n0-n1", "n2>n1"]`: these.
+    /// `links = ["n0-n1", "n2>n1"]`: an explicit list of links.
     Links(NamedLinks),
 }
 
-/// By what links are worse than usual; at least one of these is.
+/// How links are degraded. At least one field differs from its default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Impairment {
-    /// `loss`: share of messages (ppm) that are lost beside those that the network loses; default 0. Connections of
-    /// clients lose none.
+    /// `loss`: the share of messages (ppm) lost on top of the network's own loss; default 0. Client connections lose
+    /// none.
     pub loss_ppm: u32,
-    /// `latency`: what is added to the latency of each message; up to 10 min; default 0.
+    /// `latency`: extra latency per message; up to 10 min; default 0.
     pub latency: DurationRange,
-    /// `bandwidth`: bytes per second that each direction of a link carries, 64 B to 1,024 MiB; `None`, written "off",
-    /// is the default: no bound. What waits is bounded by `network.queue` and `network.queue_bytes`.
+    /// `bandwidth`: bytes per second in each direction of a link, 64 B to 1,024 MiB; default `None` ("off"), meaning
+    /// unlimited. `network.queue` and `network.queue_bytes` bound the backlog.
     pub bandwidth: Option<u64>,
 }
 
-/// Reads which links.
+/// Reads the keys that select the links.
 pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Impaired> {
     let around = Impaired::Around {
         target: target(section, cluster)?,
@@ -62,7 +62,7 @@ pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Impaired
             .into_iter()
             .find(|key| key != first && section.get(key).is_some())
     {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&[other]),
             format!(
                 "`{}` and `{}` both say which links are impaired",
@@ -85,7 +85,7 @@ fn between(section: &Section<'_>, cluster: &Cluster) -> Result<Option<Groups>> {
     named::groups(mark, &section.path("between"), text, cluster).map(Some)
 }
 
-/// Reads by what.
+/// Reads `loss`, `latency` and `bandwidth`.
 pub(super) fn impairment(section: &Section<'_>) -> Result<Impairment> {
     let none = DurationRange { min_ns: 0, max_ns: 0 };
     let read = Impairment {
@@ -100,17 +100,17 @@ pub(super) fn impairment(section: &Section<'_>) -> Result<Impairment> {
     let Some(key) = ["loss", "latency", "bandwidth"].into_iter().find(is_given) else {
         return Err(section.missing(
             "loss",
-            "loss = \"20%\", latency = \"50ms..200ms\" or bandwidth = \"64KiB\", by what links are worse",
+            "loss = \"20%\", latency = \"50ms..200ms\" or bandwidth = \"64KiB\", how the links are degraded",
         ));
     };
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         section.mark_of(&[key]),
         format!("`{}` impairs no link", section.path(key)),
         "write loss = \"20%\", latency = \"50ms..200ms\" or bandwidth = \"64KiB\", or remove the fault",
     ))
 }
 
-/// Writes both, but for the target.
+/// Writes the links and the impairment, except for `target`.
 pub(super) fn write(out: &mut Writer<'_>, links: &Impaired, by: &Impairment) {
     match links {
         Impaired::Around { side, clients, .. } => {

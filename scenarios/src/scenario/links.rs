@@ -1,44 +1,41 @@
-//! The keys of `[network]` that make links unlike each other, bound what they carry and damage it: type, reading,
-//! writing.
+//! Types, parsing and serialization for the `[network]` keys that control per-link variation, capacity and corruption.
 
 use super::Result;
 use super::read::{MINUTE, SECOND, WHOLE};
 use super::section::Section;
 use super::write::{Writer, word};
 
-/// What links are like. Everything ends with `time.chaos`.
+/// Link characteristics. They apply only during `time.chaos`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Links {
     /// `shape`: how the usual latency of a link is distributed within `latency`; default `uniform`.
     pub shape: Shape,
     /// `slow_links`: the share of links (ppm) that are slow, drawn once for each direction of each link; default 0.
     pub slow_ppm: u32,
-    /// `slow_factor`: by how much the latency of a slow link is multiplied, 2 to 1,000; default 10.
+    /// `slow_factor`: the latency multiplier of a slow link, 2 to 1,000; default 10.
     pub slow_factor: u32,
-    /// `huge`: share of messages (ppm) that are held up hugely and overtaken; default 0.
+    /// `huge`: the share of messages (ppm) that suffer a very long delay and are overtaken; default 0.
     pub huge_ppm: u32,
     /// `huge_max`: the longest such delay, up to 10 min; the shortest is the largest usual latency; default 1 min.
     pub huge_max_ns: u64,
-    /// `bandwidth`: bytes per second that a link carries, 64 B to 1,024 MiB; `None`, written "off", is the default: no
-    /// bound.
+    /// `bandwidth`: bytes per second per link, 64 B to 1,024 MiB; default `None` ("off"), meaning unlimited.
     pub bandwidth: Option<u64>,
-    /// `queue`: how many messages wait on a link at most where there is a bandwidth, 1 to 1,000,000; default 1,000.
+    /// `queue`: the maximum number of messages queued on a bandwidth-limited link, 1 to 1,000,000; default 1,000.
     pub queue: u32,
-    /// `queue_bytes`: how many bytes wait on a link at most where there is a bandwidth, 64 B to 1,024 MiB; default 1
-    /// MiB.
+    /// `queue_bytes`: the maximum number of bytes queued on a bandwidth-limited link, 64 B to 1,024 MiB; default 1 MiB.
     pub queue_bytes: u64,
-    /// `corrupt`: share of messages (ppm) whose frame has bits flipped or its end cut off on the way; default 0.
+    /// `corrupt`: the share of messages (ppm) whose frame has bits flipped or is truncated in transit; default 0.
     pub corrupt_ppm: u32,
 }
 
 /// How the usual latency of a link is distributed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
-    /// `uniform`: every latency in the range is as likely.
+    /// `uniform`: every latency in the range is equally likely.
     Uniform,
-    /// `long-tailed`: most are near the minimum, one of eight is in the upper half.
+    /// `long-tailed`: most latencies are near the minimum, and one in eight is in the upper half.
     LongTailed,
-    /// `bimodal`: seven of eight are near the minimum, the rest near the maximum.
+    /// `bimodal`: seven in eight latencies are near the minimum, and the rest are near the maximum.
     Bimodal,
     /// `mixed`: each link has one of the three, drawn once.
     Mixed,

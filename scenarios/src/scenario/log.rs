@@ -1,30 +1,29 @@
-//! The settings that replicated logs with a leader have in common: keys of `[cluster]`, offered to every system that is
-//! one.
+//! The `[cluster]` settings common to leader-based replicated logs. Any such system can adopt them.
 //!
-//! A system says in [`System::settings`](crate::system::System::settings) which of them it has. What a swarm draws of
-//! them depends on each other (`swarm/masks.rs`), and so does what the reader refuses (`feasible.rs`,
-//! `read_cluster.rs`): that is why the engine knows these by name, and no other setting.
+//! A system lists the ones it supports in [`System::settings`](crate::system::System::settings). These are the only
+//! settings that the engine knows by name, because they constrain each other both in swarm draws (`swarm/masks.rs`) and
+//! in validation (`feasible.rs`, `read_cluster.rs`).
 
 use super::read::{KIB, MIB, MILLISECOND, MINUTE, WHOLE};
 use super::setting::{Setting, SettingValue, Settings};
-use super::{Apart, Known, Scenario, apart};
+use super::{KnownNames, NodeOverrides, Scenario, apart};
 
 const BOTH: &[SettingValue] = &[SettingValue::Flag(false), SettingValue::Flag(true)];
 
-/// Whether a node asks before it raises its term (Raft thesis, section 9.6).
+/// Whether a node holds a pre-vote before incrementing its term (Raft thesis, section 9.6).
 pub const PRE_VOTE: Setting = Setting::flag(
     "pre_vote",
     true,
-    "a node asks the others whether it could win before it raises its term and stands for election (Raft thesis, section 9.6)",
+    "a node asks the others whether it could win before it raises its term and campaigns (Raft thesis, section 9.6)",
 )
 .in_cluster(6)
 .drawn(BOTH);
 
-/// Whether a leader that hears of no quorum steps down (Raft thesis, sections 6.2 and 4.2.3).
+/// Whether a leader steps down when it stops hearing from a quorum (Raft thesis, sections 6.2 and 4.2.3).
 pub const CHECK_QUORUM: Setting = Setting::flag(
     "check_quorum",
     true,
-    "a leader that hears of no quorum for an election timeout steps down, and voters that hear of a leader ignore candidates \
+    "a leader that hears from no quorum for an election timeout steps down, and voters that hear from a leader ignore candidates \
      (Raft thesis, sections 6.2 and 4.2.3)",
 )
 .in_cluster(11)
@@ -48,11 +47,11 @@ pub const PRIORITIES: Setting = Setting::flag(
 .in_cluster(13)
 .drawn(BOTH);
 
-/// After how long without anything to do a group goes quiet.
+/// The idle time after which a group quiesces.
 pub const QUIESCE: Setting = Setting::duration_or_off(
     "quiesce",
     (MILLISECOND, 10 * MINUTE),
-    "after so long without anything to do a group goes quiet, without heartbeats and elections, until something happens",
+    "after being idle for this long, a group stops heartbeats and elections until something happens",
 )
 .in_cluster(14)
 .drawn(&[
@@ -71,12 +70,12 @@ pub const FOLLOWER_READS: Setting = Setting::flag(
 .in_cluster(15)
 .drawn(BOTH);
 
-/// Most entries of one message.
+/// The maximum number of entries per message.
 pub const MAX_ENTRIES_PER_APPEND: Setting = Setting::count(
     "max_entries_per_append",
     64,
     (1, 65_536),
-    "most entries of one message from a leader to a follower",
+    "maximum entries per message from a leader to a follower",
 )
 .in_cluster(7)
 .drawn(&[
@@ -86,12 +85,12 @@ pub const MAX_ENTRIES_PER_APPEND: Setting = Setting::count(
     SettingValue::Number(64),
 ]);
 
-/// Most bytes of entries in one message; a single entry may be larger.
+/// The maximum size of the entries in one message, in bytes. A single entry may exceed it.
 pub const MAX_BYTES_PER_APPEND: Setting = Setting::size(
     "max_bytes_per_append",
     64 * KIB,
     (64, 16 * MIB),
-    "most bytes of entries in one message from a leader to a follower; an entry that is larger goes alone",
+    "maximum bytes of entries per message from a leader to a follower; a larger entry is sent alone",
 )
 .in_cluster(8)
 .drawn(&[
@@ -100,12 +99,12 @@ pub const MAX_BYTES_PER_APPEND: Setting = Setting::size(
     SettingValue::Number(64 * KIB),
 ]);
 
-/// Most messages with entries to one follower that wait for an answer.
+/// The maximum number of unacknowledged appends per follower.
 pub const MAX_INFLIGHT: Setting = Setting::count(
     "max_inflight",
     16,
     (1, 4_096),
-    "most messages with entries to one follower that wait for an answer",
+    "maximum unacknowledged appends per follower",
 )
 .in_cluster(9)
 .drawn(&[
@@ -115,12 +114,12 @@ pub const MAX_INFLIGHT: Setting = Setting::count(
     SettingValue::Number(16),
 ]);
 
-/// After how many applied entries a node takes a snapshot; 0 is never.
+/// The number of applied entries after which a node takes a snapshot; 0 disables snapshots.
 pub const SNAPSHOT_THRESHOLD: Setting = Setting::count(
     "snapshot_threshold",
     0,
     (0, 1_000_000),
-    "a node takes a snapshot after so many applied entries; 0 is never",
+    "a node takes a snapshot after this many applied entries; 0 means never",
 )
 .in_cluster(16)
 .drawn(&[
@@ -135,7 +134,7 @@ pub const SNAPSHOT_TAIL: Setting = Setting::count(
     "snapshot_tail",
     16,
     (0, 1_000_000),
-    "so many entries before a snapshot are kept, for followers that are a little behind",
+    "number of entries to keep before a snapshot, for followers that are a little behind",
 )
 .in_cluster(17)
 .drawn(&[
@@ -144,12 +143,12 @@ pub const SNAPSHOT_TAIL: Setting = Setting::count(
     SettingValue::Number(16),
 ]);
 
-/// Most bytes of a snapshot in one message.
+/// The maximum number of snapshot bytes per message.
 pub const SNAPSHOT_CHUNK: Setting = Setting::size(
     "snapshot_chunk",
     4 * KIB,
     (16, MIB),
-    "most bytes of a snapshot in one message",
+    "maximum snapshot bytes per message",
 )
 .in_cluster(18)
 .drawn(&[
@@ -158,16 +157,16 @@ pub const SNAPSHOT_CHUNK: Setting = Setting::size(
     SettingValue::Number(4 * KIB),
 ]);
 
-/// What messages between nodes are encoded with.
+/// The encoding of messages between nodes.
 pub const CODEC: Setting = Setting::word(
     "codec",
     &["off", "plain", "lz4"],
-    "messages between nodes are encoded by their sender and decoded by who gets them, with lz4 compressed as well; off: only those \
-     that are damaged on their way are",
+    "messages between nodes are encoded by the sender and decoded by the receiver; lz4 also compresses them; off: only those \
+     corrupted in transit are encoded",
 )
 .in_cluster(19);
 
-/// All of them.
+/// Every setting in this module.
 pub const ALL: &[Setting] = &[
     PRE_VOTE,
     CHECK_QUORUM,
@@ -184,28 +183,28 @@ pub const ALL: &[Setting] = &[
     CODEC,
 ];
 
-/// Those that the reader holds against each other, or against other parts of a scenario: of lists of them every
-/// combination is read.
+/// The settings that are validated against each other or against other parts of a scenario. If they are lists, every
+/// combination is checked.
 pub(super) const RELATED: [&str; 4] = [PRE_VOTE.name, CHECK_QUORUM.name, LEASE.name, PRIORITIES.name];
 
-/// What a scenario sets of these, as far as other parts of it depend on that. What the system does not have is as it is
-/// by default.
+/// A summary of the log settings that other parts of a scenario depend on. Settings that the system lacks take their
+/// defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRules {
     /// Whether all nodes have [`PRE_VOTE`] on.
     pub pre_vote: bool,
-    /// Whether any node has.
+    /// Whether any node has [`PRE_VOTE`] on.
     pub some_pre_vote: bool,
     /// Whether all nodes have [`CHECK_QUORUM`] on.
     pub check_quorum: bool,
     /// Whether any node may serve reads from a [`LEASE`].
     pub lease: bool,
-    /// Whether any node has a priority of its own: [`PRIORITIES`].
+    /// Whether any node has [`PRIORITIES`] on.
     pub priorities: bool,
 }
 
 impl LogRules {
-    pub(super) fn of(known: &Known, settings: &Settings, apart: &[Apart]) -> Self {
+    pub(super) fn of(known: &KnownNames, settings: &Settings, apart: &[NodeOverrides]) -> Self {
         let values = |setting| apart::everywhere(setting, (known, settings, apart));
         let is_on = |value| value == SettingValue::Flag(true);
         Self {
@@ -219,7 +218,7 @@ impl LogRules {
 }
 
 impl Scenario {
-    /// What other parts of a scenario depend on, of the settings of a replicated log.
+    /// Summarizes the log settings that other parts of the scenario depend on.
     pub fn log_rules(&self) -> LogRules {
         LogRules::of(&self.known, &self.settings, &self.apart)
     }

@@ -1,9 +1,9 @@
 //! The scenario file format, and the catalogue of built-in scenarios.
 //!
-//! A scenario is a TOML file that says which cluster runs in which world, what its clients do, which faults strike and
-//! what must hold. [`parse`] turns it into a [`Scenario`]: typed, bounded, complete with defaults. Reading is strict: a
-//! key that nobody knows, a number without its unit or a value out of bounds is a [`ScenarioError`] that shows the line
-//! and says what to write instead.
+//! A scenario is a TOML file that describes a cluster, its environment, the client workload, the faults to inject and
+//! the properties that must hold. [`parse`] turns it into a typed, bounds-checked [`Scenario`] with all defaults filled
+//! in. Parsing is strict: an unknown key, a number without a unit or an out-of-range value is a [`ScenarioError`] that
+//! shows the line and suggests a fix.
 //!
 //! ```toml
 //! schema = "squall-scenario/1"
@@ -23,10 +23,10 @@
 //! for = "500ms..1s"
 //! ```
 //!
-//! The reader's path is the data's path: text → `document` (a tree with places, overrides applied) → `read`,
-//! `read_cluster` and `read_fault` (sections, through the typed access of `section`) → `spec` and `fault` (the types) →
-//! `write` (back to text). This module owns the format and depends on nothing else of the project: names that only the
-//! rest knows, of properties and fault classes, come in as [`Known`]. It draws nothing and runs nothing.
+//! To read the code, follow the data: text → `document` (a tree with source locations and overrides applied) → `read`,
+//! `read_cluster` and `read_fault` (sections, through the typed accessors in `section`) → `spec` and `fault` (the
+//! types) → `write` (back to text). This module defines the format and runs nothing. Names defined elsewhere in the
+//! project, such as properties and fault classes, are passed in as [`KnownNames`].
 
 mod alternatives;
 mod apart;
@@ -61,13 +61,13 @@ mod write;
 mod write_fault;
 
 pub use alternatives::Alternatives;
-pub use apart::Apart;
+pub use apart::NodeOverrides;
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use disk_fault::{DiskKind, RotForm};
 pub use error::{Place, Problem, ScenarioError};
 pub use fault::{Direction, Fault, FaultKind, Fires, Identity, Side, Split, Target, Thaw, Trigger, When};
 pub use flips::{Flip, Flips};
-pub use idle::{Idle, idle};
+pub use idle::{Ineffective, idle};
 pub use impair::{Impaired, Impairment};
 pub use links::{Links, Shape};
 pub use log::LogRules;
@@ -76,40 +76,40 @@ pub use nearest::nearest;
 pub use pace::Pace;
 pub use quantity::QuantityError;
 pub use rate::{Expected, Rate};
-pub use read_cluster::KEYS as CLUSTER_KEYS;
-pub use schema::{Form, Key, json_schema, keys};
+pub use read_cluster::CLUSTER_KEYS;
+pub use schema::{Form, SchemaKey, json_schema, keys};
 pub use setting::{Setting, SettingValue, Settings};
 pub use spec::{
-    Budget, Choice, Clock, Cluster, Damage, Disk, DurationRange, Expect, Lasting, Mix, Model, Network, OffsetRange,
-    Operator, Order, OrderMix, Recovery, Scenario, ScriptedOrder, Swarm, Timing, Verdict, Workload,
+    Budget, Choice, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, OffsetRange, Operator,
+    Order, OrderMix, PermanentLoss, Recovery, Scenario, ScriptedOrder, Swarm, Timing, Verdict, Workload,
 };
 
-use error::Misfit;
+use error::ReadError;
 
 /// The format that this version reads and writes.
 pub const SCHEMA: &str = "squall-scenario/1";
-/// Longest text of a scenario, in bytes.
+/// The maximum size of a scenario file, in bytes.
 pub const MAX_TEXT: usize = 256 * 1024;
-/// Most `[[fault]]` sections of a scenario.
+/// The maximum number of `[[fault]]` sections in a scenario.
 pub const MAX_FAULTS: usize = 64;
-/// Most orders at given times.
+/// The maximum number of scripted operator commands.
 pub const MAX_ORDERS: usize = 64;
-/// Most values in one list of choices.
+/// The maximum number of values in a list of choices.
 pub const MAX_CHOICES: usize = 32;
 
-/// What switches a setting off that is a quantity otherwise.
+/// The word that disables a setting that otherwise takes a quantity.
 const OFF: &str = "off";
 
-type Result<T> = std::result::Result<T, Misfit>;
+type Result<T> = std::result::Result<T, ReadError>;
 
-/// What a scenario may name, as its system says: the values of its words that are defined elsewhere.
+/// The names and keys that a scenario may use with a given system.
 #[derive(Debug, Clone, Copy)]
-pub struct Known {
+pub struct KnownNames {
     /// The system's name: the value of `system`.
     pub system: &'static str,
-    /// What another system of this program admits, if there is one of that name.
-    pub systems: fn(&str) -> Option<Known>,
-    /// The workloads that the system serves: the values of `workload.model`, and its default first.
+    /// Looks up another of this program's systems by name.
+    pub systems: fn(&str) -> Option<KnownNames>,
+    /// The workloads that the system supports: the values of `workload.model`. The first is the default.
     pub models: &'static [Model],
     /// Properties that can be checked: the values of `expect.properties`, and its default.
     pub properties: &'static [&'static str],
@@ -123,40 +123,40 @@ pub struct Known {
     pub message_kinds: &'static [&'static str],
     /// The settings of the system.
     pub settings: &'static [Setting],
-    /// The keys of `[system]`: `name`, and those settings that stand there.
+    /// The keys of `[system]`: `name` and the settings declared for that section.
     pub system_keys: &'static [&'static str],
-    /// The keys of `[cluster]`: those of every system, and those settings that stand there.
+    /// The keys of `[cluster]`: the keys common to all systems and the settings declared for that section.
     pub cluster_keys: &'static [&'static str],
     /// The keys of `[[node]]`: `nodes`, and all settings of the system.
     pub node_keys: &'static [&'static str],
-    /// Whether clients speak with nodes over connections, where `network.clients` does not say so.
+    /// Whether clients talk to nodes over connections when `network.clients` is not set.
     pub client_connections: bool,
 }
 
-impl PartialEq for Known {
+impl PartialEq for KnownNames {
     fn eq(&self, other: &Self) -> bool {
         self.system == other.system
     }
 }
 
-impl Eq for Known {}
+impl Eq for KnownNames {}
 
-/// Reads and checks a scenario. `source_name` is what errors call it: the path of the file, or the built-in's name.
+/// Parses and validates a scenario. `source_name` identifies it in errors: a file path or the name of a built-in.
 ///
-/// `overrides` are applied to the document before it is checked, in order: a dotted path (`cluster.nodes`,
-/// `workload.mix.read`, `fault.0.every`) and a value, which is read as TOML where it is TOML (`5`, `true`, `[1, 4]`)
-/// and is a text otherwise (`2s..4s`).
+/// `overrides` are applied in order, before validation. Each has a dotted path (`cluster.nodes`, `workload.mix.read`,
+/// `fault.0.every`) and a value, which is parsed as TOML if possible (`5`, `true`, `[1, 4]`) and treated as a string
+/// otherwise (`2s..4s`).
 ///
 /// # Errors
 ///
-/// The first problem found, with its place and its remedy. Arbitrary text and overrides never panic.
+/// Returns the first problem found, with its location and a suggested fix. No text or override causes a panic.
 ///
 /// # Examples
 ///
 /// ```
-/// use squall::scenario::{Known, Model, parse};
+/// use squall::scenario::{KnownNames, Model, parse};
 ///
-/// let known = Known {
+/// let known = KnownNames {
 ///     system: "mine",
 ///     systems: |_| None,
 ///     models: &[Model::Kv],
@@ -181,7 +181,7 @@ pub fn parse(
     source_name: &str,
     text: &str,
     overrides: &[(String, String)],
-    known: &Known,
+    known: &KnownNames,
 ) -> std::result::Result<Scenario, ScenarioError> {
     let scenario = || {
         if text.len() > MAX_TEXT {
@@ -189,7 +189,7 @@ pub fn parse(
                 bytes: text.len(),
                 max: MAX_TEXT,
             };
-            return Err(Misfit::new(document::Mark::Whole, problem));
+            return Err(ReadError::new(document::SourceMark::Whole, problem));
         }
         let mut document = document::read(text)?;
         let is_of_swarm = |path: &str| path.split('.').next() == Some("swarm");
@@ -197,7 +197,7 @@ pub fn parse(
         let is_swarm = document.get("swarm").is_some() || sets_swarm;
         let of_file = sets_swarm.then(|| document.clone());
         for (index, (path, value)) in overrides.iter().enumerate() {
-            // The faults of a swarm are there once they are drawn.
+            // A swarm's faults do not exist until they are drawn.
             if !(is_swarm && path.starts_with("fault.")) {
                 document::set(&mut document, index, path, value)?;
             }
@@ -208,11 +208,11 @@ pub fn parse(
             swarm.overrides = last.cloned().collect();
         }
         if let Some(document) = of_file {
-            // Where it has a mistake that an override mends, its rates are of no swarm.
+            // If the file's `[swarm]` is only valid with the overrides, its rates have no baseline to scale from.
             let swarm = read::swarm(&section::Section::top(&document), known).ok().flatten();
             rerated::rerate(&mut scenario, swarm.as_ref(), overrides);
         }
         Ok(scenario)
     };
-    scenario().map_err(|misfit| ScenarioError::new(source_name, text, overrides, misfit))
+    scenario().map_err(|error| ScenarioError::new(source_name, text, overrides, error))
 }

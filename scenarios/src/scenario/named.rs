@@ -1,37 +1,37 @@
-//! Nodes and links that a fault names: groups of nodes, and single links.
+//! Explicit node groups and links in a fault.
 //!
-//! Owns the types, reading and writing them, and which nodes they part. A scenario has at most [`NODES_MAX`] nodes, so
-//! a set of them is a mask.
+//! This module defines, parses and formats them, and computes which nodes they separate. A scenario has at most
+//! [`NODES_MAX`] nodes, so sets of nodes are bitmasks.
 
 use super::Result;
-use super::document::Mark;
-use super::error::{Misfit, shown};
+use super::document::SourceMark;
+use super::error::{ReadError, shown};
 use super::section::Section;
 use super::spec::Cluster;
 use std::fmt;
 
-/// Most nodes of a cluster, spares included.
+/// The maximum number of nodes in a cluster, including spares.
 pub(super) const NODES_MAX: usize = 10;
 
-/// Groups of nodes, written `"n0 n1 n2 | n3"`: two nodes hear each other when they are in a group together. A node may
-/// be in several groups; those that no group names are in one more group together.
+/// Groups of nodes, written `"n0 n1 n2 | n3"`. Two nodes can communicate if they share a group. A node may be in
+/// several groups, and unlisted nodes form one extra group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Groups {
     /// A mask for each group; bit 0 is node 0.
     masks: [u16; NODES_MAX],
-    /// How many there are.
+    /// The number of `masks` in use.
     count: usize,
 }
 
-/// Single links, written `["n0-n1", "n2>n3"]`: both ways, and from the first node to the second only.
+/// Individual links, written `["n0-n1", "n2>n3"]`: `-` means both directions, and `>` means first node to second only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NamedLinks {
-    /// For each node a mask of those to which a link of it is named.
+    /// For each sender, a mask of the receivers of its listed links.
     to: [u16; NODES_MAX],
 }
 
 impl Groups {
-    /// The groups in a cluster of so many nodes, with the one of those that are not named.
+    /// Returns the groups in a cluster of `nodes` nodes, including the group of unlisted nodes.
     pub fn of(&self, nodes: u16) -> Vec<Vec<u16>> {
         let named = self.masks.iter().fold(0, |all, mask| all | mask);
         let all = self.masks[..self.count].iter().copied().chain([!named]);
@@ -39,12 +39,12 @@ impl Groups {
         all.map(members).filter(|group: &Vec<u16>| !group.is_empty()).collect()
     }
 
-    /// How many nodes a cluster must have to have all that are named.
+    /// Returns the smallest cluster size that includes every listed node.
     pub(super) fn fewest(&self) -> u32 {
         fewest(&self.masks)
     }
 
-    /// The pairs of nodes that no longer hear each other, the lower number first.
+    /// Returns the pairs of nodes that cannot communicate, lower ID first.
     pub fn apart(&self, nodes: u16) -> Vec<(u16, u16)> {
         let groups = self.of(nodes);
         let together = |one, other| {
@@ -70,7 +70,7 @@ impl fmt::Display for Groups {
 }
 
 impl NamedLinks {
-    /// Each link once: the sender, the receiver, and whether only this direction is named.
+    /// Yields each link once, as `(sender, receiver, is_one_way)`.
     pub fn links(&self) -> impl Iterator<Item = (u16, u16, bool)> + '_ {
         let of = |(from, mask): (usize, &u16)| nodes_of(*mask).map(move |to| (from as u16, to));
         let named = self.to.iter().enumerate().flat_map(of);
@@ -80,13 +80,13 @@ impl NamedLinks {
             .filter(|(from, to, is_one_way)| *is_one_way || from < to)
     }
 
-    /// How many nodes a cluster must have to have all that are named.
+    /// Returns the smallest cluster size that includes every listed node.
     pub(super) fn fewest(&self) -> u32 {
         let named = |(from, to): (usize, &u16)| if *to == 0 { 0 } else { *to | 1 << from };
         fewest(&self.to.iter().enumerate().map(named).collect::<Vec<_>>())
     }
 
-    /// As they are written.
+    /// Returns the links in scenario file syntax.
     pub fn names(&self) -> Vec<String> {
         self.links()
             .map(|(from, to, is_one_way)| format!("n{from}{}n{to}", if is_one_way { '>' } else { '-' }))
@@ -103,8 +103,8 @@ fn nodes_of(mask: u16) -> impl Iterator<Item = u16> {
     (0..NODES_MAX as u16).filter(move |node| mask & 1 << node != 0)
 }
 
-/// Reads groups that part at least two nodes.
-pub(super) fn groups(mark: Mark, path: &str, text: &str, cluster: &Cluster) -> Result<Groups> {
+/// Parses groups, which must separate at least one pair of nodes.
+pub(super) fn groups(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<Groups> {
     let mut groups = Groups {
         masks: [0; NODES_MAX],
         count: 0,
@@ -120,7 +120,7 @@ pub(super) fn groups(mark: Mark, path: &str, text: &str, cluster: &Cluster) -> R
             } else {
                 "names too many groups"
             };
-            return Err(Misfit::unfit(
+            return Err(ReadError::unfit(
                 mark,
                 format!("`{path}` {what}"),
                 format!("write 1 to {NODES_MAX} groups of nodes, such as \"n0 n1 | n2\""),
@@ -134,9 +134,9 @@ pub(super) fn groups(mark: Mark, path: &str, text: &str, cluster: &Cluster) -> R
         cluster.nodes.largest() + cluster.spares.largest(),
     );
     if let Some(count) = (fewest..=most).find(|count| groups.apart(*count as u16).is_empty()) {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             mark,
-            format!("`{path}` parts nobody in a cluster of {count} nodes"),
+            format!("`{path}` separates no nodes in a cluster of {count} nodes"),
             "write at least two groups of nodes, such as \"n0 n1 | n2\"",
         ));
     }
@@ -156,17 +156,17 @@ pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Option<N
             (Some((from, to)), None) => (from, to, false),
             (None, Some((from, to))) => (from, to, true),
             _ => {
-                return Err(Misfit::unfit(
+                return Err(ReadError::unfit(
                     *mark,
-                    format!("`{path}`: \"{}\" is no link", shown(word)),
-                    "write n0-n1 for both ways of a link, and n0>n1 for what n0 sends to n1 alone",
+                    format!("`{path}`: \"{}\" is not a link", shown(word)),
+                    "write n0-n1 for both directions of a link, or n0>n1 for messages from n0 to n1 only",
                 ));
             }
         };
         let from = number(*mark, &path, from.trim(), cluster)?;
         let to = number(*mark, &path, to.trim(), cluster)?;
         if from == to {
-            return Err(Misfit::unfit(
+            return Err(ReadError::unfit(
                 *mark,
                 format!("`{path}`: \"{}\" joins a node with itself", shown(word)),
                 "name two nodes",
@@ -178,7 +178,7 @@ pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Option<N
         }
     }
     if words.is_empty() {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["links"]),
             format!("`{path}` is an empty list"),
             format!("name at least one link, such as {EXAMPLE}"),
@@ -187,14 +187,14 @@ pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Option<N
     Ok(Some(links))
 }
 
-/// The number in a name such as `n2`, of a node that every choice of `cluster.nodes` and `cluster.spares` has.
-pub(super) fn number(mark: Mark, path: &str, name: &str, cluster: &Cluster) -> Result<u32> {
+/// Parses a node name such as `n2`. The node must exist for every choice of `cluster.nodes` and `cluster.spares`.
+pub(super) fn number(mark: SourceMark, path: &str, name: &str, cluster: &Cluster) -> Result<u32> {
     let digits = name
         .strip_prefix('n')
         .filter(|digits| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()))
         .filter(|digits| *digits == "0" || !digits.starts_with('0'));
     let Some(digits) = digits else {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             mark,
             format!("`{path}`: \"{}\" is not the name of a node", shown(name)),
             "write n0, n1 and so on",
@@ -203,7 +203,7 @@ pub(super) fn number(mark: Mark, path: &str, name: &str, cluster: &Cluster) -> R
     let fewest = cluster.nodes.smallest() + cluster.spares.smallest();
     let number = digits.parse().ok().filter(|number: &u32| *number < fewest);
     number.ok_or_else(|| {
-        Misfit::unfit(
+        ReadError::unfit(
             mark,
             format!(
                 "`{path}` names \"{}\", but there may be only {fewest} nodes, spares included, and numbers start at 0",
@@ -267,13 +267,13 @@ mod tests {
             let error = result.unwrap_err();
             assert!(error.contains(what) && error.contains("fault.0.split"), "{error}");
         };
-        says(apart(3, "n0 n1 n2"), "parts nobody in a cluster of 3 nodes");
+        says(apart(3, "n0 n1 n2"), "separates no nodes in a cluster of 3 nodes");
         says(apart(3, "n0 | n3"), "only 3 nodes");
         says(apart(3, "n0 || n1"), "empty group");
         says(apart(3, "n0 | x"), "\"x\" is not the name of a node");
         says(apart(3, "evne"), "even");
         let link = |link: &str| read(&format!("[[fault]]\nkind = \"cut-links\"\nlinks = [{link}]")).unwrap_err();
-        assert!(link("\"n0\"").contains("is no link"));
+        assert!(link("\"n0\"").contains("is not a link"));
         assert!(link("\"n0-n0\"").contains("with itself"));
         assert!(link("\"n0-n7\"").contains("only 3 nodes"));
         assert!(link("").contains("empty list"));

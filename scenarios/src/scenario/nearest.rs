@@ -1,11 +1,13 @@
-//! The known word that somebody probably meant. Owns the measure and the limit beyond which a guess would mislead.
+//! "Did you mean" suggestions: the distance metric, and the cutoff beyond which a guess would mislead.
 
-/// Longest word for which a suggestion is looked for: the measure is quadratic, and no key is nearly as long.
+/// The maximum length of a word that gets a suggestion. The metric is quadratic, and all keys are much shorter.
 const MAX_WORD: usize = 64;
 
-/// The nearest of `known` to `word` by edit distance (insertions, deletions, substitutions, swaps of neighbours),
-/// ignoring case. Of several the first that starts with the same letter wins, or else the first. `None` if even that
-/// one differs in more than a third of the longer word's letters.
+/// Returns the entry of `known` closest to `word` by edit distance (insertions, deletions, substitutions and
+/// transpositions), ignoring case.
+///
+/// Ties go to the first entry with the same initial letter, or else to the first entry. Returns `None` if the distance
+/// exceeds a third of the longer word's length.
 pub fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     if word.len() > MAX_WORD {
         return None;

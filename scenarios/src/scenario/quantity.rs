@@ -1,18 +1,18 @@
 //! Numbers with units: durations, ratios and sizes, read and written exactly.
 //!
-//! Owns the spelling of a single quantity and of a range of two. Integer maths only: what cannot be represented exactly
-//! is refused, not rounded. Leaves bounds and places to the callers.
+//! This module defines the syntax of quantities and ranges. It uses integer arithmetic only, and rejects inexact values
+//! instead of rounding them. Callers handle bounds and source locations.
 
 use super::nearest::nearest;
 
-/// A kind of quantity: its units, and an example for whoever wrote it wrongly.
+/// A kind of quantity, with its units and an example for error messages.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Family {
-    /// What it is called: "duration", "ratio" or "size".
+    /// The name used in messages: "duration", "ratio" or "size".
     pub noun: &'static str,
     /// Units by name, each as a multiple of the smallest.
     units: &'static [(&'static str, i128)],
-    /// The unit in which nothing is written: "0ms", not "0ns".
+    /// The unit used to format zero: "0ms", not "0ns".
     zero_unit: &'static str,
     /// A well-formed quantity.
     pub example: &'static str,
@@ -56,44 +56,44 @@ impl Family {
     }
 }
 
-/// Why a text is not a quantity.
+/// An error from parsing a quantity.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QuantityError {
     /// No digits where the number should be.
     #[error("\"{0}\" does not start with a number")]
     NoNumber(String),
-    /// A number alone.
+    /// The number has no unit.
     #[error("\"{0}\" has no unit")]
     NoUnit(String),
-    /// A number with something that is no unit of the family.
+    /// The unit is not valid for this kind of quantity.
     #[error("\"{unit}\" is not a unit of a {noun}")]
     UnknownUnit {
-        /// What stands where the unit should be.
+        /// The unrecognized unit.
         unit: String,
-        /// The family's noun.
+        /// The kind of quantity, such as "duration".
         noun: &'static str,
         /// The unit that was probably meant.
         nearest: Option<&'static str>,
     },
-    /// Digits below the smallest unit.
+    /// The value is more precise than the smallest unit.
     #[error("\"{text}\" is finer than 1{unit}, the finest {noun} there is")]
     TooFine {
-        /// The quantity.
+        /// The quantity as written.
         text: String,
         /// The smallest unit.
         unit: &'static str,
-        /// The family's noun.
+        /// The kind of quantity, such as "duration".
         noun: &'static str,
     },
     /// More digits than any bound allows.
     #[error("\"{0}\" is too large")]
     TooLarge(String),
-    /// A `..` with nothing on one side, or two of them.
+    /// The range is missing an endpoint or has more than one `..`.
     #[error("\"{0}\" is not a range of two values")]
     NotARange(String),
 }
 
-/// Longest integer or fractional part that is looked at: 18 digits times the largest unit stay far inside an `i128`.
+/// The maximum length of the integer or fractional part. 18 digits times the largest unit fit easily in an `i128`.
 const MAX_DIGITS: usize = 18;
 
 /// Reads one quantity, in the family's smallest unit. A leading minus is accepted here and refused by the caller's
@@ -148,8 +148,8 @@ pub fn parse_range(family: &'static Family, text: &str) -> Result<(i128, i128), 
     Ok((parse(family, first)?, parse(family, second)?))
 }
 
-/// Writes a quantity so that [`parse`] gives it back: in the largest unit that needs at most three decimals, or none
-/// for minutes, hours and sizes.
+/// Formats a quantity so that it round-trips through [`parse`]. Uses the largest unit that needs at most three
+/// decimals, or no decimals for minutes, hours and sizes.
 pub fn format(family: &'static Family, value: i128) -> String {
     if value == 0 {
         return format!("0{}", family.zero_unit);
@@ -180,7 +180,7 @@ pub fn format(family: &'static Family, value: i128) -> String {
     format!("{sign}{value}{smallest}")
 }
 
-/// Writes a range so that [`parse_range`] gives it back.
+/// Formats a range so that it round-trips through [`parse_range`].
 pub fn format_range(family: &'static Family, min: i128, max: i128) -> String {
     if min == max {
         return format(family, min);

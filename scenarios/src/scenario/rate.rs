@@ -1,29 +1,29 @@
-//! How often something comes about: in at least so many of so many runs. Integers only.
+//! Expected rates of occurrence, as integer fractions of a sweep's runs.
 
-use super::document::{Mark, Node, Value};
-use super::error::{Misfit, shown};
+use super::document::{SourceMark, TomlNode, TomlValue};
+use super::error::{ReadError, shown};
 use super::quantity::{self, RATIO};
 use super::section::{Section, wrong_type};
 use super::{OFF, Result};
 use std::fmt;
 
-/// In at least `of` of `runs` runs, on the average: 1 of 1,000,000 up to all of them.
+/// A minimum average rate: `of` out of every `runs` runs, from 1 in 1,000,000 up to every run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// At least one, and at most `runs`.
+    /// The numerator, from 1 to `runs`.
     pub of: u32,
-    /// At most 1,000,000.
+    /// The denominator, at most 1,000,000.
     pub runs: u32,
 }
 
-/// Most runs of a rate, and of a hundred per cent.
+/// The largest denominator, which is also the one used for percentages.
 const RUNS_MAX: u32 = 1_000_000;
 
 impl Rate {
-    /// That of a class or situation which `[expect]` names without one: a hundred runs tell.
+    /// The default rate of a class or situation in `[expect]`. At this rate, a hundred runs are conclusive.
     pub const NAMED: Self = Self::one_in(7);
 
-    /// In one of so many runs, at least.
+    /// Returns a rate of one in `runs`.
     ///
     /// # Panics
     ///
@@ -42,48 +42,52 @@ impl Rate {
     }
 }
 
-/// As it is written: `1/50`.
+/// Formats the rate in scenario file syntax: `1/50`.
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.of, self.runs)
     }
 }
 
-/// Something that is expected over a sweep.
+/// A fault class or situation that a sweep is expected to cover.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expected {
     /// The name of a fault class or a situation.
     pub name: String,
-    /// In how many runs at least; `None` where the scenario leaves that to the default.
+    /// The minimum rate, or `None` for the default.
     pub rate: Option<Rate>,
 }
 
-/// Reads a rate; `path` is what a message calls it.
-pub(super) fn rate(node: &Node, path: &str) -> Result<Rate> {
+/// Reads a rate. `path` names the key in error messages.
+pub(super) fn rate(node: &TomlNode, path: &str) -> Result<Rate> {
     let example = "\"1/50\"";
-    let Value::Text(text) = &node.value else {
+    let TomlValue::Text(text) = &node.value else {
         return Err(wrong_type(node, path, "a rate in double quotes", example));
     };
     Rate::from_text(text).ok_or_else(|| {
-        let what = format!("`{path}` is \"{}\", which is no rate", shown(text));
+        let what = format!("`{path}` is \"{}\", which is not a rate", shown(text));
         let remedy = "write a share of the runs such as \"1/50\" or \"2%\": above zero, and of at most 1,000,000 runs";
-        Misfit::unfit(node.mark, what, remedy)
+        ReadError::unfit(node.mark, what, remedy)
     })
 }
 
 /// Reads a rate or "off".
-pub(super) fn rate_or_off(node: &Node, path: &str) -> Result<Option<Rate>> {
+pub(super) fn rate_or_off(node: &TomlNode, path: &str) -> Result<Option<Rate>> {
     match &node.value {
-        Value::Text(text) if text == OFF => Ok(None),
+        TomlValue::Text(text) if text == OFF => Ok(None),
         _ => rate(node, path).map(Some),
     }
 }
 
 /// Reads one entry of `expect.fired` or `expect.reach`: a name, or a name with its rate.
-pub(super) fn expected<'n>(node: &'n Node, path: &str, example: &str) -> Result<(&'n str, Mark, Option<Rate>)> {
+pub(super) fn expected<'n>(
+    node: &'n TomlNode,
+    path: &str,
+    example: &str,
+) -> Result<(&'n str, SourceMark, Option<Rate>)> {
     match &node.value {
-        Value::Text(name) => Ok((name, node.mark, None)),
-        Value::Table(table) => {
+        TomlValue::Text(name) => Ok((name, node.mark, None)),
+        TomlValue::Table(table) => {
             let prefix = format!("{path}.");
             let title = format!("an entry of `{path}`");
             let section = Section::of(node, &prefix, &title, "{ name = \"crash\", rate = \"1/50\" }")?;
@@ -92,15 +96,15 @@ pub(super) fn expected<'n>(node: &'n Node, path: &str, example: &str) -> Result<
             let Some(named) = table.get("name") else {
                 return Err(section.missing("name", "name = \"crash\""));
             };
-            let Value::Text(name) = &named.value else {
-                return Err(wrong_type(named, &section.path("name"), "a text", "\"crash\""));
+            let TomlValue::Text(name) = &named.value else {
+                return Err(wrong_type(named, &section.path("name"), "a string", "\"crash\""));
             };
             Ok((name, named.mark, rate.transpose()?))
         }
         _ => Err(wrong_type(
             node,
             path,
-            "a list of texts, or of { name = ..., rate = ... }",
+            "a list of strings, or of { name = ..., rate = ... }",
             example,
         )),
     }

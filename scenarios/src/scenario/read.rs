@@ -1,22 +1,21 @@
-//! From a document to a [`Scenario`]: every section with its keys, defaults and bounds, and what must hold between
-//! them.
+//! Converts a document to a [`Scenario`], defining each section's keys, defaults, bounds and consistency checks.
 //!
-//! Owns all sections except the cluster (`read_cluster.rs`), who gives it orders (`read_operator.rs`) and the faults
-//! (`read_fault.rs`). Leaves the checks of a single value to `section.rs`.
+//! This module reads all sections except the cluster (`read_cluster.rs`), the operator (`read_operator.rs`) and the
+//! faults (`read_fault.rs`). `section.rs` validates individual values.
 
-use super::document::{Mark, Node, Table, Value};
-use super::error::{Misfit, Problem, shown};
+use super::document::{SourceMark, TomlNode, TomlTable, TomlValue};
+use super::error::{Problem, ReadError, shown};
 use super::fault::{FaultKind, Identity, When};
 use super::log::LogRules;
 use super::pace::Pace;
 use super::quantity::{self, DURATION};
 use super::section::{Section, is_kebab_case, unknown_word, wrong_type};
 use super::spec::{
-    Budget, Clock, Cluster, Damage, Disk, DurationRange, Expect, Lasting, Mix, Model, Network, Scenario, Swarm, Timing,
-    Verdict, Workload,
+    Budget, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, PermanentLoss, Scenario, Swarm,
+    Timing, Verdict, Workload,
 };
 use super::{
-    Known, MAX_FAULTS, Result, SCHEMA, apart, feasible, links, read_cluster, read_fault, read_operator, setting,
+    KnownNames, MAX_FAULTS, Result, SCHEMA, apart, feasible, links, read_cluster, read_fault, read_operator, setting,
 };
 
 pub(super) const NANOSECOND: u64 = 1;
@@ -26,7 +25,7 @@ pub(super) const SECOND: u64 = 1_000 * MILLISECOND;
 pub(super) const MINUTE: u64 = 60 * SECOND;
 pub(super) const HOUR: u64 = 60 * MINUTE;
 
-/// All of a whole, in parts per million.
+/// 100%, in parts per million.
 pub(super) const WHOLE: u32 = 1_000_000;
 pub(super) const KIB: u64 = 1 << 10;
 pub(super) const MIB: u64 = 1 << 20;
@@ -38,20 +37,20 @@ pub(super) const VERDICTS: [(&str, Verdict); 4] = [
     ("inconclusive", Verdict::Inconclusive),
 ];
 pub(super) const DAMAGES: [(&str, Damage); 2] = [("minority", Damage::Minority), ("unlimited", Damage::Unlimited)];
-pub(super) const LASTINGS: [(&str, Lasting); 4] = [
-    ("none", Lasting::None),
-    ("down", Lasting::Down),
-    ("cut", Lasting::Cut),
-    ("any", Lasting::Any),
+pub(super) const PERMANENT_LOSSES: [(&str, PermanentLoss); 4] = [
+    ("none", PermanentLoss::None),
+    ("down", PermanentLoss::Down),
+    ("cut", PermanentLoss::Cut),
+    ("any", PermanentLoss::Any),
 ];
-/// How clients speak with nodes: whether over connections.
+/// The values of `network.clients`, mapped to whether clients use connections.
 pub(super) const CLIENT_LINKS: [(&str, bool); 2] = [("connections", true), ("datagrams", false)];
 pub(super) const MODELS: [(&str, Model); 13] = Model::ALL;
 
 /// Reads and checks the whole document.
-pub fn scenario(document: &Table, known: &Known) -> Result<Scenario> {
+pub fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scenario> {
     let top = Section::top(document);
-    // First of all: a file for another version may differ in anything else.
+    // Check the schema first: anything else may differ in a file for another version.
     schema(&top)?;
     top.only(&[
         "schema", "name", "about", "system", "cluster", "time", "network", "disk", "budget", "clock", "workload",
@@ -106,7 +105,7 @@ pub fn scenario(document: &Table, known: &Known) -> Result<Scenario> {
     })
 }
 
-/// The text of `about` alone, for a list of scenarios; empty if there is none.
+/// Reads only `about`, for scenario listings. Returns an empty string if the key is absent.
 pub fn about(top: &Section<'_>) -> Result<String> {
     const LONGEST: usize = 2_000;
     let Some((text, mark)) = top.text("about", "\"What the scenario is for\"")? else {
@@ -115,7 +114,7 @@ pub fn about(top: &Section<'_>) -> Result<String> {
     let folded = text.split_whitespace().collect::<Vec<_>>().join(" ");
     if folded.chars().count() > LONGEST {
         let what = format!("`about` is {} characters long", folded.chars().count());
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             mark,
             what,
             format!("say it in at most {LONGEST}, and the rest in comments"),
@@ -129,7 +128,7 @@ fn schema(top: &Section<'_>) -> Result<()> {
     match top.text("schema", "\"squall-scenario/1\"")? {
         None => Err(top.missing("schema", example)),
         Some((SCHEMA, _)) => Ok(()),
-        Some((other, mark)) => Err(Misfit::new(
+        Some((other, mark)) => Err(ReadError::new(
             mark,
             Problem::Schema {
                 found: shown(other),
@@ -149,7 +148,7 @@ fn name(top: &Section<'_>) -> Result<String> {
             "write lower-case letters and digits joined by single hyphens, a letter first, at most {LONGEST} in all, \
              such as \"leader-isolation\""
         );
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             mark,
             format!("\"{}\" cannot be the name of a scenario", shown(name)),
             remedy,
@@ -158,7 +157,7 @@ fn name(top: &Section<'_>) -> Result<String> {
     Ok(name.to_owned())
 }
 
-fn network(section: Section<'_>, known: &Known) -> Result<Network> {
+fn network(section: Section<'_>, known: &KnownNames) -> Result<Network> {
     section.only(&[
         "latency",
         "tail",
@@ -214,7 +213,7 @@ fn disk(section: Section<'_>) -> Result<Disk> {
         distrust: section.flag("distrust", false)?,
     };
     if disk.lost_ppm + disk.torn_ppm > WHOLE {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["torn", "lost"]),
             format!(
                 "`disk.lost` ({}) and `disk.torn` ({}) add up to more than 100%",
@@ -242,7 +241,7 @@ fn clock(section: Section<'_>) -> Result<Clock> {
     })
 }
 
-fn workload(section: Section<'_>, known: &Known) -> Result<Workload> {
+fn workload(section: Section<'_>, known: &KnownNames) -> Result<Workload> {
     section.only(&[
         "model",
         "clients",
@@ -257,14 +256,14 @@ fn workload(section: Section<'_>, known: &Known) -> Result<Workload> {
     let served: Vec<(&'static str, Model)> = known.models.iter().map(|model| (model.name(), *model)).collect();
     let model = section.word("model", known.models[0], &served)?;
     for key in ["mix", "value_bytes"] {
-        if let Some(node) = section.get(key).filter(|_| !model.is_of_texts()) {
+        if let Some(node) = section.get(key).filter(|_| !model.stores_strings()) {
             let what = format!(
-                "`workload.{key}` is of the models kv and register, and the model here is {}",
+                "`workload.{key}` applies only to the models kv and register, and the model here is {}",
                 model.name()
             );
-            let texts = known.models.iter().find(|model| model.is_of_texts());
+            let texts = known.models.iter().find(|model| model.stores_strings());
             let or = texts.map_or_else(String::new, |model| format!(", or write model = \"{}\"", model.name()));
-            return Err(Misfit::unfit(node.mark, what, format!("remove `{key}`{or}")));
+            return Err(ReadError::unfit(node.mark, what, format!("remove `{key}`{or}")));
         }
     }
     Ok(Workload {
@@ -282,7 +281,7 @@ fn workload(section: Section<'_>, known: &Known) -> Result<Workload> {
     })
 }
 
-/// The weights where a scenario gives none.
+/// Returns the default operation weights.
 fn usual_mix(model: Model) -> Mix {
     let is_register = model == Model::Register;
     Mix {
@@ -293,7 +292,7 @@ fn usual_mix(model: Model) -> Mix {
     }
 }
 
-fn mix(node: &Node, model: Model) -> Result<Mix> {
+fn mix(node: &TomlNode, model: Model) -> Result<Mix> {
     let example = "mix = { read = 4, write = 3, cas = 2, append = 1 }";
     let section = Section::of(node, "workload.mix.", "`workload.mix`", example)?;
     section.only(&["read", "write", "cas", "append"])?;
@@ -305,8 +304,8 @@ fn mix(node: &Node, model: Model) -> Result<Mix> {
         append: weight("append")?,
     };
     if model == Model::Register && mix.cas + mix.append > 0 {
-        let what = "`workload.mix` asks for compare-and-sets or appends, and a register has reads and writes alone";
-        return Err(Misfit::unfit(
+        let what = "`workload.mix` asks for compare-and-sets or appends, and a register has only reads and writes";
+        return Err(ReadError::unfit(
             node.mark,
             what,
             "leave `cas` and `append` out, or give them weight 0",
@@ -314,16 +313,20 @@ fn mix(node: &Node, model: Model) -> Result<Mix> {
     }
     if mix.total() == 0 {
         let remedy = "give at least one kind of operation a weight, such as { read = 1, write = 1 }";
-        return Err(Misfit::unfit(node.mark, "`workload.mix` leaves nothing to do", remedy));
+        return Err(ReadError::unfit(
+            node.mark,
+            "`workload.mix` leaves nothing to do",
+            remedy,
+        ));
     }
     Ok(mix)
 }
 
-fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &Known) -> Result<Vec<super::Fault>> {
+fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &KnownNames) -> Result<Vec<super::Fault>> {
     let Some(node) = top.get("fault") else {
         return Ok(Vec::new());
     };
-    let Value::List(items) = &node.value else {
+    let TomlValue::List(items) = &node.value else {
         return Err(wrong_type(
             node,
             "fault",
@@ -333,7 +336,7 @@ fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &Known) ->
     };
     if items.len() > MAX_FAULTS {
         let what = format!("there are {} [[fault]] sections", items.len());
-        return Err(Misfit::unfit(node.mark, what, format!("keep at most {MAX_FAULTS}")));
+        return Err(ReadError::unfit(node.mark, what, format!("keep at most {MAX_FAULTS}")));
     }
     let read = |(index, item)| {
         let fault = read_fault::fault(item, index, cluster, time, known)?;
@@ -347,19 +350,17 @@ fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &Known) ->
         if top.get("operator").is_some() {
             return Ok(fault);
         }
-        Err(Misfit::unfit(
+        Err(ReadError::unfit(
             item.mark,
-            format!(
-                "[[fault]] {index} wipes nodes that come back under a new name, and nobody gives the cluster orders"
-            ),
-            "add an [operator] section, who removes the old name and adds the new one, or write identity = \"old\"",
+            format!("[[fault]] {index} wipes nodes that come back under a new name, and there is no operator"),
+            "add an [operator] section to remove the old name and add the new one, or write identity = \"old\"",
         ))
     };
     items.iter().enumerate().map(read).collect()
 }
 
 /// Reads `[swarm]`, if it is there.
-pub fn swarm(top: &Section<'_>, known: &Known) -> Result<Option<Swarm>> {
+pub fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swarm>> {
     if top.get("swarm").is_none() {
         return Ok(None);
     }
@@ -372,12 +373,12 @@ pub fn swarm(top: &Section<'_>, known: &Known) -> Result<Option<Swarm>> {
     }))
 }
 
-/// A list of names that are all among `known`.
+/// Reads a list of names, each of which must be in `known`.
 fn named(section: &Section<'_>, key: &str, known: &[&str], example: &str) -> Result<Option<Vec<String>>> {
     let Some(words) = section.words(key, example)? else {
         return Ok(None);
     };
-    let check = |(word, mark): (&str, Mark)| {
+    let check = |(word, mark): (&str, SourceMark)| {
         if known.contains(&word) {
             Ok(word.to_owned())
         } else {
@@ -387,7 +388,7 @@ fn named(section: &Section<'_>, key: &str, known: &[&str], example: &str) -> Res
     words.into_iter().map(check).collect::<Result<Vec<_>>>().map(Some)
 }
 
-fn expect(section: Section<'_>, faults: &[super::Fault], known: &Known) -> Result<Expect> {
+fn expect(section: Section<'_>, faults: &[super::Fault], known: &KnownNames) -> Result<Expect> {
     section.only(&[
         "properties",
         "fired",
@@ -405,9 +406,9 @@ fn expect(section: Section<'_>, faults: &[super::Fault], known: &Known) -> Resul
     let never = named(&section, "never", known.situations, "[\"two-leaders\"]")?.unwrap_or_default();
     let never_from_ns = section.duration("never_from", strikes.min().unwrap_or(0), 0..=HOUR)?;
     if never.is_empty() && section.get("never_from").is_some() {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["never_from"]),
-            "`expect.never_from` says from when on, and `expect.never` names nothing",
+            "`expect.never_from` is set, but `expect.never` names nothing",
             "name situations in `never`, or remove `never_from`",
         ));
     }
@@ -425,11 +426,12 @@ fn expect(section: Section<'_>, faults: &[super::Fault], known: &Known) -> Resul
     })
 }
 
-/// The end of a long tail: by default ten times the largest usual value `usual` of `of`, and never below it.
+/// Reads the upper bound of a long tail. `usual` is the normal range, set by the key `of`. The bound defaults to ten
+/// times that range's maximum and may not be less than the maximum.
 fn longest(section: &Section<'_>, key: &str, of: &str, usual: DurationRange, limit: u64) -> Result<u64> {
     let end = section.duration(key, (usual.max_ns * 10).min(limit), 0..=limit)?;
     if end < usual.max_ns {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&[key, of]),
             format!(
                 "`{}` is {}, less than the largest `{of}`, {}",

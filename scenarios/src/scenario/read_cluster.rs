@@ -1,18 +1,18 @@
-//! From `[cluster]` to a [`Cluster`]: keys, defaults, bounds, and what must hold between them.
+//! Converts `[cluster]` to a [`Cluster`], defining its keys, defaults, bounds and consistency checks.
 
-use super::error::Misfit;
+use super::error::ReadError;
 use super::read::{MILLISECOND, MINUTE, SECOND, duration, millis};
 use super::section::Section;
 use super::spec::Cluster;
 use super::{LogRules, Result};
 
-/// Most nodes of a cluster, its spares included.
+/// The maximum number of nodes in a cluster, including spares.
 pub(super) const MAX_NODES: u32 = 10;
 
 /// The keys of `[cluster]` that every system has.
-pub const KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];
+pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];
 
-/// Reads what every system has of `[cluster]`.
+/// Reads the `[cluster]` keys common to all systems.
 pub fn cluster(section: &Section<'_>) -> Result<Cluster> {
     let cluster = Cluster {
         nodes: section.counts("nodes", 3, 1..=7)?,
@@ -25,31 +25,31 @@ pub fn cluster(section: &Section<'_>) -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// Refuses a lease that voters do not keep.
+/// Rejects leases without check-quorum, because voters would not honour them.
 pub fn lease(section: &Section<'_>, rules: LogRules) -> Result<()> {
     if !rules.lease || rules.check_quorum {
         return Ok(());
     }
-    Err(Misfit::unfit(
+    Err(ReadError::unfit(
         section.mark_of(&["lease", "check_quorum"]),
         "`cluster.lease` may be on while `check_quorum` may be false",
-        "write check_quorum = true, without which voters do not keep a lease, or lease = \"off\"",
+        "write check_quorum = true, without which voters do not honour a lease, or lease = \"off\"",
     ))
 }
 
 fn consistent(section: &Section<'_>, cluster: &Cluster) -> Result<()> {
     if cluster.heartbeat_ns >= cluster.election.min_ns {
         let (heartbeat, election) = (duration(cluster.heartbeat_ns), duration(cluster.election.min_ns));
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["heartbeat", "election"]),
             format!("`cluster.heartbeat` is {heartbeat}, not below the shortest election timeout, {election}"),
             "lower `heartbeat`, to a third of the shortest election timeout or less, or raise `election`",
         ));
     }
-    // Choices are drawn independently of each other: every combination must do.
+    // Choices are drawn independently, so every combination must be valid.
     let (nodes, spares) = (cluster.nodes.largest(), cluster.spares.largest());
     if nodes + spares > MAX_NODES {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["spares", "nodes"]),
             format!(
                 "`cluster.nodes` (up to {nodes}) and `cluster.spares` (up to {spares}) add up to more than {MAX_NODES}"

@@ -1,5 +1,5 @@
-//! From one `[[fault]]` to a [`Fault`]: which keys belong to which kind, when a fault strikes, and what several kinds
-//! share.
+//! Converts one `[[fault]]` to a [`Fault`]: checks the keys against the kind, and reads the schedule and shared
+//! settings.
 //!
 //! The settings of each kind are read in the modules below, one for each domain.
 
@@ -14,14 +14,14 @@ pub(super) use disk::ROT_FORMS;
 pub(super) use network::{DIRECTIONS, SIDES, SPLITS};
 pub(super) use process::IDENTITIES;
 
-use super::document::Node;
-use super::error::{Misfit, Problem, shown};
+use super::document::TomlNode;
+use super::error::{Problem, ReadError, shown};
 use super::fault::{Fault, FaultKind, Fires, Target, When};
 use super::nearest::nearest;
 use super::read::{HOUR, MICROSECOND};
 use super::section::{Section, unknown_word};
 use super::spec::{Cluster, DurationRange, Timing};
-use super::{Known, Result};
+use super::{KnownNames, Result};
 
 /// A kind of fault with its keys.
 type Kind = (&'static str, &'static [&'static str]);
@@ -40,14 +40,14 @@ pub(super) fn kind_names() -> impl Iterator<Item = &'static str> {
     kinds().map(|(kind, _)| kind)
 }
 
-/// The keys that every kind has beside its own.
+/// The keys common to all kinds.
 const OF_ALL: [&str; 6] = {
     let [when, probability, after, limit] = when::OF_TRIGGERS;
     [when, probability, after, limit, "fires", "until"]
 };
 
-/// Reads the fault of this index, counted from 0.
-pub fn fault(node: &Node, index: usize, cluster: &Cluster, time: &Timing, known: &Known) -> Result<Fault> {
+/// Reads the fault at the 0-based `index`.
+pub fn fault(node: &TomlNode, index: usize, cluster: &Cluster, time: &Timing, known: &KnownNames) -> Result<Fault> {
     let (prefix, title) = (format!("fault.{index}."), format!("[[fault]] {index}"));
     let section = Section::of(node, &prefix, &title, "[[fault]] above the keys of each")?;
     let Some((word, mark)) = section.text("kind", "\"crash\"")? else {
@@ -61,9 +61,12 @@ pub fn fault(node: &Node, index: usize, cluster: &Cluster, time: &Timing, known:
     let when = when::when(&section, time, known)?;
     let kind = settings(&section, kind, cluster, known)?;
     if kind.target() == Some(Target::Observed) && !matches!(when, When::Reached(_)) {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["target"]),
-            format!("`{}` is \"observed\", and no situation is", section.path("target")),
+            format!(
+                "`{}` is \"observed\", but the fault waits for no situation",
+                section.path("target")
+            ),
             "write `when` with a situation in place of `at` or `every`, or another target",
         ));
     }
@@ -81,7 +84,7 @@ pub fn fault(node: &Node, index: usize, cluster: &Cluster, time: &Timing, known:
     })
 }
 
-fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster, known: &Known) -> Result<FaultKind> {
+fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster, known: &KnownNames) -> Result<FaultKind> {
     if let Some(kind) = network::settings(section, kind, cluster, known.message_kinds)? {
         return Ok(kind);
     }
@@ -93,7 +96,7 @@ fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster, known: &Known)
     unreachable!("a kind of fault, `{kind}`, is known and nothing reads it")
 }
 
-/// Refuses keys that the kind does not have: those of other kinds by naming these, the rest as unknown.
+/// Rejects keys that the kind does not have. If a key belongs to other kinds, the error names them.
 fn own_keys(section: &Section<'_>, kind: &'static str, keys: &'static [&'static str]) -> Result<()> {
     let foreign = kinds().flat_map(|(_, others)| others).filter(|key| !keys.contains(key));
     for &key in foreign {
@@ -102,7 +105,7 @@ fn own_keys(section: &Section<'_>, kind: &'static str, keys: &'static [&'static 
                 .filter(|(_, others)| others.contains(&key))
                 .map(|(name, _)| name)
                 .collect();
-            return Err(Misfit::new(
+            return Err(ReadError::new(
                 mark,
                 Problem::ForeignKey {
                     key,
@@ -120,7 +123,7 @@ fn lasts(section: &Section<'_>) -> Result<DurationRange> {
     let none = DurationRange { min_ns: 0, max_ns: 0 };
     let lasts = section.durations("for", none, MICROSECOND..=HOUR)?;
     if lasts == none && section.get("until").is_some() {
-        // No first phase is longer.
+        // No fault phase lasts longer than this.
         return Ok(DurationRange {
             min_ns: HOUR,
             max_ns: HOUR,
@@ -158,7 +161,7 @@ pub(super) fn target(section: &Section<'_>, cluster: &Cluster) -> Result<Target>
                 .map(str::to_owned)
                 .to_vec(),
         };
-        return Err(Misfit::new(mark, problem));
+        return Err(ReadError::new(mark, problem));
     };
     let fewest = cluster.nodes.smallest();
     number
@@ -169,6 +172,6 @@ pub(super) fn target(section: &Section<'_>, cluster: &Cluster) -> Result<Target>
         .ok_or_else(|| {
             let word = shown(word);
             let what = format!("`{path}` is \"{word}\", but `cluster.nodes` may be {fewest} and numbers start at 0");
-            Misfit::unfit(mark, what, format!("write one of \"n0\" to \"n{}\"", fewest - 1))
+            ReadError::unfit(mark, what, format!("write one of \"n0\" to \"n{}\"", fewest - 1))
         })
 }

@@ -1,7 +1,7 @@
-//! From `[operator]`, or several `[[operator]]`, to who gives the cluster orders: at random, and at given times.
+//! Reads the random operator and the scripted commands from `[operator]` or `[[operator]]`.
 
-use super::document::{Mark, Value};
-use super::error::Misfit;
+use super::document::{SourceMark, TomlValue};
+use super::error::ReadError;
 use super::named;
 use super::read::{HOUR, MILLISECOND, MINUTE, SECOND, duration, millis};
 use super::read_cluster::MAX_NODES;
@@ -9,7 +9,7 @@ use super::section::Section;
 use super::spec::{Cluster, Operator, Order, OrderMix, ScriptedOrder, Timing};
 use super::{MAX_ORDERS, Result, feasible};
 
-/// Who gives orders at random, and the orders at given times.
+/// The random operator, if any, and the scripted commands.
 type Operators = (Option<Operator>, Vec<ScriptedOrder>);
 
 /// Reads `[operator]` or the `[[operator]]` sections, if there are any.
@@ -17,7 +17,7 @@ pub fn operators(top: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<
     let Some(node) = top.get("operator") else {
         return Ok((None, Vec::new()));
     };
-    let Value::List(items) = &node.value else {
+    let TomlValue::List(items) = &node.value else {
         let section = top.child("operator", "operator.", "[operator]")?;
         return Ok((Some(at_random(&section, cluster, time)?), Vec::new()));
     };
@@ -30,21 +30,21 @@ pub fn operators(top: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<
         } else if index == 0 {
             operator = Some(at_random(&section, cluster, time)?);
         } else {
-            return Err(Misfit::unfit(
+            return Err(ReadError::unfit(
                 item.mark,
-                format!("{title} gives orders at random, and only the first [[operator]] may"),
-                "write `at` and what to do at that time, or move it to the front if no other gives orders at random",
+                format!("{title} issues random commands, and only the first [[operator]] may"),
+                "write `at` and what to do at that time, or move it to the front if no other issues random commands",
             ));
         }
     }
     if orders.len() > MAX_ORDERS {
-        let what = format!("there are {} orders at given times", orders.len());
-        return Err(Misfit::unfit(node.mark, what, format!("keep at most {MAX_ORDERS}")));
+        let what = format!("there are {} scripted commands", orders.len());
+        return Err(ReadError::unfit(node.mark, what, format!("keep at most {MAX_ORDERS}")));
     }
     Ok((operator, orders))
 }
 
-/// The keys that name what a scripted order asks for.
+/// The keys that specify the action of a scripted command.
 const WANTS: [&str; 6] = ["add", "add_learner", "remove", "members", "transfer", "campaign"];
 
 fn is_scripted(section: &Section<'_>) -> bool {
@@ -64,19 +64,19 @@ fn scripted(section: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<S
         "campaign",
     ])?;
     if section.get("at").is_none() {
-        return Err(section.missing("at", "at = \"2s\", when the order is given"));
+        return Err(section.missing("at", "at = \"2s\", when the command is issued"));
     }
     let at_ns = section.duration("at", 0, 0..=HOUR)?;
     if at_ns >= time.chaos_ns {
         let (at, chaos) = (duration(at_ns), duration(time.chaos_ns));
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["at"]),
             format!(
-                "`{}` is {at}, and orders end with `time.chaos`, at {chaos}",
+                "`{}` is {at}, but commands end with `time.chaos`, at {chaos}",
                 section.path("at")
             ),
             feasible::in_time(
-                "give the order",
+                "issue the command",
                 &section.path("at"),
                 at_ns,
                 &duration(time.chaos_ns / 2),
@@ -85,11 +85,11 @@ fn scripted(section: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<S
     }
     let given: Vec<&str> = WANTS.into_iter().filter(|want| section.get(want).is_some()).collect();
     let [want] = given[..] else {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&given),
             match given[..] {
-                [] => format!("`{}` comes without an order", section.path("at")),
-                _ => format!("one order is given at a time, not {}", given.join(" and ")),
+                [] => format!("`{}` has no command", section.path("at")),
+                _ => format!("one command is allowed at a time, not {}", given.join(" and ")),
             },
             format!("write one of {} in each [[operator]]", WANTS.join(", ")),
         ));
@@ -108,10 +108,10 @@ fn scripted(section: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<S
         _ => members(section, cluster)?,
     };
     if want != "members" && section.get("learners").is_some() {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["learners"]),
             format!("`{}` belongs to `members`", section.path("learners")),
-            "write `members` with those who vote, or `add_learner`",
+            "write `members` with the voters, or `add_learner`",
         ));
     }
     Ok(ScriptedOrder {
@@ -126,21 +126,21 @@ fn members(section: &Section<'_>, cluster: &Cluster) -> Result<Order> {
         let path = section.path(key);
         let words = section.words(key, "[\"n0\", \"n1\"]")?.unwrap_or_default();
         let number =
-            |(name, mark): &(&str, Mark)| named::number(*mark, &path, name, cluster).map(|number| number as u16);
+            |(name, mark): &(&str, SourceMark)| named::number(*mark, &path, name, cluster).map(|number| number as u16);
         words.iter().map(number).collect()
     };
     let (voters, learners) = (nodes("members")?, nodes("learners")?);
     if voters.is_empty() {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["members"]),
-            format!("`{}` names nobody", section.path("members")),
+            format!("`{}` names no nodes", section.path("members")),
             "name at least one node that votes",
         ));
     }
     if let Some(both) = learners.iter().find(|learner| voters.contains(learner)) {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["learners"]),
-            format!("n{both} is to vote and to be a learner"),
+            format!("n{both} is both a voter and a learner"),
             "name it in `members` or in `learners`",
         ));
     }
@@ -157,14 +157,14 @@ fn at_random(section: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<
     };
     if operator.every.min_ns >= time.chaos_ns {
         let (every, chaos) = (duration(operator.every.min_ns), duration(time.chaos_ns));
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["every"]),
             format!(
-                "`{}` starts at {every} and no order is given: `time.chaos` is {chaos}",
+                "`{}` starts at {every} and no command is issued: `time.chaos` is {chaos}",
                 section.path("every")
             ),
             feasible::in_time(
-                "let the orders begin",
+                "start the commands",
                 &section.path("every"),
                 operator.every.min_ns,
                 &feasible::soon(time.chaos_ns),
@@ -173,7 +173,7 @@ fn at_random(section: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<
     }
     let (nodes, spares) = (cluster.nodes.smallest(), cluster.spares.smallest());
     if operator.min_voters > nodes + spares {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["min_voters"]),
             format!(
                 "`{}` is {}, but `cluster.nodes` may be {nodes} and `cluster.spares` {spares}",
@@ -213,8 +213,8 @@ fn mix(operator: &Section<'_>) -> Result<OrderMix> {
         single: weight("single")?,
     };
     if mix.total() == 0 {
-        let remedy = "give at least one kind of order a weight, such as { transfer = 1 }, or leave [operator] out";
-        return Err(Misfit::unfit(
+        let remedy = "give at least one kind of command a weight, such as { transfer = 1 }, or leave [operator] out";
+        return Err(ReadError::unfit(
             node.mark,
             format!("{title} leaves nothing to do"),
             remedy,

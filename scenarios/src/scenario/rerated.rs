@@ -1,17 +1,17 @@
-//! What becomes of the rates of `[expect]` when an override changes what a swarm draws from.
+//! Adjusts the rates in `[expect]` when an override changes what a swarm draws from.
 //!
-//! The rates that a file names are those of its own share and classes. Under another share they are scaled to what they
-//! are at least, if nothing that is expected needs more than three classes to be on, or off. Of other classes nothing
-//! is known: whoever draws from those says himself what must come about.
+//! A file's rates hold for its own share and classes. For a different share, they are scaled to a lower bound, assuming
+//! that no goal needs more than three classes to be on, or off. For different classes, nothing can be inferred, and the
+//! user must supply the expectations.
 
 use super::rate::{Expected, Rate};
 use super::read::WHOLE;
 use super::spec::{Scenario, Swarm};
 
-/// So many classes must be on together, or off, for what is expected to come about.
+/// The maximum number of classes assumed to be on together, or off together, for a goal to be met.
 const CLASSES_TOGETHER: u32 = 3;
 
-/// Adjusts the rates of a scenario to overrides of `[swarm]`; `of_file` is the section as the file has it.
+/// Adjusts a scenario's rates for overrides of `[swarm]`. `of_file` is that section before the overrides.
 pub(super) fn rerate(scenario: &mut Scenario, of_file: Option<&Swarm>, overrides: &[(String, String)]) {
     let Some(swarm) = &scenario.swarm else { return };
     let factor = match of_file {
@@ -31,7 +31,7 @@ pub(super) fn rerate(scenario: &mut Scenario, of_file: Option<&Swarm>, overrides
     }
 }
 
-/// By how much rates are lower under another share, at least: a numerator and a denominator.
+/// Returns the worst-case factor by which rates drop under a different share, as `(numerator, denominator)`.
 fn factor(of_file: u32, now: u32) -> (u64, u64) {
     let (less, more) = if now < of_file {
         (now, of_file)
@@ -46,7 +46,7 @@ fn factor(of_file: u32, now: u32) -> (u64, u64) {
     (power(less), power(more))
 }
 
-/// All with their rates times a factor, without those that are rarer then than a rate can say.
+/// Scales every rate by a factor, dropping entries that become too rare to express as a rate.
 fn scaled(all: Vec<Expected>, (times, by): (u64, u64)) -> Vec<Expected> {
     let scale = |expected: Expected| {
         let rate = expected.rate.unwrap_or(Rate::NAMED);
@@ -76,7 +76,7 @@ mod tests {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let overrides: Vec<_> = overrides.iter().map(owned).collect();
         let read = parse("few", FILE, &overrides, &crate::raft_kv::known()).unwrap();
-        // What is written and read again, as a journal does, is the same.
+        // The scenario survives a round trip through TOML, as in a journal.
         assert_eq!(
             parse("few", &read.to_toml(), &overrides, &crate::raft_kv::known()).unwrap(),
             read
@@ -103,7 +103,7 @@ mod tests {
         for same in [&[("swarm.share", "20%")][..], &[("cluster.nodes", "5")]] {
             assert_eq!(rates(&read(same)), own);
         }
-        // Half of the share: an eighth.
+        // Halving the share divides the rates by eight.
         assert_eq!(
             rates(&read(&[("swarm.share", "10%")])),
             [
@@ -112,7 +112,7 @@ mod tests {
                 ("two-leaders", millionths(125))
             ]
         );
-        // As much as half of the share to be off.
+        // Halving the probability of being off has the same effect.
         assert_eq!(
             rates(&read(&[("swarm.share", "60%")])),
             [

@@ -1,44 +1,43 @@
-//! The format as data: every key with its form, bounds and default, found by watching the reader at work.
+//! The format as data: every key with its type, bounds and default, discovered by instrumenting the reader.
 //!
-//! The strict reader is the only list of keys that there is. [`keys`] has it read a document in which every section and
-//! every kind of fault is present, while each access through `section.rs` notes what was asked for; so a key that is
-//! read cannot be missing here, and one that is not read cannot be in it. [`json_schema`] writes the same as a JSON
-//! Schema (draft 2020-12), for editors.
+//! The strict reader is the single source of truth for keys. [`keys`] runs it on documents that contain every section
+//! and fault kind, and records each access through `section.rs`. The result is therefore exactly the set of keys that
+//! are read. [`json_schema`] renders it as a JSON Schema (draft 2020-12) for editors.
 
-use super::document::{self, Entry, Node, Table, Value};
+use super::document::{self, TomlEntry, TomlNode, TomlTable, TomlValue};
 use super::error::Problem;
 use super::quantity::Family;
-use super::{Known, SCHEMA, Setting, read, read_fault};
-use serde_json::{Map, Value as Json, json};
+use super::{KnownNames, SCHEMA, Setting, read, read_fault};
+use serde_json::{Map, Value, json};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// Where the reader notes what it asks for.
-pub(super) type Record = Rc<RefCell<Vec<Key>>>;
+/// Collects the keys that the reader asks for.
+pub(super) type KeyRecorder = Rc<RefCell<Vec<SchemaKey>>>;
 
 /// One key of the format.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Key {
-    /// With its section: `cluster.nodes`; those of a fault begin with `fault.KIND.`.
+pub struct SchemaKey {
+    /// The dotted path, such as `cluster.nodes`. Fault keys start with `fault.KIND.`.
     pub path: String,
-    /// What its value may be.
+    /// The type and bounds of the value.
     pub form: Form,
-    /// What it is if it is left out; empty where that depends, or where it may not be left out.
+    /// The default value; empty if the default varies or the key is required.
     pub default: String,
-    /// Whether a list may stand in place of the value, of which each seed draws one.
+    /// Whether the value may be a list from which each seed draws one element.
     pub is_choice: bool,
-    /// What it does, for a setting that the system declares; empty for all others.
+    /// The description of a setting that the system declares; empty for all other keys.
     pub about: &'static str,
 }
 
-/// What a value may be. Bounds are included.
+/// The type of a value, with inclusive bounds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// Any text.
+    /// Any string.
     Text,
     /// One of these words.
     Word(Vec<&'static str>),
-    /// One of these words, or another text such as this example.
+    /// One of the listed words, or a free-form string like the given example.
     WordOr(Vec<&'static str>, &'static str),
     /// A list of names.
     Names,
@@ -50,22 +49,22 @@ pub enum Form {
     Flag,
     /// A whole number.
     Count {
-        /// The least.
+        /// The inclusive lower bound.
         min: u32,
-        /// The most.
+        /// The inclusive upper bound.
         max: u32,
     },
     /// A number with a unit, or a range of two.
     Quantity {
-        /// The units.
+        /// The accepted units, smallest first.
         units: Vec<&'static str>,
-        /// The least, as it is written.
+        /// The lower bound, with its unit.
         min: String,
-        /// The most.
+        /// The upper bound, with its unit.
         max: String,
-        /// Whether it is a range, of which a single value is the simplest.
+        /// Whether a range is accepted as well as a single value.
         is_range: bool,
-        /// Whether "off" may stand in its place.
+        /// Whether "off" is accepted.
         or_off: bool,
     },
 }
@@ -81,10 +80,10 @@ impl Form {
         }
     }
 
-    /// In words: "150ms: 1us to 1h, a range".
+    /// Describes the accepted values, such as "1us to 1h, or a range A..B".
     pub fn described(&self) -> String {
         match self {
-            Self::Text => "a text".to_owned(),
+            Self::Text => "a string".to_owned(),
             Self::Word(words) => words.join(" | "),
             Self::WordOr(words, example) => format!("{} | {example:?}", words.join(" | ")),
             Self::Names => "a list of names".to_owned(),
@@ -106,7 +105,7 @@ impl Form {
         }
     }
 
-    fn schema(&self) -> Json {
+    fn schema(&self) -> Value {
         match self {
             Self::Text => json!({ "type": "string" }),
             Self::Word(words) => json!({ "enum": words }),
@@ -145,12 +144,12 @@ impl Form {
     }
 }
 
-fn rate_schema(otherwise: &str) -> Json {
+fn rate_schema(otherwise: &str) -> Value {
     json!({ "type": "string", "pattern": format!("^( *[0-9]+ */ *[0-9]+ *| *[0-9]+(\\.[0-9]+)? *(ppm|%) *{otherwise})$") })
 }
 
-impl Key {
-    fn schema(&self) -> Json {
+impl SchemaKey {
+    fn schema(&self) -> Value {
         let mut schema = match self.form.schema() {
             one if self.is_choice => json!({ "anyOf": [one, { "type": "array", "items": one, "minItems": 1 }] }),
             one => one,
@@ -168,13 +167,13 @@ impl Key {
 }
 
 /// Every key, in the order in which they are read.
-pub fn keys(known: &Known) -> Vec<Key> {
-    let record = Record::default();
+pub fn keys(known: &KnownNames) -> Vec<SchemaKey> {
+    let record = KeyRecorder::default();
     let sections = "[system]\n[cluster]\n[time]\n[network]\n[disk]\n[budget]\n[clock]\n[workload]\nmix = { read = 1 }\n[operator]\n\
                     mix = { transfer = 1 }\n[recovery]\n[swarm]\n[expect]\n";
     let head = format!("schema = \"{SCHEMA}\"\nname = \"all\"\n");
     observe(&format!("{head}{sections}"), known, &record);
-    let of_node = Record::default();
+    let of_node = KeyRecorder::default();
     observe(&format!("{head}[[node]]\nnodes = [\"n0\"]\n"), known, &of_node);
     renamed(&of_node, "node.0.", OF_NODE, &record);
     for want in [
@@ -190,46 +189,46 @@ pub fn keys(known: &Known) -> Vec<Key> {
     for kind in read_fault::kind_names() {
         fault(kind, &head, known, &record);
     }
-    let mut keys: Vec<Key> = Vec::new();
+    let mut keys: Vec<SchemaKey> = Vec::new();
     for key in record.borrow().iter() {
         if keys.iter().all(|known| known.path != key.path) {
             let is_it =
                 |setting: &&Setting| key.path == setting.path() || key.path.strip_prefix(OF_NODE) == Some(setting.name);
             let about = known.settings.iter().find(is_it).map_or("", |setting| setting.about);
-            keys.push(Key { about, ..key.clone() });
+            keys.push(SchemaKey { about, ..key.clone() });
         }
     }
     keys
 }
 
-/// What precedes the name of a key of an order at a given time.
+/// The path prefix for the keys of a scripted command.
 const SCRIPTED: &str = "operator.N.";
 
-/// What precedes the name of a key of `[[node]]`.
+/// The path prefix for the keys of `[[node]]`.
 const OF_NODE: &str = "node.N.";
 
-/// Reads an `[[operator]]` with an order at a given time.
-fn scripted(want: &str, head: &str, known: &Known, record: &Record) {
-    let of_order = Record::default();
+/// Records the keys of an `[[operator]]` with a scripted command.
+fn scripted(want: &str, head: &str, known: &KnownNames, record: &KeyRecorder) {
+    let of_order = KeyRecorder::default();
     observe(&format!("{head}[[operator]]\nat = \"1s\"\n{want}\n"), known, &of_order);
     renamed(&of_order, "operator.0.", SCRIPTED, record);
 }
 
-/// Moves what was noted under one prefix to another record, under another prefix.
-fn renamed(noted: &Record, from: &str, to: &str, record: &Record) {
+/// Moves the keys with prefix `from` out of `noted` and into `record`, changing the prefix to `to`.
+fn renamed(noted: &KeyRecorder, from: &str, to: &str, record: &KeyRecorder) {
     let renamed = noted.take().into_iter().filter_map(|key| {
         let path = format!("{to}{}", key.path.strip_prefix(from)?);
-        Some(Key { path, ..key })
+        Some(SchemaKey { path, ..key })
     });
     record.borrow_mut().extend(renamed);
 }
 
-/// Reads a `[[fault]]` of a kind in each way in which it can strike; what it lacks is taken from the reader's own
-/// example.
-fn fault(kind: &str, head: &str, known: &Known, record: &Record) {
+/// Records the keys of a fault kind under each type of schedule. Required keys are filled in from the examples in the
+/// reader's errors.
+fn fault(kind: &str, head: &str, known: &KnownNames, record: &KeyRecorder) {
     for strikes in ["at = \"1s\"", "every = \"1s\"", "when = \"leader-elected\""] {
         let mut text = format!("{head}[[fault]]\nkind = \"{kind}\"\n{strikes}\n");
-        let of_kind = Record::default();
+        let of_kind = KeyRecorder::default();
         while let Some(Problem::Missing { example, .. }) = observe(&text, known, &of_kind) {
             let line = example.split(", ").next().unwrap_or(example);
             text.push_str(line);
@@ -239,30 +238,30 @@ fn fault(kind: &str, head: &str, known: &Known, record: &Record) {
     }
 }
 
-/// Reads a text with the record on; gives the problem with it, if there is one.
-fn observe(text: &str, known: &Known, record: &Record) -> Option<Problem> {
+/// Reads `text` while recording keys, and returns the problem found, if any.
+fn observe(text: &str, known: &KnownNames, record: &KeyRecorder) -> Option<Problem> {
     let mut table = document::read(text).expect("it is written here");
     watch(&mut table, record);
-    read::scenario(&table, known).err().map(|misfit| *misfit.problem)
+    read::scenario(&table, known).err().map(|error| *error.problem)
 }
 
-fn watch(table: &mut Table, record: &Record) {
+fn watch(table: &mut TomlTable, record: &KeyRecorder) {
     table.record = Some(Rc::clone(record));
-    for Entry { node, .. } in &mut table.entries {
+    for TomlEntry { node, .. } in &mut table.entries {
         watch_node(node, record);
     }
 }
 
-fn watch_node(node: &mut Node, record: &Record) {
+fn watch_node(node: &mut TomlNode, record: &KeyRecorder) {
     match &mut node.value {
-        Value::Table(table) => watch(table, record),
-        Value::List(items) => items.iter_mut().for_each(|item| watch_node(item, record)),
+        TomlValue::Table(table) => watch(table, record),
+        TomlValue::List(items) => items.iter_mut().for_each(|item| watch_node(item, record)),
         _ => {}
     }
 }
 
 /// The format as a JSON Schema.
-pub fn json_schema(known: &Known) -> Json {
+pub fn json_schema(known: &KnownNames) -> Value {
     let keys = keys(known);
     let mut top = object(&keys, "");
     let properties = top["properties"].as_object_mut().expect("made as an object");
@@ -282,7 +281,7 @@ pub fn json_schema(known: &Known) -> Json {
     let mut node = object(&keys, OF_NODE);
     node["required"] = json!(["nodes"]);
     properties.insert("node".to_owned(), json!({ "type": "array", "items": node }));
-    let kinds: Vec<Json> = read_fault::kind_names()
+    let kinds: Vec<Value> = read_fault::kind_names()
         .map(|kind| {
             let mut schema = object(&keys, &format!("fault.{kind}."));
             schema["properties"]["kind"] = json!({ "const": kind });
@@ -300,7 +299,7 @@ pub fn json_schema(known: &Known) -> Json {
     top
 }
 
-fn section_schema(keys: &[Key], section: &str) -> Json {
+fn section_schema(keys: &[SchemaKey], section: &str) -> Value {
     let prefix = format!("{section}.");
     let mut schema = object(keys, &prefix);
     let nested: Vec<&str> = keys
@@ -315,13 +314,13 @@ fn section_schema(keys: &[Key], section: &str) -> Json {
     schema
 }
 
-/// An object of the keys directly under a prefix.
-fn object(keys: &[Key], prefix: &str) -> Json {
+/// Builds an object schema from the keys directly under `prefix`.
+fn object(keys: &[SchemaKey], prefix: &str) -> Value {
     let own = keys.iter().filter_map(|key| {
         let name = key.path.strip_prefix(prefix)?;
         (!name.contains('.')).then(|| (name.to_owned(), key.schema()))
     });
-    let properties: Map<String, Json> = own.collect();
+    let properties: Map<String, Value> = own.collect();
     json!({ "type": "object", "additionalProperties": false, "properties": properties })
 }
 
@@ -330,37 +329,37 @@ mod tests {
     use super::*;
     use crate::raft_kv::builtin;
 
-    /// Checks a value against the few words that our schemas use; no general validator.
-    fn fits(schema: &Json, value: &Json) -> bool {
-        if let Some(options) = schema.get("anyOf").and_then(Json::as_array) {
+    /// Checks a value against the few keywords that our schemas use. This is not a general validator.
+    fn fits(schema: &Value, value: &Value) -> bool {
+        if let Some(options) = schema.get("anyOf").and_then(Value::as_array) {
             return options.iter().any(|option| fits(option, value));
         }
         if let Some(only) = schema.get("const") {
             return only == value;
         }
-        if let Some(words) = schema.get("enum").and_then(Json::as_array) {
+        if let Some(words) = schema.get("enum").and_then(Value::as_array) {
             return words.contains(value);
         }
         match (schema["type"].as_str(), value) {
-            (Some("object"), Json::Object(fields)) => {
+            (Some("object"), Value::Object(fields)) => {
                 let of = |name: &str| schema["properties"].get(name);
                 fields
                     .iter()
                     .all(|(name, field)| of(name).is_some_and(|schema| fits(schema, field)))
             }
-            (Some("array"), Json::Array(items)) => items.iter().all(|item| fits(&schema["items"], item)),
-            (Some("integer"), Json::Number(number)) => {
+            (Some("array"), Value::Array(items)) => items.iter().all(|item| fits(&schema["items"], item)),
+            (Some("integer"), Value::Number(number)) => {
                 let within = |number: i64| {
                     Some(number) >= schema["minimum"].as_i64() && Some(number) <= schema["maximum"].as_i64()
                 };
                 number.as_i64().is_some_and(within)
             }
-            (Some("string"), Json::String(_)) | (Some("boolean"), Json::Bool(_)) => true,
+            (Some("string"), Value::String(_)) | (Some("boolean"), Value::Bool(_)) => true,
             _ => false,
         }
     }
 
-    fn document(text: &str) -> Json {
+    fn document(text: &str) -> Value {
         serde_json::to_value(toml::from_str::<toml::Table>(text).unwrap()).unwrap()
     }
 

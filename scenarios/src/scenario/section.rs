@@ -1,15 +1,15 @@
-//! Typed access to one table of a scenario: a key with its default and its bounds in, a checked value or a [`Misfit`]
-//! out.
+//! Typed access to one table of a scenario. Each accessor takes a key, a default and bounds, and returns a validated
+//! value or a [`ReadError`].
 //!
-//! Owns the checks that are the same for every key: unknown keys, types, units, bounds, lists of choices. Which keys
-//! there are, and what they must be to each other, is said in `read.rs` and `read_fault.rs`.
+//! This module performs the checks common to all keys: unknown keys, types, units, bounds and lists of choices.
+//! `read.rs` and `read_fault.rs` define the keys and the constraints between them.
 
-use super::document::{Mark, Node, Table, Value};
-use super::error::{Misfit, Problem, shown};
+use super::document::{SourceMark, TomlNode, TomlTable, TomlValue};
+use super::error::{Problem, ReadError, shown};
 use super::nearest::nearest;
 use super::quantity::{self, DURATION, Family, RATIO, SIZE};
 use super::rate::{self, Expected, Rate};
-use super::schema::{Form, Key};
+use super::schema::{Form, SchemaKey};
 use super::spec::{Choice, DurationRange, OffsetRange};
 use super::{MAX_CHOICES, OFF, Result};
 use std::ops::RangeInclusive;
@@ -17,30 +17,30 @@ use std::ops::RangeInclusive;
 /// One table with its name and its keys.
 #[derive(Debug, Clone, Copy)]
 pub struct Section<'d> {
-    /// What precedes a key in a message: "network.", "fault.0." or nothing at the top.
+    /// The prefix of keys in error messages: "network.", "fault.0.", or empty at the top level.
     prefix: &'d str,
-    /// What the section is called in a message: "[network]", "[[fault]] 0" or "the top of the file".
+    /// The section's name in error messages: "[network]", "[[fault]] 0" or "the top of the file".
     title: &'d str,
     /// Where the section starts.
-    mark: Mark,
+    mark: SourceMark,
     /// `None` for a section that is left out.
-    table: Option<&'d Table>,
+    table: Option<&'d TomlTable>,
 }
 
 impl<'d> Section<'d> {
     /// The table at the top of the document.
-    pub fn top(table: &'d Table) -> Self {
+    pub fn top(table: &'d TomlTable) -> Self {
         Self {
             prefix: "",
             title: "the top of the file",
-            mark: Mark::Whole,
+            mark: SourceMark::Whole,
             table: Some(table),
         }
     }
 
-    /// The table that `node` must be; `example` is one that would do.
-    pub fn of(node: &'d Node, prefix: &'d str, title: &'d str, example: &str) -> Result<Self> {
-        let Value::Table(table) = &node.value else {
+    /// Wraps `node`, which must be a table. Otherwise the error suggests `example`.
+    pub fn of(node: &'d TomlNode, prefix: &'d str, title: &'d str, example: &str) -> Result<Self> {
+        let TomlValue::Table(table) = &node.value else {
             return Err(wrong_type(node, prefix.trim_end_matches('.'), "a section", example));
         };
         Ok(Self {
@@ -69,12 +69,12 @@ impl<'d> Section<'d> {
         }
     }
 
-    /// Refuses keys other than `known`.
+    /// Rejects keys that are not in `known`.
     pub fn only(&self, known: &'static [&'static str]) -> Result<()> {
         self.only_and(known, &[])
     }
 
-    /// Refuses keys other than `known` and `more`; a message names the former only.
+    /// Rejects keys that are in neither `known` nor `more`. The error lists only `known`.
     pub fn only_and(&self, known: &'static [&'static str], more: &[&str]) -> Result<()> {
         let entries = self.table.map_or(&[][..], |table| &table.entries);
         let is_stray = |key: &str| !known.contains(&key) && !more.contains(&key);
@@ -87,16 +87,16 @@ impl<'d> Section<'d> {
             nearest: nearest(&stray.key, known),
             known,
         };
-        Err(Misfit::new(stray.key_mark, problem))
+        Err(ReadError::new(stray.key_mark, problem))
     }
 
-    /// The value of `key`, unread.
-    pub fn get(&self, key: &str) -> Option<&'d Node> {
+    /// Returns the raw value of `key`.
+    pub fn get(&self, key: &str) -> Option<&'d TomlNode> {
         self.table.and_then(|table| table.get(key))
     }
 
-    /// Where the name of `key` was written, if it was.
-    pub fn key_mark(&self, key: &str) -> Option<Mark> {
+    /// Returns the source location of `key` itself, if present.
+    pub fn key_mark(&self, key: &str) -> Option<SourceMark> {
         self.table?
             .entries
             .iter()
@@ -104,24 +104,24 @@ impl<'d> Section<'d> {
             .map(|entry| entry.key_mark)
     }
 
-    /// The place of a problem between the values of `keys`, of which some may be defaults: that of the first which an
-    /// override sets, or else of the first which is present, or else of the section.
-    pub fn mark_of(&self, keys: &[&str]) -> Mark {
+    /// Returns the location to blame for a conflict between `keys`, some of which may be defaulted. Prefers the first
+    /// overridden key, then the first key present, then the section itself.
+    pub fn mark_of(&self, keys: &[&str]) -> SourceMark {
         let marks = || keys.iter().filter_map(|key| self.get(key)).map(|node| node.mark);
         marks()
-            .find(|mark| matches!(mark, Mark::Override(_)))
+            .find(|mark| matches!(mark, SourceMark::Override(_)))
             .or_else(|| marks().next())
             .unwrap_or(self.mark)
     }
 
-    /// The key with its section.
+    /// Returns the dotted path of `key`.
     pub fn path(&self, key: &str) -> String {
         format!("{}{key}", self.prefix)
     }
 
-    /// Says that `key` has no default; `example` is a line that would do.
-    pub fn missing(&self, key: &'static str, example: &'static str) -> Misfit {
-        Misfit::new(
+    /// Creates the error for a missing required key. `example` is a valid line.
+    pub fn missing(&self, key: &'static str, example: &'static str) -> ReadError {
+        ReadError::new(
             self.mark,
             Problem::Missing {
                 section: self.title.to_owned(),
@@ -131,48 +131,48 @@ impl<'d> Section<'d> {
         )
     }
 
-    /// A text.
-    pub fn text(&self, key: &str, example: &str) -> Result<Option<(&'d str, Mark)>> {
+    /// Reads a string.
+    pub fn text(&self, key: &str, example: &str) -> Result<Option<(&'d str, SourceMark)>> {
         self.note_fixed(key, || (Form::Text, String::new()));
         self.get(key)
             .map(|node| Ok((text(node, &self.path(key), example)?, node.mark)))
             .transpose()
     }
 
-    /// A list of texts, without repetitions.
-    pub fn words(&self, key: &str, example: &str) -> Result<Option<Vec<(&'d str, Mark)>>> {
+    /// Reads a list of distinct strings.
+    pub fn words(&self, key: &str, example: &str) -> Result<Option<Vec<(&'d str, SourceMark)>>> {
         self.note_fixed(key, || (Form::Names, String::new()));
         let Some(node) = self.get(key) else { return Ok(None) };
         let path = self.path(key);
-        let Value::List(items) = &node.value else {
-            return Err(wrong_type(node, &path, "a list of texts", example));
+        let TomlValue::List(items) = &node.value else {
+            return Err(wrong_type(node, &path, "a list of strings", example));
         };
-        let mut words: Vec<(&str, Mark)> = Vec::with_capacity(items.len());
+        let mut words: Vec<(&str, SourceMark)> = Vec::with_capacity(items.len());
         for item in items {
             let word = text(item, &path, example)?;
             if words.iter().any(|(earlier, _)| *earlier == word) {
                 let what = format!("`{path}` lists \"{}\" twice", shown(word));
-                return Err(Misfit::unfit(item.mark, what, "name each one once"));
+                return Err(ReadError::unfit(item.mark, what, "name each one once"));
             }
             words.push((word, item.mark));
         }
         Ok(Some(words))
     }
 
-    /// A list of names of `known`, each alone or with its rate, without repetitions.
+    /// Reads a list of distinct names from `known`, each with an optional rate.
     pub fn expected(&self, key: &str, known: &[&str], example: &str) -> Result<Option<Vec<Expected>>> {
         self.note(key, || (Form::Expected, String::new()));
         let Some(node) = self.get(key) else { return Ok(None) };
         let path = self.path(key);
-        let Value::List(items) = &node.value else {
-            return Err(wrong_type(node, &path, "a list of texts", example));
+        let TomlValue::List(items) = &node.value else {
+            return Err(wrong_type(node, &path, "a list of strings", example));
         };
         let mut all: Vec<Expected> = Vec::with_capacity(items.len());
         for item in items {
             let (name, mark, rate) = rate::expected(item, &path, example)?;
             if all.iter().any(|earlier| earlier.name == name) {
                 let what = format!("`{path}` lists \"{}\" twice", shown(name));
-                return Err(Misfit::unfit(mark, what, "name each one once"));
+                return Err(ReadError::unfit(mark, what, "name each one once"));
             }
             if !known.contains(&name) {
                 return Err(unknown_word(mark, &path, name, known));
@@ -185,27 +185,27 @@ impl<'d> Section<'d> {
         Ok(Some(all))
     }
 
-    /// A rate, or "off" as `Some(None)`; `None` if the key is absent.
+    /// Reads a rate. Returns `Some(None)` for "off" and `None` if the key is absent.
     pub fn rate_or_off(&self, key: &str) -> Result<Option<Option<Rate>>> {
         self.note(key, || (Form::Rate, String::new()));
         let read = |node| rate::rate_or_off(node, &self.path(key));
         self.get(key).map(read).transpose()
     }
 
-    /// One of `known` words, as what it stands for.
+    /// Reads one of the `known` words and returns the associated value.
     pub fn word<T: Copy + PartialEq>(&self, key: &str, default: T, known: &[(&'static str, T)]) -> Result<T> {
         self.word_or(key, default, known, "", |_, _, _| None)
     }
 
-    /// One of `known` words, or a text that `other` knows to read: `None` if it is none of its kind. `example`, if
-    /// there is one, is such a text.
+    /// Reads one of the `known` words, or else a string that `other` parses. `other` returns `None` for strings it does
+    /// not recognize. `example`, if not empty, is a string that it accepts.
     pub fn word_or<T: Copy + PartialEq>(
         &self,
         key: &str,
         default: T,
         known: &[(&'static str, T)],
         example: &'static str,
-        other: impl Fn(&Node, &str, &str) -> Option<Result<T>>,
+        other: impl Fn(&TomlNode, &str, &str) -> Option<Result<T>>,
     ) -> Result<T> {
         self.note(key, || {
             let usual = known.iter().find(|(_, meaning)| *meaning == default);
@@ -234,73 +234,73 @@ impl<'d> Section<'d> {
         })
     }
 
-    /// A flag.
+    /// Reads a boolean.
     pub fn flag(&self, key: &str, default: bool) -> Result<bool> {
         self.note(key, || (Form::Flag, default.to_string()));
         self.one(key, default, flag)
     }
 
-    /// A flag or a list of flags.
+    /// Reads a boolean or a list of booleans.
     pub fn flags(&self, key: &str, default: bool) -> Result<Choice<bool>> {
         self.note_choice(key, || (Form::Flag, default.to_string()));
         self.choice(key, default, flag)
     }
 
-    /// A whole number.
+    /// Reads an integer.
     pub fn count(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
         self.note(key, || (of_count(&bounds), default.to_string()));
         self.one(key, default, |node, path| count(node, path, default, &bounds))
     }
 
-    /// A whole number or a list of them.
+    /// Reads an integer or a list of integers.
     pub fn counts(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<Choice<u32>> {
         self.note_choice(key, || (of_count(&bounds), default.to_string()));
         self.choice(key, default, |node, path| count(node, path, default, &bounds))
     }
 
-    /// A size in bytes or a list of them.
+    /// Reads a size or a list of sizes, in bytes.
     pub fn sizes(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<Choice<u64>> {
         self.note_choice(key, || (of_quantity(&SIZE, &bounds), written(&SIZE, default)));
         self.choice(key, default, |node, path| single(&SIZE, node, path, &bounds))
     }
 
-    /// A ratio in parts per million.
+    /// Reads a ratio, in parts per million.
     pub fn ratio(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
         self.note(key, || (of_quantity(&RATIO, &bounds), written(&RATIO, default)));
         self.one(key, default, |node, path| single(&RATIO, node, path, &bounds))
     }
 
-    /// A duration in nanoseconds.
+    /// Reads a duration, in nanoseconds.
     pub fn duration(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
         self.note(key, || (of_quantity(&DURATION, &bounds), written(&DURATION, default)));
         self.one(key, default, |node, path| single(&DURATION, node, path, &bounds))
     }
 
-    /// A ratio in parts per million or "off"; "off" if the key is absent.
+    /// Reads a ratio, in parts per million. Returns `None` if the key is "off" or absent.
     pub fn ratio_or_off(&self, key: &str, bounds: RangeInclusive<u32>) -> Result<Option<u32>> {
         self.note(key, || (or_off(of_quantity(&RATIO, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&RATIO, node, path, &bounds))
     }
 
-    /// A size in bytes.
+    /// Reads a size, in bytes.
     pub fn size(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
         self.note(key, || (of_quantity(&SIZE, &bounds), written(&SIZE, default)));
         self.one(key, default, |node, path| single(&SIZE, node, path, &bounds))
     }
 
-    /// A size in bytes or "off"; "off" if the key is absent.
+    /// Reads a size, in bytes. Returns `None` if the key is "off" or absent.
     pub fn size_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
         self.note(key, || (or_off(of_quantity(&SIZE, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&SIZE, node, path, &bounds))
     }
 
-    /// A duration in nanoseconds or "off"; "off" if the key is absent.
+    /// Reads a duration, in nanoseconds. Returns `None` if the key is "off" or absent.
     pub fn duration_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
         self.note(key, || (or_off(of_quantity(&DURATION, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&DURATION, node, path, &bounds))
     }
 
-    /// A range of durations.
+    /// Reads a range of durations.
     pub fn durations(&self, key: &str, default: DurationRange, bounds: RangeInclusive<u64>) -> Result<DurationRange> {
         let usual = || quantity::format_range(&DURATION, default.min_ns.into(), default.max_ns.into());
         self.note(key, || (ranged(of_quantity(&DURATION, &bounds)), usual()));
@@ -310,7 +310,7 @@ impl<'d> Section<'d> {
         })
     }
 
-    /// A range of durations of either sign; `None` if the key is absent.
+    /// Reads a range of signed durations. Returns `None` if the key is absent.
     pub fn offsets(&self, key: &str, bounds: RangeInclusive<i64>) -> Result<Option<OffsetRange>> {
         self.note(key, || (ranged(of_quantity(&DURATION, &bounds)), String::new()));
         self.one(key, None, |node, path| {
@@ -319,17 +319,17 @@ impl<'d> Section<'d> {
         })
     }
 
-    /// Whether somebody looks on to learn which keys there are: then each is to be asked for.
+    /// Returns whether keys are being recorded for the schema, in which case the caller must ask for every key.
     pub fn is_observed(&self) -> bool {
         self.table.is_some_and(|table| table.record.is_some())
     }
 
-    /// Notes that a key was asked for, with its form and its default.
+    /// Records that a key was asked for, along with its type and default.
     fn note(&self, key: &str, said: impl FnOnce() -> (Form, String)) {
         self.note_as(key, self.may_be_list(), said);
     }
 
-    /// As [`note`](Self::note), for a key whose value is never one of several.
+    /// Like [`note`](Self::note), for a key that does not accept a list of alternatives.
     fn note_fixed(&self, key: &str, said: impl FnOnce() -> (Form, String)) {
         self.note_as(key, false, said);
     }
@@ -343,7 +343,7 @@ impl<'d> Section<'d> {
             return;
         };
         let (form, default) = said();
-        record.borrow_mut().push(Key {
+        record.borrow_mut().push(SchemaKey {
             path: self.path(key),
             form,
             default,
@@ -356,28 +356,29 @@ impl<'d> Section<'d> {
         &self,
         key: &str,
         default: T,
-        read: impl Fn(&Node, &str) -> Result<T>,
+        read: impl Fn(&TomlNode, &str) -> Result<T>,
     ) -> Result<Choice<T>> {
         let Some(node) = self.get(key) else {
             return Ok(Choice::one(default));
         };
         let path = self.path(key);
-        let Value::List(items) = &node.value else {
+        let TomlValue::List(items) = &node.value else {
             return Ok(Choice::one(read(node, &path)?));
         };
         let options = options(node, items, &path, read)?;
         Ok(Choice::among(options).expect("an empty list is refused"))
     }
 
-    /// One value. Where a list stands in its place, and may, that is noted, and the first of it is given.
-    fn one<T>(&self, key: &str, default: T, read: impl Fn(&Node, &str) -> Result<T>) -> Result<T> {
+    /// Reads a single value. If the key holds a list of alternatives and lists are allowed, records its path and
+    /// returns the first element.
+    fn one<T>(&self, key: &str, default: T, read: impl Fn(&TomlNode, &str) -> Result<T>) -> Result<T> {
         let Some(node) = self.get(key) else {
             return Ok(default);
         };
         let path = self.path(key);
         let lists = self.table.and_then(|table| table.lists.as_ref());
         match (&node.value, lists) {
-            (Value::List(items), Some(lists)) if self.may_be_list() => {
+            (TomlValue::List(items), Some(lists)) if self.may_be_list() => {
                 let first = options(node, items, &path, read)?.swap_remove(0);
                 lists.borrow_mut().push(path);
                 Ok(first)
@@ -386,17 +387,21 @@ impl<'d> Section<'d> {
         }
     }
 
-    /// Whether each seed may have settings of its own in this section: what a sweep must show is the same for all of
-    /// them.
+    /// Returns whether this section's settings may vary per seed. A sweep's expectations are the same for all seeds.
     fn may_be_list(&self) -> bool {
         !self.prefix.starts_with("expect.") && !self.prefix.starts_with("swarm.")
     }
 }
 
-/// The values of a list, of which a seed draws one.
-fn options<T>(node: &Node, items: &[Node], path: &str, read: impl Fn(&Node, &str) -> Result<T>) -> Result<Vec<T>> {
+/// Reads a list of values for seeds to draw from.
+fn options<T>(
+    node: &TomlNode,
+    items: &[TomlNode],
+    path: &str,
+    read: impl Fn(&TomlNode, &str) -> Result<T>,
+) -> Result<Vec<T>> {
     if items.is_empty() {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             node.mark,
             format!("`{path}` is an empty list"),
             "list at least one value to draw from",
@@ -404,7 +409,7 @@ fn options<T>(node: &Node, items: &[Node], path: &str, read: impl Fn(&Node, &str
     }
     if items.len() > MAX_CHOICES {
         let what = format!("`{path}` lists {} values", items.len());
-        return Err(Misfit::unfit(node.mark, what, format!("list at most {MAX_CHOICES}")));
+        return Err(ReadError::unfit(node.mark, what, format!("list at most {MAX_CHOICES}")));
     }
     items.iter().map(|item| read(item, path)).collect()
 }
@@ -438,74 +443,79 @@ fn or_off(mut form: Form) -> Form {
     form
 }
 
-/// Says that `word` is none of `known`.
-pub fn unknown_word(mark: Mark, path: &str, word: &str, known: &[&str]) -> Misfit {
+/// Creates the error for a `word` that is not in `known`.
+pub fn unknown_word(mark: SourceMark, path: &str, word: &str, known: &[&str]) -> ReadError {
     let problem = Problem::UnknownWord {
         path: path.to_owned(),
         word: shown(word),
         nearest: nearest(word, known).map(str::to_owned),
         known: known.iter().map(|&name| name.to_owned()).collect(),
     };
-    Misfit::new(mark, problem)
+    ReadError::new(mark, problem)
 }
 
-/// Says that `node` is not of the type `expected`.
-pub fn wrong_type(node: &Node, path: &str, expected: impl Into<String>, example: &str) -> Misfit {
+/// Creates the error for a `node` that does not have the `expected` type.
+pub fn wrong_type(node: &TomlNode, path: &str, expected: impl Into<String>, example: &str) -> ReadError {
     let problem = Problem::WrongType {
         path: shown(path),
         expected: expected.into(),
         found: node.described(),
         example: example.to_owned(),
     };
-    Misfit::new(node.mark, problem)
+    ReadError::new(node.mark, problem)
 }
 
-fn text<'d>(node: &'d Node, path: &str, example: &str) -> Result<&'d str> {
+fn text<'d>(node: &'d TomlNode, path: &str, example: &str) -> Result<&'d str> {
     match &node.value {
-        Value::Text(text) => Ok(text),
-        _ => Err(wrong_type(node, path, "a text", example)),
+        TomlValue::Text(text) => Ok(text),
+        _ => Err(wrong_type(node, path, "a string", example)),
     }
 }
 
-fn flag(node: &Node, path: &str) -> Result<bool> {
+fn flag(node: &TomlNode, path: &str) -> Result<bool> {
     match node.value {
-        Value::Flag(flag) => Ok(flag),
+        TomlValue::Flag(flag) => Ok(flag),
         _ => Err(wrong_type(node, path, "a flag", "true")),
     }
 }
 
-fn count(node: &Node, path: &str, example: u32, bounds: &RangeInclusive<u32>) -> Result<u32> {
+fn count(node: &TomlNode, path: &str, example: u32, bounds: &RangeInclusive<u32>) -> Result<u32> {
     match &node.value {
-        Value::Integer(number) => bounded(node.mark, path, i128::from(*number), bounds, i128::to_string),
-        Value::Alien("integer", spelling) => {
+        TomlValue::Integer(number) => bounded(node.mark, path, i128::from(*number), bounds, i128::to_string),
+        TomlValue::Unsupported("integer", spelling) => {
             Err(out_of_range(node.mark, path, shown(spelling), bounds, u32::to_string))
         }
         _ => Err(wrong_type(node, path, "a whole number", &example.to_string())),
     }
 }
 
-/// One quantity, or `None` for the word that switches the setting off.
-fn single_or_off<T>(family: &'static Family, node: &Node, path: &str, bounds: &RangeInclusive<T>) -> Result<Option<T>>
+/// Reads one quantity, or `None` for "off".
+fn single_or_off<T>(
+    family: &'static Family,
+    node: &TomlNode,
+    path: &str,
+    bounds: &RangeInclusive<T>,
+) -> Result<Option<T>>
 where
     T: Copy + TryFrom<i128> + Into<i128> + PartialOrd,
 {
     match &node.value {
-        Value::Text(text) if text == OFF => Ok(None),
+        TomlValue::Text(text) if text == OFF => Ok(None),
         _ => one_quantity(family, node, path, bounds, " or \"off\"").map(Some),
     }
 }
 
-fn single<T>(family: &'static Family, node: &Node, path: &str, bounds: &RangeInclusive<T>) -> Result<T>
+fn single<T>(family: &'static Family, node: &TomlNode, path: &str, bounds: &RangeInclusive<T>) -> Result<T>
 where
     T: Copy + TryFrom<i128> + Into<i128> + PartialOrd,
 {
     one_quantity(family, node, path, bounds, "")
 }
 
-/// One quantity within `bounds`; `otherwise` is what else might stand there, for the message.
+/// Reads one quantity within `bounds`. `otherwise` describes the other accepted values, for error messages.
 fn one_quantity<T>(
     family: &'static Family,
-    node: &Node,
+    node: &TomlNode,
     path: &str,
     bounds: &RangeInclusive<T>,
     otherwise: &str,
@@ -514,29 +524,29 @@ where
     T: Copy + TryFrom<i128> + Into<i128> + PartialOrd,
 {
     let (noun, example) = (family.noun, family.example);
-    let Value::Text(text) = &node.value else {
+    let TomlValue::Text(text) = &node.value else {
         let expected = format!("a {noun} in double quotes{otherwise}");
         return Err(wrong_type(node, path, expected, &format!("\"{example}\"")));
     };
     if text.contains("..") {
         let what = format!("`{path}` is one {noun}, and \"{}\" is a range", shown(text));
         let instead = format!("write one value, such as \"{example}\"{otherwise}");
-        return Err(Misfit::unfit(node.mark, what, instead));
+        return Err(ReadError::unfit(node.mark, what, instead));
     }
     let value = quantity::parse(family, text).map_err(|error| {
         let units = family.unit_names().join(", ");
         let instead = format!("write a {noun} such as \"{example}\"{otherwise}; the units are {units}");
         let path = path.to_owned();
-        Misfit::new(node.mark, Problem::Quantity { path, error, instead })
+        ReadError::new(node.mark, Problem::Quantity { path, error, instead })
     })?;
     bounded(node.mark, path, value, bounds, |value| quantity::format(family, *value))
 }
 
-fn range<T>(node: &Node, path: &str, bounds: &RangeInclusive<T>, example: &str) -> Result<(T, T)>
+fn range<T>(node: &TomlNode, path: &str, bounds: &RangeInclusive<T>, example: &str) -> Result<(T, T)>
 where
     T: Copy + TryFrom<i128> + Into<i128> + PartialOrd,
 {
-    let Value::Text(text) = &node.value else {
+    let TomlValue::Text(text) = &node.value else {
         return Err(wrong_type(
             node,
             path,
@@ -548,7 +558,7 @@ where
         let units = DURATION.unit_names().join(", ");
         let instead =
             format!("write a range of durations such as \"{example}\" or one duration; the units are {units}");
-        Misfit::new(
+        ReadError::new(
             node.mark,
             Problem::Quantity {
                 path: path.to_owned(),
@@ -564,7 +574,7 @@ where
             first: format(&first),
             second: format(&second),
         };
-        return Err(Misfit::new(node.mark, problem));
+        return Err(ReadError::new(node.mark, problem));
     }
     Ok((
         bounded(node.mark, path, first, bounds, format)?,
@@ -572,9 +582,9 @@ where
     ))
 }
 
-/// `value` in its own type if it lies within `bounds`.
+/// Converts `value` to `T` if it is within `bounds`.
 fn bounded<T>(
-    mark: Mark,
+    mark: SourceMark,
     path: &str,
     value: i128,
     bounds: &RangeInclusive<T>,
@@ -588,14 +598,14 @@ where
 }
 
 fn out_of_range<T>(
-    mark: Mark,
+    mark: SourceMark,
     path: &str,
     value: String,
     bounds: &RangeInclusive<T>,
     format: impl Fn(&T) -> String,
-) -> Misfit {
+) -> ReadError {
     let (min, max) = (format(bounds.start()), format(bounds.end()));
-    Misfit::new(
+    ReadError::new(
         mark,
         Problem::OutOfRange {
             path: path.to_owned(),
@@ -606,7 +616,8 @@ fn out_of_range<T>(
     )
 }
 
-/// A name in kebab-case: lower-case letters and digits in groups joined by single hyphens, starting with a letter.
+/// Returns whether `name` is kebab-case: groups of lower-case letters and digits joined by single hyphens, starting
+/// with a letter.
 pub fn is_kebab_case(name: &str) -> bool {
     let plain = |group: &str| !group.is_empty() && group.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(plain)

@@ -1,25 +1,25 @@
-//! What a scenario says once it is read: plain data, already validated.
+//! A parsed scenario, as plain validated data.
 //!
-//! Owns the types of every section except the faults (`fault.rs`). Times are nanoseconds, ratios parts per million and
-//! sizes bytes, all of them integers. Leaves to others: how a value is written (`quantity.rs`), how a section is read
-//! and which bounds are enforced (`read.rs`), and every draw (whoever runs the scenario).
+//! This module defines the types of all sections except the faults (`fault.rs`). All numbers are integers: times in
+//! nanoseconds, ratios in parts per million and sizes in bytes. `quantity.rs` defines the syntax of values, `read.rs`
+//! reads sections and enforces bounds, and the code that runs the scenario makes the random draws.
 
-use super::Known;
+use super::KnownNames;
 use super::alternatives::Alternatives;
-use super::apart::Apart;
+use super::apart::NodeOverrides;
 use super::fault::Fault;
 use super::links::Links;
 use super::rate::Expected;
 use super::setting::Settings;
 
-/// One scenario: a cluster, the world that it lives in, what its clients do, what goes wrong and what must hold.
+/// A scenario: a cluster, its environment, the client workload, the faults to inject and the properties that must hold.
 ///
 /// A value of this type has passed every check that [`parse`](super::parse) makes, so the bounds stated on the fields
 /// hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scenario {
-    /// `[system]`, `name`: which system it is for, and what that admits; default: the program's first.
-    pub known: Known,
+    /// `system.name`: the system under test and the names it defines; default: the program's first system.
+    pub known: KnownNames,
     /// `[system]` and `[cluster]`: the values of the settings that the system declares.
     pub settings: Settings,
     /// Kebab-case, 1 to 64 characters.
@@ -29,8 +29,8 @@ pub struct Scenario {
     pub about: String,
     /// `[cluster]`: the nodes and the protocol's settings.
     pub cluster: Cluster,
-    /// `[[node]]`: the settings that some nodes have apart, in the order of the file.
-    pub apart: Vec<Apart>,
+    /// `[[node]]`: per-node overrides of settings, in file order.
+    pub apart: Vec<NodeOverrides>,
     /// `[time]`: how long the two phases last.
     pub time: Timing,
     /// `[network]`: latency, loss, duplication and reordering on every link.
@@ -39,39 +39,38 @@ pub struct Scenario {
     pub disk: Disk,
     /// `[budget]`: how much the faults may destroy.
     pub budget: Budget,
-    /// `[clock]`: how far the nodes' clocks are apart from the start.
+    /// `[clock]`: the baseline skew of the nodes' clocks.
     pub clock: Clock,
     /// `[workload]`: what the clients do.
     pub workload: Workload,
-    /// `[operator]`: who changes the membership and moves the leadership; `None` if the file has no such section.
+    /// `[operator]`: random membership changes and leadership transfers; `None` if the section is absent.
     pub operator: Option<Operator>,
-    /// `[[operator]]` with `at`: orders at given times, in the order of the file; at most
-    /// [`MAX_ORDERS`](super::MAX_ORDERS).
+    /// `[[operator]]` with `at`: scripted commands, in file order; at most [`MAX_ORDERS`](super::MAX_ORDERS).
     pub orders: Vec<ScriptedOrder>,
     /// `[[fault]]`, in the order of the file; at most [`MAX_FAULTS`](super::MAX_FAULTS).
     pub faults: Vec<Fault>,
-    /// `[recovery]`: what the second phase is like.
+    /// `[recovery]`: the conditions and deadlines of the recovery phase.
     pub recovery: Recovery,
     /// `[expect]`: what must hold.
     pub expect: Expect,
-    /// `[swarm]`: that each seed draws a scenario of its own from this one; `None` if the file has no such section.
+    /// `[swarm]`: if present, each seed derives its own scenario from this one.
     pub swarm: Option<Swarm>,
-    /// The lists that stand for single values, in the order in which they are read; the value of each field is the
-    /// first of its list. See [`Scenario::of_seed`].
+    /// The lists given in place of single values, in the order they were read. Each corresponding field holds the first
+    /// value of its list. See [`Scenario::of_seed`].
     pub alternatives: Vec<Alternatives>,
 }
 
 impl Scenario {
-    /// Lets the faults end at another time (ns). Orders that would be given later fall away, and so does an operator
-    /// who gives none.
+    /// Moves the end of the fault phase to `chaos_ns`. Drops scripted commands that would come too late, and the
+    /// operator if it would no longer issue any command.
     pub fn end_faults_at(&mut self, chaos_ns: u64) {
         self.time.chaos_ns = chaos_ns;
         self.operator = self.operator.filter(|operator| operator.every.min_ns < chaos_ns);
         self.orders.retain(|scripted| scripted.at_ns < chaos_ns);
     }
 
-    /// The smallest number of voters that a run can have, which so many nodes found: what the operator leaves, and one
-    /// less by each order at a given time that may take one away.
+    /// Returns the smallest voter count that a run with `founders` initial members can reach: the operator's minimum,
+    /// less one for each scripted command that may remove a voter.
     pub fn fewest_voters(&self, founders: u32) -> u32 {
         let at_random = self.operator.map_or(u32::MAX, |operator| operator.min_voters);
         let sets = self.orders.iter().filter_map(|scripted| match &scripted.order {
@@ -85,79 +84,81 @@ impl Scenario {
     }
 }
 
-/// `[recovery]`: what the second phase of a run is like, in which faults have ended.
+/// `[recovery]`: the second phase of a run, after the faults have ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Recovery {
-    /// `lasting`: what keeps some nodes, drawn for each seed and never so many that the others have no quorum, from
-    /// ever coming back; default `none`: all nodes come back.
-    pub lasting: Lasting,
-    /// `elect`: within how many election timeouts, of the longest that `cluster.election` gives, a node must lead; 1 to
-    /// 100,000; default 20. All four are counted from the end of the faults, and `time.settle` bounds them; none counts
-    /// for less than [`Pace`](super::Pace) allows for, and the last three move on while what is left becomes less.
+    /// `lasting`: a failure from which some nodes never return; default `none`. Each seed draws the nodes, always
+    /// leaving a quorum.
+    pub lasting: PermanentLoss,
+    /// `elect`: the deadline for electing a leader, in multiples of the longest `cluster.election` timeout; 1 to
+    /// 100,000; default 20.
+    ///
+    /// All four deadlines count from the end of the fault phase and are capped by `time.settle`. None is shorter than
+    /// [`Pace`](super::Pace) requires, and the last three are extended while the remaining work keeps shrinking.
     pub elect: u32,
-    /// `converge`: likewise, until all members are in the leader's state; default 40.
+    /// `converge`: the deadline for all members to reach the leader's state, in election timeouts; default 40.
     pub converge: u32,
-    /// `serve`: likewise, until each client has been served a fresh operation; default 40.
+    /// `serve`: the deadline for each client to complete a new operation, in election timeouts; default 40.
     pub serve: u32,
-    /// `durable`: likewise, until every key has been read again; default 60.
+    /// `durable`: the deadline for reading every key back, in election timeouts; default 60.
     pub durable: u32,
 }
 
-/// What lasts for some nodes when the faults have ended.
+/// A failure that persists on some nodes after the fault phase ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lasting {
-    /// `none`: nothing.
+pub enum PermanentLoss {
+    /// `none`: all nodes come back.
     None,
-    /// `down`: they have crashed and stay down.
+    /// `down`: the nodes crash and stay down.
     Down,
-    /// `cut`: they stay cut off from all other nodes and all clients.
+    /// `cut`: the nodes stay cut off from all other nodes and all clients.
     Cut,
-    /// `any`: one or the other, drawn for each.
+    /// `any`: either failure, drawn for each node.
     Any,
 }
 
-/// `[swarm]`: what each seed draws.
+/// `[swarm]`: controls which fault classes each seed enables.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Swarm {
-    /// `share`: how likely each class of faults is on (ppm); 1 ppm to 100%; default 40%.
+    /// `share`: the probability that each fault class is enabled (ppm); 1 ppm to 100%; default 40%.
     pub share_ppm: u32,
-    /// `classes`: the classes that may be on; `None`, the default, for all that there are.
+    /// `classes`: the classes that may be enabled. The default, `None`, allows all except the opt-in class `impair`.
     pub classes: Option<Vec<String>>,
-    /// The overrides that [`parse`](super::parse) was given, apart from those of `[swarm]`: they are applied to what is
-    /// drawn.
+    /// The overrides passed to [`parse`](super::parse), except those for `[swarm]`. They apply to the drawn scenario.
     pub overrides: Vec<(String, String)>,
 }
 
-/// `[cluster]`: the nodes, and what every system has beside them. What only some have is in [`Scenario::settings`].
+/// `[cluster]`: the nodes and the settings common to all systems. System-specific ones are in [`Scenario::settings`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cluster {
-    /// `nodes`: voting members at the start, 1 to 7; default 3. They have the numbers from 0 on.
+    /// `nodes`: the number of initial voters, 1 to 7; default 3. Their IDs start at 0.
     pub nodes: Choice<u32>,
-    /// `spares`: nodes beyond `nodes` that run and are no members at first, 0 to 4; default 0. They have the numbers
-    /// after the members'. The largest choices of `nodes` and `spares` together are at most 10.
+    /// `spares`: extra nodes that run but are not initially members, 0 to 4; default 0. Their IDs follow the members'.
+    /// The largest choices of `nodes` and `spares` sum to at most 10.
     pub spares: Choice<u32>,
-    /// `election`: the election timeout, drawn anew for each wait; 1 ms to 60 s; default 150 ms to 300 ms.
+    /// `election`: the election timeout, redrawn for each wait; 1 ms to 60 s; default 150 ms to 300 ms.
     pub election: DurationRange,
-    /// `heartbeat`: pause between a leader's heartbeats; 1 ms to 10 s and shorter than the shortest election timeout;
-    /// default 50 ms.
+    /// `heartbeat`: the leader's heartbeat interval; 1 ms to 10 s, and below the shortest election timeout; default 50
+    /// ms.
     pub heartbeat_ns: u64,
-    /// `apply`: how long the state machine takes for what it is given at once, drawn each time; up to 10 s; default 0:
-    /// it applies at once. Ends with `time.chaos`.
+    /// `apply`: the time the state machine takes to apply a batch, drawn per batch; up to 10 s; default 0 (immediate).
+    /// Applies only during `time.chaos`.
     pub apply: DurationRange,
 }
 
 /// `[time]`: the two phases of a run, in true (virtual) time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// `chaos`: how long the faults strike while clients work, from the start of the run; 100 ms to 1 h; default 20 s.
+    /// `chaos`: the length of the fault phase, which starts the run and injects faults while clients work; 100 ms to 1
+    /// h; default 20 s.
     pub chaos_ns: u64,
-    /// `settle`: after everything has healed, the time within which the cluster must elect a leader, converge and
-    /// serve, or be on its way; 100 ms to 10 min, and no less than one election and one operation may take; default 10
-    /// s, or twice that.
+    /// `settle`: the time after healing within which the cluster must elect a leader, converge and serve, or at least
+    /// be making progress; 100 ms to 10 min. It must cover one election plus one operation, and defaults to twice that
+    /// time or 10 s, whichever is longer.
     pub settle_ns: u64,
-    /// `max_events`: after so many events a run breaks off as inconclusive; default 200 million.
+    /// `max_events`: the number of events after which a run is aborted as inconclusive; default 200 million.
     pub max_events: u32,
-    /// `max_time`: after so much true time a run breaks off as inconclusive, whatever it waits for; 1 s to 24 h;
+    /// `max_time`: the true time after which a run is aborted as inconclusive, whatever it is waiting for; 1 s to 24 h;
     /// default 4 h.
     pub max_time_ns: u64,
 }
@@ -169,7 +170,7 @@ impl Timing {
     pub const MAX_TIME_NS: u64 = 4 * 3_600 * 1_000_000_000;
 }
 
-/// `[network]`: what befalls messages between nodes, and between nodes and clients.
+/// `[network]`: message delivery between nodes, and between nodes and clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Network {
     /// `latency`: the usual one-way delay between nodes, drawn for each message; up to 1 min; default 1 ms to 10 ms.
@@ -184,19 +185,19 @@ pub struct Network {
     pub loss_ppm: u32,
     /// `duplicate`: share of messages (ppm) that arrive twice; default 0.
     pub duplicate_ppm: u32,
-    /// `duplicate_delay`: how much later the second copy arrives at most; up to 10 min; default 100 ms.
+    /// `duplicate_delay`: the maximum delay of the second copy; up to 10 min; default 100 ms.
     pub duplicate_delay_ns: u64,
-    /// `reorder`: share of messages (ppm) that let later ones of the same link overtake them; default 0.
+    /// `reorder`: share of messages (ppm) that later messages on the same link may overtake; default 0.
     pub reorder_ppm: u32,
-    /// `reorder_delay`: how long such a message is held up at most; up to 10 min; default 50 ms.
+    /// `reorder_delay`: the maximum delay of a reordered message; up to 10 min; default 50 ms.
     pub reorder_delay_ns: u64,
     /// `client_latency`: the one-way delay between a client and a node; up to 1 min; default 1 ms to 5 ms.
     pub client_latency: DurationRange,
-    /// `clients`: whether clients speak with nodes over `connections` (in order, and each message once or, where a cut
-    /// or a crash breaks the connection, not at all) or by `datagrams`, which suffer all that messages between nodes
-    /// do; default: as the system does.
+    /// `clients`: whether clients use `connections` or `datagrams`; the system sets the default. A connection delivers
+    /// each message once and in order, or not at all if a cut or crash breaks it. Datagrams suffer the same faults as
+    /// messages between nodes.
     pub client_connections: bool,
-    /// What makes links unlike each other.
+    /// Per-link variation, capacity and corruption.
     pub links: Links,
 }
 
@@ -215,18 +216,18 @@ pub struct Disk {
     pub lost_ppm: u32,
     /// `torn`: at a crash, the share of unsynced writes (ppm) of which only a part remains; default 0.
     pub torn_ppm: u32,
-    /// `reorder`: the share of crashes (ppm) that find the disk reordering its unsynced writes: then a later one may be
-    /// kept though an earlier one is lost; default 0, each crash keeps a beginning of them.
+    /// `reorder`: the share of crashes (ppm) in which unsynced writes are reordered, so that a later write may survive
+    /// while an earlier one is lost; default 0, meaning that every crash keeps a prefix.
     pub reorder_ppm: u32,
-    /// `error`: share of syncs (ppm) that fail with an I/O error: what they cover is kept, lost or torn as at a crash;
+    /// `error`: share of syncs (ppm) that fail with an I/O error. Their writes are kept, lost or torn as in a crash;
     /// default 0.
     pub error_ppm: u32,
-    /// `rot_age`: only what has been durable for so long, and was followed by something durable, decays or is hit by a
-    /// misdirected write; up to 1 min; default 1 s. A service that notes how far its file is durable needs some time to
-    /// do so, and must have it: damage that nothing vouches against cannot be told from a torn write.
+    /// `rot_age`: rot and misdirected writes only hit data that has been durable for this long and is followed by other
+    /// durable data; up to 1 min; default 1 s. This gives a service time to record how much of its file is durable.
+    /// Without such a record, corruption is indistinguishable from a torn write.
     pub rot_age_ns: u64,
-    /// `distrust`: whether the nodes whose disks may be damaged (see `[budget]`) take each restart for one after which
-    /// the disk may have forgotten what it was told to keep: they never vote again; default false.
+    /// `distrust`: whether nodes within the damage budget (see `[budget]`) assume after any restart that their disk may
+    /// have lost synced data, and therefore never vote again; default false.
     pub distrust: bool,
 }
 
@@ -234,32 +235,32 @@ pub struct Disk {
 /// writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budget {
-    /// `damage`: whose; default `minority`.
+    /// `damage`: the nodes that may lose data; default `minority`.
     pub damage: Damage,
 }
 
-/// Whose durable data may be destroyed.
+/// The nodes whose durable data may be destroyed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Damage {
-    /// `minority`: that of a minority of the smallest number of voters that a run can have, drawn once for each run.
+    /// `minority`: a minority of the smallest voter count that the run can reach, drawn once per run.
     Minority,
-    /// `unlimited`: anybody's. No protocol survives that: expect a violation, or no service.
+    /// `unlimited`: any node. No protocol survives this, so expect a violation or an outage.
     Unlimited,
 }
 
 /// `[clock]`: how the nodes' clocks differ from true time from the start of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Clock {
-    /// `offset`: each node's clock starts ahead by a draw between zero and this; up to 1 h; default 0.
+    /// `offset`: each node's clock starts ahead by a random amount up to this; up to 1 h; default 0.
     pub offset_max_ns: u64,
-    /// `drift`: each node's clock runs fast or slow by a draw between minus and plus this (ppm); up to 10%; default 0.
+    /// `drift`: each node's clock runs fast or slow by a random rate up to this (ppm); up to 10%; default 0.
     pub drift_max_ppm: u32,
 }
 
 /// `[workload]`: what the clients do, and how long they wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Workload {
-    /// `model`: which service the clients use and which specification judges their history; default `kv`.
+    /// `model`: the service that clients use and the specification their history is checked against; default `kv`.
     pub model: Model,
     /// `clients`: 1 to 64; default 4.
     pub clients: Choice<u32>,
@@ -269,10 +270,10 @@ pub struct Workload {
     pub mix: Mix,
     /// `think`: a client's pause between two operations; up to 1 min; default 10 ms to 100 ms.
     pub think: DurationRange,
-    /// `timeout`: how long a client waits for an answer before it gives the outcome up as unknown; 1 ms to 10 min;
+    /// `timeout`: how long a client waits for a response before recording the outcome as unknown; 1 ms to 10 min;
     /// default 1 s.
     pub timeout_ns: u64,
-    /// `operations`: the most operations that one client starts during the faults, 1 to 100,000; default 500.
+    /// `operations`: the maximum number of operations per client in the fault phase, 1 to 100,000; default 500.
     pub operations: Choice<u32>,
     /// `value_bytes`: the size of a written value, 1 B to 64 KiB; default 8 B.
     pub value_bytes: Choice<u64>,
@@ -281,32 +282,32 @@ pub struct Workload {
     pub sticky: Choice<bool>,
 }
 
-/// The service under test together with the sequential specification that judges it.
+/// The service under test and the sequential specification that it is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Model {
-    /// `kv`: a map from keys to texts with read, write, compare-and-set and append.
+    /// `kv`: a map from keys to strings, with read, write, compare-and-set and append.
     Kv,
-    /// `register`: the same with reads and writes alone.
+    /// `register`: like `kv`, but with only reads and writes.
     Register,
-    /// `counter`: additions and their sum.
+    /// `counter`: a sum that clients add to and read.
     Counter,
-    /// `set`: elements that are added, removed and looked for.
+    /// `set`: a set with add, remove and lookup.
     Set,
     /// `queue`: first in, first out.
     Queue,
     /// `stack`: last in, first out.
     Stack,
-    /// `priority-queue`: the least comes out first.
+    /// `priority-queue`: the smallest element comes out first.
     PriorityQueue,
-    /// `append-list`: a list that grows at its end.
+    /// `append-list`: an append-only list.
     AppendList,
     /// `event-log`: records with offsets.
     EventLog,
-    /// `transactions`: several reads and writes of registers at one moment; `keys` is the number of registers.
+    /// `transactions`: atomic groups of register reads and writes; `keys` is the number of registers.
     Transactions,
     /// `bank`: transfers, and sagas of reserve, confirm and cancel.
     Bank,
-    /// `lock`: locks with fencing tokens, and what they protect.
+    /// `lock`: locks with fencing tokens, and the resources they protect.
     Lock,
     /// `orders`: orders that move along a table of legal transitions; `keys` is the number of orders that are open at a
     /// time.
@@ -314,7 +315,7 @@ pub enum Model {
 }
 
 impl Model {
-    /// All models with their names in scenario files, which are those of the checker.
+    /// All models with their names in scenario files. The checker uses the same names.
     pub const ALL: [(&'static str, Self); 13] = [
         ("kv", Self::Kv),
         ("register", Self::Register),
@@ -331,7 +332,7 @@ impl Model {
         ("orders", Self::Orders),
     ];
 
-    /// All of them, for a system that serves every workload.
+    /// All models, for a system that supports every workload.
     pub const EVERY: &'static [Self] = &{
         let mut models = [Self::Kv; Self::ALL.len()];
         let mut at = 0;
@@ -342,12 +343,12 @@ impl Model {
         models
     };
 
-    /// Whether its objects are texts, so that `mix` and `value_bytes` are its own.
-    pub fn is_of_texts(self) -> bool {
+    /// Returns whether the model stores strings. `mix` and `value_bytes` apply only to such models.
+    pub fn stores_strings(self) -> bool {
         matches!(self, Self::Kv | Self::Register)
     }
 
-    /// Its name in scenario files.
+    /// Returns the model's name in scenario files.
     pub fn name(self) -> &'static str {
         let named = Self::ALL.into_iter().find(|(_, model)| *model == self);
         named.map_or("?", |(name, _)| name)
@@ -356,7 +357,7 @@ impl Model {
 
 /// `mix`: how often each kind of operation is drawn, as weights of 0 to 1,000. At least one is above zero.
 ///
-/// A mix that is written names every kind that it wants: what it leaves out has weight 0.
+/// In an explicit mix, omitted kinds have weight 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mix {
     /// Weight of reads; default 4.
@@ -376,77 +377,76 @@ impl Mix {
     }
 }
 
-/// `[operator]`: orders to the cluster, one after another, during `time.chaos`; the settings of what a person or a tool
-/// would do to a cluster in service. Without the section there are none.
+/// `[operator]`: a sequence of random commands during `time.chaos`, modelling an administrator or tool working on a
+/// live cluster. Without this section, none are issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Operator {
-    /// `every`: from one order to the next, and from the start to the first; 1 ms to 1 h, the shortest less than
-    /// `time.chaos`; default 1 s to 3 s.
+    /// `every`: the interval before each command, including the first; 1 ms to 1 h, with a minimum below `time.chaos`;
+    /// default 1 s to 3 s.
     pub every: DurationRange,
-    /// `mix`: weights of the kinds of order.
+    /// `mix`: the weight of each kind of command.
     pub mix: OrderMix,
-    /// `min_voters`: no order asks for fewer voters, 1 to 10 and at most as many as the smallest choices of
-    /// `cluster.nodes` and `cluster.spares` together; default 1.
+    /// `min_voters`: the fewest voters that a command may ask for; 1 to 10, and at most the sum of the smallest choices
+    /// of `cluster.nodes` and `cluster.spares`; default 1.
     pub min_voters: u32,
-    /// `timeout`: how long an order may take before the operator gives it up and its outcome is unknown; 1 ms to 10
-    /// min; default 2 s.
+    /// `timeout`: how long the operator waits for a command before treating its outcome as unknown; 1 ms to 10 min;
+    /// default 2 s.
     pub timeout_ns: u64,
 }
 
-/// `[[operator]]` with `at`: an operator with one order, who gives it at its time and again until it is carried out, at
-/// the latest until `time.chaos` is over. Each is somebody else: orders at the same time meet each other.
+/// `[[operator]]` with `at`: a single command, issued at a fixed time and retried until it succeeds or `time.chaos`
+/// ends. Each has its own operator, so simultaneous commands race.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScriptedOrder {
-    /// `at`: when it is first given (ns); less than `time.chaos`.
+    /// `at`: the time of the first attempt (ns); less than `time.chaos`.
     pub at_ns: u64,
-    /// `timeout`: how long an answer is waited for before another node is asked; 1 ms to 10 min; default 2 s.
+    /// `timeout`: how long to wait for a response before trying another node; 1 ms to 10 min; default 2 s.
     pub timeout_ns: u64,
-    /// What is to be done; nodes that every choice of `cluster.nodes` and `cluster.spares` has.
+    /// The command. Its nodes exist for every choice of `cluster.nodes` and `cluster.spares`.
     pub order: Order,
 }
 
-/// What a scripted order asks for.
+/// The action of a scripted operator command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Order {
-    /// `add = "n3"`: this node votes, beside those that do.
+    /// `add = "n3"`: adds the node as a voter.
     Add(u16),
-    /// `add_learner = "n3"`: this node gets the log and does not vote; a voter becomes a learner.
+    /// `add_learner = "n3"`: adds the node as a non-voting learner, or demotes it if it is a voter.
     AddLearner(u16),
-    /// `remove = "n1"`: this node is no member.
+    /// `remove = "n1"`: removes the node from the cluster.
     Remove(u16),
-    /// `members = ["n0", "n3"]`, and `learners` beside it: these and no others.
+    /// `members = ["n0", "n3"]`, with optional `learners`: replaces the entire membership.
     Members {
-        /// Who votes; at least one.
+        /// The new voters; never empty.
         voters: Vec<u16>,
-        /// Who gets the log.
+        /// The new learners, which receive the log but do not vote.
         learners: Vec<u16>,
     },
-    /// `transfer = "n2"`: this node is to lead.
+    /// `transfer = "n2"`: transfers leadership to the node.
     Transfer(u16),
-    /// `campaign = "n2"`: this node stands for election.
+    /// `campaign = "n2"`: makes the node start an election.
     Campaign(u16),
 }
 
-/// `operator.mix`: how often each kind of order is drawn, as weights of 0 to 1,000. At least one is above zero.
+/// `operator.mix`: how often each kind of command is drawn, as weights of 0 to 1,000. At least one is above zero.
 ///
-/// A mix that is written names every kind that it wants: what it leaves out has weight 0.
+/// In an explicit mix, omitted kinds have weight 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OrderMix {
     /// Weight of changes to a random set of voters and learners out of all nodes, spares included; default 3.
     pub change: u32,
-    /// Weight of changes to a set of voters that has none, or as few as there must be, in common with the present one;
-    /// default 1.
+    /// Weight of changes to a voter set that overlaps the current one as little as possible; default 1.
     pub replace: u32,
-    /// Weight of transfers of the leadership to a random voter; default 2.
+    /// Weight of leadership transfers to a random voter; default 2.
     pub transfer: u32,
-    /// Weight of telling a random node to stand for election; default 1.
+    /// Weight of making a random node campaign; default 1.
     pub campaign: u32,
-    /// Weight of changes in one step, which add one voter or remove one (Raft thesis, section 4.1); default 0.
+    /// Weight of single-step changes, which add or remove one voter (Raft thesis, section 4.1); default 0.
     pub single: u32,
 }
 
 impl Order {
-    /// The same with other names for the nodes, or none when one that it must name has none any more.
+    /// Maps the node IDs through `name`. Returns `None` if a required node has no new ID.
     pub fn renamed(&self, name: impl Fn(u16) -> Option<u16>) -> Option<Self> {
         Some(match self {
             Self::Add(node) => Self::Add(name(*node)?),
@@ -475,22 +475,22 @@ impl OrderMix {
 pub struct Expect {
     /// `properties`: names of the properties to check, in the order written; default: all that the caller knows.
     pub properties: Vec<String>,
-    /// `fired`: fault classes that must fire over a sweep, each in how many of the runs at least; `None` if the file
-    /// names none. What it switches on must have an effect all the same.
+    /// `fired`: the fault classes that must fire during a sweep, with their minimum rates; `None` if the file lists
+    /// none. Everything that the scenario enables must have an effect regardless.
     pub fired: Option<Vec<Expected>>,
-    /// `reach`: situations that must be reached over a sweep, each in how many of the runs at least; default: none.
+    /// `reach`: the situations that a sweep must reach, with their minimum rates; default: none.
     pub reach: Vec<Expected>,
-    /// `never`: situations that no run may reach from `never_from` to its end; default: none. A run that reaches one
-    /// breaks off as a safety violation.
+    /// `never`: situations that no run may reach from `never_from` onwards; default: none. Reaching one aborts the run
+    /// with a safety violation.
     pub never: Vec<String>,
-    /// `never_from`: from which true time on (ns), up to 1 h; by default from when the first fault with `at` or `every`
-    /// can strike, so that what a cluster does to find its first leader does not count, and from the start where there
-    /// is no such fault.
+    /// `never_from`: the true time (ns) from which `never` applies; up to 1 h. Defaults to the earliest time that a
+    /// fault with `at` or `every` can fire, so that the initial election does not count, or to 0 if there is no such
+    /// fault.
     pub never_from_ns: u64,
     /// `verdict`: how every run should end; default `pass`.
     pub verdict: Verdict,
-    /// `online`: whether what clients are told is judged while the run goes on, which then stops at the first answer
-    /// that nothing explains; default true. Otherwise it is judged at the end.
+    /// `online`: whether client responses are checked during the run, stopping it at the first inconsistent one;
+    /// default true. Otherwise they are checked at the end.
     pub online: bool,
 }
 
@@ -503,7 +503,7 @@ pub enum Verdict {
     SafetyViolation,
     /// `liveness-violation`: the cluster does not elect, converge and serve within `time.settle`.
     LivenessViolation,
-    /// `inconclusive`: a checker gives up within its budget.
+    /// `inconclusive`: a checker exhausts its budget.
     Inconclusive,
 }
 
@@ -518,17 +518,17 @@ pub struct Choice<T> {
 }
 
 impl<T: Copy + Ord> Choice<T> {
-    /// The choice of one value.
+    /// Creates a choice with a single option.
     pub fn one(value: T) -> Self {
         Self { options: vec![value] }
     }
 
-    /// The choice among `options`, or `None` if there are none.
+    /// Creates a choice among `options`, or returns `None` if it is empty.
     pub fn among(options: Vec<T>) -> Option<Self> {
         (!options.is_empty()).then_some(Self { options })
     }
 
-    /// What is to be drawn from, in the order of the file; never empty.
+    /// Returns the options in file order; never empty.
     pub fn options(&self) -> &[T] {
         &self.options
     }
@@ -537,7 +537,7 @@ impl<T: Copy + Ord> Choice<T> {
     ///
     /// # Panics
     ///
-    /// If `draw` is not below the number of options: the draw was made for another choice.
+    /// Panics if `draw` is out of range, which means that it was made for a different choice.
     pub fn pick(&self, draw: usize) -> T {
         assert!(
             draw < self.options.len(),
@@ -561,17 +561,17 @@ impl<T: Copy + Ord> Choice<T> {
 /// A duration that is drawn per use: nanoseconds, both ends included, `min_ns <= max_ns`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DurationRange {
-    /// Shortest, in nanoseconds.
+    /// The lower bound, in nanoseconds.
     pub min_ns: u64,
-    /// Longest, in nanoseconds; equal to the shortest if there is nothing to draw.
+    /// The upper bound, in nanoseconds; equal to `min_ns` for a fixed duration.
     pub max_ns: u64,
 }
 
 /// A shift in time, forward or back, that is drawn per use: nanoseconds, both ends included, `min_ns <= max_ns`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OffsetRange {
-    /// Furthest back (or least far forward), in nanoseconds.
+    /// The lower bound, in nanoseconds. Negative values shift backwards.
     pub min_ns: i64,
-    /// Furthest forward (or least far back), in nanoseconds.
+    /// The upper bound, in nanoseconds. Negative values shift backwards.
     pub max_ns: i64,
 }

@@ -1,5 +1,5 @@
-//! Whole scenarios: what the defaults are, what overrides do, and that no text makes the reader panic. The wording of
-//! errors is in `tests/`.
+//! Tests of whole scenarios: defaults, overrides, and that no input makes the reader panic. Error wording is tested in
+//! `tests/`.
 
 mod alternatives;
 mod apart;
@@ -14,7 +14,7 @@ use crate::raft_kv::{builtin, find};
 use proptest::prelude::*;
 
 /// Stand-ins for the lists that the rest of the project keeps.
-pub(super) const KNOWN: Known = Known {
+pub(super) const KNOWN: KnownNames = KnownNames {
     system: "raft-kv",
     systems: |_| None,
     models: Model::EVERY,
@@ -243,7 +243,7 @@ fn a_fault_waits_for_a_situation() {
         ("when = \"two-leader\"", "two-leaders"),
         ("when = \"two-leaders\"\nat = \"1s\"", "are both given"),
         ("at = \"1s\"\nlimit = 2", "belongs to `when`"),
-        ("at = \"1s\"\ntarget = \"observed\"", "no situation is"),
+        ("at = \"1s\"\ntarget = \"observed\"", "waits for no situation"),
     ] {
         assert!(refused(keys).contains(says), "{}", refused(keys));
     }
@@ -321,7 +321,7 @@ fn every_builtin_scenario_is_valid_and_named_after_its_file() {
             builtin.name
         );
         let chaos = scenario.time.chaos_ns / 1_000_000_000;
-        // Clients that think for long make few events, so that such a scenario may last for minutes.
+        // Long think times produce few events, so such a scenario may run for minutes.
         let unhurried = scenario.workload.think.min_ns >= 100_000_000;
         let longest = if unhurried { 180 } else { 25 };
         // A swarm may draw many short runs instead.
@@ -331,12 +331,12 @@ fn every_builtin_scenario_is_valid_and_named_after_its_file() {
             "{} lasts {chaos} s",
             builtin.name
         );
-        // A fault that must fire in nearly every run strikes at least once even when its longest pause is drawn.
+        // A fault expected in nearly every run must fire at least once, even with its longest interval.
         for fault in &scenario.faults {
             let first = match fault.when {
                 When::At { ns } => ns,
                 When::Every(pause) => pause.max_ns,
-                // How soon a situation comes about is not for the file to say.
+                // The file does not determine how soon a situation occurs.
                 When::Reached(_) => 0,
             };
             let name = fault.kind.name();
@@ -406,7 +406,7 @@ fn a_written_scenario_reads_back() {
     }
 }
 
-/// A file of the catalogue with a few stretches replaced by scraps of the format.
+/// Generates a catalogue file with a few spans replaced by fragments of scenario syntax.
 fn mutated() -> impl Strategy<Value = String> {
     let scrap = prop_oneof![
         "[a-z_.=\\[\\]{}\"'0-9 \n-]{0,12}",
@@ -450,7 +450,7 @@ fn mutated() -> impl Strategy<Value = String> {
         })
 }
 
-/// Reads, renders the error, and holds what can be said of every outcome.
+/// Parses the text, renders any error, and asserts the invariants common to all outcomes.
 fn survives(text: &str, overrides: &[(String, String)]) {
     match parse("any.toml", text, overrides, &KNOWN) {
         Ok(scenario) => {

@@ -1,18 +1,18 @@
-//! From a [`Scenario`] back to a file: every key with its value, so that the text stands without the defaults.
+//! Serializes a [`Scenario`] to TOML with explicit values, so that the text does not depend on defaults.
 
 use super::alternatives::Alternatives;
 use super::links;
 use super::quantity::{DURATION, Family, RATIO, SIZE, format, format_range};
 use super::rate::Expected;
-use super::read::{CLIENT_LINKS, DAMAGES, LASTINGS, MODELS, VERDICTS};
+use super::read::{CLIENT_LINKS, DAMAGES, MODELS, PERMANENT_LOSSES, VERDICTS};
 use super::spec::{Choice, DurationRange, Operator, Order, Scenario, ScriptedOrder, Timing};
 use super::write_fault::write_fault;
 use super::{OFF, SCHEMA, setting};
 use std::fmt::{Display, Write};
 
 impl Scenario {
-    /// The scenario as a file that [`parse`](super::parse) reads back to an equal value. Comments of the file that it
-    /// came from are gone, and defaults are spelled out.
+    /// Returns TOML that [`parse`](super::parse) reads back as an equal scenario. Comments from the original file are
+    /// lost, and defaults are spelled out.
     pub fn to_toml(&self) -> String {
         let mut out = Writer::new(&self.alternatives);
         out.text("schema", SCHEMA);
@@ -36,7 +36,7 @@ impl Scenario {
             write_fault(&mut out, fault);
         }
         out.section("[recovery]");
-        out.text("lasting", word(&LASTINGS, &self.recovery.lasting));
+        out.text("lasting", word(&PERMANENT_LOSSES, &self.recovery.lasting));
         out.raw("elect", self.recovery.elect);
         out.raw("converge", self.recovery.converge);
         out.raw("serve", self.recovery.serve);
@@ -144,7 +144,7 @@ impl Scenario {
         out.text("model", word(&MODELS, &workload.model));
         out.choice("clients", &workload.clients, u32::to_string);
         out.choice("keys", &workload.keys, u32::to_string);
-        let texts = workload.model.is_of_texts();
+        let texts = workload.model.stores_strings();
         let mix = workload.mix;
         if texts {
             let weights = [
@@ -202,9 +202,9 @@ fn write_order(out: &mut Writer<'_>, scripted: &ScriptedOrder) {
 
 pub(super) struct Writer<'a> {
     text: String,
-    /// What precedes the keys of the section in a path: `network.`, `fault.0.`.
+    /// The path prefix of the current section, such as `network.` or `fault.0.`.
     prefix: String,
-    /// The header of the last section that may come several times, and how many of it there were.
+    /// The name of the most recent repeatable section, and its count so far.
     repeated: (String, usize),
     alternatives: &'a [Alternatives],
 }
@@ -233,13 +233,13 @@ impl<'a> Writer<'a> {
         writeln!(self.text, "\n{header}").expect("writing to a string succeeds");
     }
 
-    /// Writes a value, or the list that stands for it.
+    /// Writes a value, or its list of alternatives if it has one.
     pub(super) fn raw(&mut self, key: &str, value: impl Display) {
         let value = self.value(key, value);
         writeln!(self.text, "{key} = {value}").expect("writing to a string succeeds");
     }
 
-    /// The value of a key of this section as it is written.
+    /// Formats the value, or the list of alternatives, of a key in the current section.
     fn value(&self, key: &str, value: impl Display) -> String {
         let is_it = |setting: &&Alternatives| setting.path.strip_prefix(&self.prefix) == Some(key);
         match self.alternatives.iter().find(is_it) {

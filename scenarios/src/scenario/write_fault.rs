@@ -1,4 +1,4 @@
-//! From a [`Fault`] back to its `[[fault]]` section.
+//! Serializes a [`Fault`] as a `[[fault]]` section.
 
 use super::OFF;
 use super::disk_fault::DiskKind;

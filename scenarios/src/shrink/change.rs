@@ -1,24 +1,24 @@
-//! Changes to a capsule: what takes something out, and keeps what is left consistent.
+//! Edits that remove something from a capsule and keep the rest consistent.
 
 use crate::capsule::{Capsule, ends_a_fault};
 use crate::operation::Operation;
 use crate::scenario::{Choice, Damage};
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::workloads::tasks::{Task, Tasks};
-use simulator::{ClientId, CutId, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target, Whom};
+use simulator::{ClientId, CutId, DecisionScope, DiskFault, Duration, Endpoint, FaultAction, NodeId, Subject, Target};
 use std::sync::Arc;
 
-/// How many faults there are that are no mere ends of others, what lasts included.
+/// Counts the faults, including permanent losses but not actions that only end a fault.
 pub(super) fn faults(capsule: &Capsule) -> usize {
-    capsule.course.strikes()
+    capsule.run_plan.strikes()
 }
 
-/// Without some of these faults, and their ends.
+/// Removes faults `from..to` and the actions that end them.
 pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
     let mut smaller = capsule.clone();
-    let course = &mut smaller.course;
+    let run_plan = &mut smaller.run_plan;
     let (mut number, mut ended) = (0, Vec::new());
-    course.faults.retain(|strike| {
+    run_plan.faults.retain(|strike| {
         if ends_a_fault(&strike.action) {
             return name_of(&strike.action).is_none_or(|id| !ended.contains(&id));
         }
@@ -29,14 +29,14 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<C
         }
         !goes
     });
-    course.losses.retain(|_| {
+    run_plan.losses.retain(|_| {
         number += 1;
         !(from..to).contains(&(number - 1))
     });
     vec![smaller]
 }
 
-/// The name of a cut, a hold or an impairment that an action begins or ends.
+/// Returns the id of the cut, hold or impairment that an action starts or ends.
 fn name_of(action: &FaultAction) -> Option<CutId> {
     match action {
         FaultAction::Cut { id, .. }
@@ -52,12 +52,12 @@ fn name_of(action: &FaultAction) -> Option<CutId> {
     }
 }
 
-/// How many operations and orders there are.
+/// Counts client operations and operator commands.
 pub(super) fn operations(capsule: &Capsule) -> usize {
-    capsule.course.operations()
+    capsule.run_plan.operations()
 }
 
-/// Without some of the operations, and once with, once without the time that they took.
+/// Removes operations `from..to`. Returns two candidates: one keeps their pauses and the other drops them.
 pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
     let cut = |keeps_time: bool| {
         let mut smaller = capsule.clone();
@@ -86,15 +86,15 @@ pub(super) fn without_operations(capsule: &Capsule, from: usize, to: usize) -> V
 
 /// The tasks of all clients and of the operator.
 pub(super) fn lists(capsule: &mut Capsule) -> impl Iterator<Item = &mut Tasks> {
-    capsule.course.clients.iter_mut().chain(&mut capsule.course.orders)
+    capsule.run_plan.clients.iter_mut().chain(&mut capsule.run_plan.orders)
 }
 
-/// How many decisions there are.
+/// Counts the non-neutral decisions.
 pub(super) fn decisions(capsule: &Capsule) -> usize {
-    capsule.course.decisions.len()
+    capsule.run_plan.decisions.len()
 }
 
-/// Without some of the decisions: they fall out the neutral way.
+/// Resets decisions `from..to` to their neutral defaults.
 pub(super) fn without_decisions(capsule: &Capsule, from: usize, to: usize) -> Vec<Capsule> {
     let mut number = 0;
     vec![with_decisions(capsule, |_| {
@@ -103,50 +103,50 @@ pub(super) fn without_decisions(capsule: &Capsule, from: usize, to: usize) -> Ve
     })]
 }
 
-/// With only those decisions that `keep` says.
+/// Keeps only the decisions for which `keep` returns true.
 pub(super) fn with_decisions(capsule: &Capsule, mut keep: impl FnMut(Subject) -> bool) -> Capsule {
     let mut smaller = capsule.clone();
-    let kept = capsule.course.decisions.iter().filter(|(subject, ..)| keep(*subject));
-    smaller.course.decisions = Arc::new(kept.collect());
+    let kept = capsule.run_plan.decisions.iter().filter(|(subject, ..)| keep(*subject));
+    smaller.run_plan.decisions = Arc::new(kept.collect());
     smaller
 }
 
-/// Without a client; those after it take the numbers below theirs.
+/// Removes a client and renumbers the later ones.
 pub(super) fn without_client(capsule: &Capsule, client: u16) -> Option<Capsule> {
-    let clients = Draw::new(&capsule.scenario, 0).clients;
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
     if clients <= 1 {
         return None;
     }
     let mut smaller = capsule.clone();
     smaller.scenario.workload.clients = Choice::one(u32::from(clients) - 1);
-    if usize::from(client) < smaller.course.clients.len() {
-        smaller.course.clients.remove(client.into());
+    if usize::from(client) < smaller.run_plan.clients.len() {
+        smaller.run_plan.clients.remove(client.into());
     }
     rename(&mut smaller, |endpoint| match endpoint {
-        Endpoint::Client(ClientId(id)) => closing_up(id, client).map(|id| ClientId(id).into()),
+        Endpoint::Client(ClientId(id)) => renumbered(id, client).map(|id| ClientId(id).into()),
         Endpoint::Node(_) => Some(endpoint),
     });
     Some(smaller)
 }
 
-/// With the work of two clients done by one of them: any two.
+/// Returns a candidate for each pair of clients, in which one does the work of both.
 pub(super) fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
-    let clients = Draw::new(&capsule.scenario, 0).clients;
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
     let pairs = (0..clients).flat_map(|to| (0..clients).rev().map(move |from| (from, to)));
     pairs
         .filter(|(from, to)| from != to)
         .filter_map(|(from, to)| {
             let mut merged = capsule.clone();
-            let course = &mut merged.course;
-            course.clients.resize(clients.into(), Tasks::default());
-            let tasks = interleaved(&course.clients[usize::from(from)], &course.clients[usize::from(to)]);
-            course.clients[usize::from(to)] = tasks;
+            let run_plan = &mut merged.run_plan;
+            run_plan.clients.resize(clients.into(), Tasks::default());
+            let tasks = interleaved(&run_plan.clients[usize::from(from)], &run_plan.clients[usize::from(to)]);
+            run_plan.clients[usize::from(to)] = tasks;
             without_client(&merged, from)
         })
         .collect()
 }
 
-/// Two lists as one, by when each task would begin if nothing took any time.
+/// Merges two task lists by start time, assuming that operations take no time.
 fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
     let begun = |tasks: &Tasks| {
         let mut time = Duration::ZERO;
@@ -171,13 +171,13 @@ fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
     }
 }
 
-/// Without a node; those after it take the numbers below theirs.
+/// Removes a node and renumbers the later ones.
 ///
-/// None where that might make a failure of its own: where nodes never come back, or where a majority of what is left
-/// may lose its data.
+/// Returns `None` if the removal itself could cause a failure: when some nodes are lost permanently, or when a majority
+/// of the remaining nodes could lose their data.
 pub(super) fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
-    let draw = Draw::new(&capsule.scenario, 0);
-    if draw.all_nodes() <= 1 || !capsule.course.losses.is_empty() {
+    let draw = Parameters::new(&capsule.scenario, 0);
+    if draw.all_nodes() <= 1 || !capsule.run_plan.losses.is_empty() {
         return None;
     }
     let mut smaller = capsule.clone();
@@ -192,26 +192,26 @@ pub(super) fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
         operator.min_voters = operator.min_voters.min(left);
     }
     smaller.scenario.orders.retain_mut(|scripted| {
-        let renamed = scripted.order.renamed(|id| closing_up(id, node));
+        let renamed = scripted.order.renamed(|id| renumbered(id, node));
         renamed.map(|order| scripted.order = order).is_some()
     });
     smaller.scenario.apart.retain_mut(|apart| {
-        let others = apart.nodes.iter().filter_map(|id| closing_up(*id, node));
+        let others = apart.nodes.iter().filter_map(|id| renumbered(*id, node));
         apart.nodes = others.collect();
         !apart.nodes.is_empty()
     });
     rename(&mut smaller, |endpoint| match endpoint {
-        Endpoint::Node(NodeId(id)) => closing_up(id, node).map(|id| NodeId(id).into()),
+        Endpoint::Node(NodeId(id)) => renumbered(id, node).map(|id| NodeId(id).into()),
         Endpoint::Client(_) => Some(endpoint),
     });
     let founders = smaller.scenario.cluster.nodes.largest();
     let fewest = smaller.scenario.fewest_voters(founders) as usize;
     let bounded = smaller.scenario.budget.damage == Damage::Minority;
-    (!bounded || smaller.course.damageable.iter().count() <= (fewest - 1) / 2).then_some(smaller)
+    (!bounded || smaller.run_plan.damageable.iter().count() <= (fewest - 1) / 2).then_some(smaller)
 }
 
-/// The number of whoever has `id` when `gone` is no more.
-fn closing_up(id: u16, gone: u16) -> Option<u16> {
+/// Returns the new value of `id` after `gone` is removed.
+fn renumbered(id: u16, gone: u16) -> Option<u16> {
     match id.cmp(&gone) {
         std::cmp::Ordering::Less => Some(id),
         std::cmp::Ordering::Equal => None,
@@ -219,29 +219,29 @@ fn closing_up(id: u16, gone: u16) -> Option<u16> {
     }
 }
 
-/// Gives nodes and clients other names; what is about those that have none any more goes.
+/// Renumbers nodes and clients, dropping references to those that map to `None`.
 fn rename(capsule: &mut Capsule, name: impl Fn(Endpoint) -> Option<Endpoint>) {
-    let course = &mut capsule.course;
+    let run_plan = &mut capsule.run_plan;
     let node = |id: NodeId| name(id.into()).and_then(Endpoint::node);
-    course
+    run_plan
         .faults
         .retain_mut(|strike| rename_action(&mut strike.action, &name).is_some());
-    course
+    run_plan
         .losses
         .retain_mut(|action| rename_action(action, &name).is_some());
-    course.damageable = course.damageable.iter().filter_map(node).collect();
-    let subject = |Subject { topic, whom }: Subject| {
-        let whom = match whom {
-            Whom::World => Whom::World,
-            Whom::One(party) => Whom::One(name(party)?),
-            Whom::Link(from, to) => Whom::Link(name(from)?, name(to)?),
+    run_plan.damageable = run_plan.damageable.iter().filter_map(node).collect();
+    let subject = |Subject { topic, scope }: Subject| {
+        let scope = match scope {
+            DecisionScope::World => DecisionScope::World,
+            DecisionScope::One(party) => DecisionScope::One(name(party)?),
+            DecisionScope::Link(from, to) => DecisionScope::Link(name(from)?, name(to)?),
         };
-        Some(Subject { topic, whom })
+        Some(Subject { topic, scope })
     };
-    let decisions = course.decisions.iter();
+    let decisions = run_plan.decisions.iter();
     let renamed = decisions.filter_map(|(of, number, value)| Some((subject(of)?, number, value)));
-    course.decisions = Arc::new(renamed.collect());
-    if let Some(orders) = &mut course.orders {
+    run_plan.decisions = Arc::new(renamed.collect());
+    if let Some(orders) = &mut run_plan.orders {
         let id = |id: &u16| node(NodeId(*id)).map(|node| node.0);
         orders.tasks.retain_mut(|task| match &mut task.operation {
             Operation::Change { voters, learners } => {
@@ -255,7 +255,7 @@ fn rename(capsule: &mut Capsule, name: impl Fn(Endpoint) -> Option<Endpoint>) {
     }
 }
 
-/// None when nothing is left of it.
+/// Renumbers an action's endpoints. Returns `None` if it has no target left.
 fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -> Option<Endpoint>) -> Option<()> {
     match action {
         FaultAction::Cut { from, to, .. }
@@ -281,7 +281,7 @@ fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -> Option<En
     }
 }
 
-/// The spans of a fault that can be shorter.
+/// Returns a fault's duration, if it has one that can be shortened.
 pub(super) fn span_of(action: &mut FaultAction) -> Option<&mut Duration> {
     match action {
         FaultAction::Crash { restart_after, .. } => restart_after.as_mut(),

@@ -1,45 +1,44 @@
-//! What can be taken away from a capsule or made simpler in it: one pass each, in the order in which a search goes
-//! through them.
+//! The shrinking passes, in the order they run. Each removes or simplifies one aspect of a capsule.
 
 use super::change::{
     decisions, faults, lists, merged_clients, operations, span_of, with_decisions, without_client, without_decisions,
     without_faults, without_node, without_operations,
 };
 use super::settings::{plainer, quieter, sooner_snapshots};
-use crate::capsule::{Capsule, Strike};
-use crate::setup::Draw;
+use crate::capsule::{Capsule, ScheduledFault};
+use crate::setup::Parameters;
 use simulator::{Duration, FaultAction, Subject, Time};
 use std::collections::BTreeSet;
 
-/// How the candidates of a pass are made.
+/// How a pass generates candidates.
 #[derive(Clone, Copy)]
 pub(super) enum Cuts {
-    /// A list, of which pieces are left out.
+    /// Removes chunks from a list.
     List {
-        /// How long it is.
+        /// Returns the length of the list.
         items: fn(&Capsule) -> usize,
-        /// Without those from the one number up to the other.
+        /// Removes a half-open range of items.
         without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
         /// Whether fresh decisions are tried too.
         fresh: bool,
-        /// Into how many pieces it is cut at most.
+        /// The maximum number of chunks.
         pieces: usize,
     },
-    /// Changes that are tried one after the other.
+    /// Tries independent changes in turn.
     Each {
-        /// All of them.
+        /// Returns all candidates.
         candidates: fn(&Capsule) -> Vec<Capsule>,
-        /// How many sets of fresh decisions are tried too: none, or at least so many.
+        /// The minimum number of fresh decision sets to try as well, or 0 for none.
         fresh: u64,
-        /// How much larger the capsule may become, in tenths of an event and less than that: 1 for changes that make
-        /// something plainer, more for those which let others succeed that come later.
+        /// An exclusive bound on how much the cost may grow, in tenths of an event. It is 1 for pure simplifications,
+        /// and more for changes that enable later passes.
         slack: u64,
     },
-    /// Other decisions.
+    /// Redraws the random decisions.
     Fresh,
 }
 
-/// All passes, with what a progress bar calls them. What makes every later attempt cheaper comes first.
+/// All passes, with their progress bar labels. Passes that make later attempts cheaper come first.
 pub(super) const PASSES: &[(&str, Cuts)] = &[
     ("time", each(shorter, 1)),
     (
@@ -111,15 +110,15 @@ pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> C
     changed
 }
 
-/// The shortest time of the faults that a scenario may have.
+/// The shortest fault phase that a scenario may have, in nanoseconds.
 pub(super) const CHAOS_MIN: u64 = 100_000_000;
 
-/// A little after the run's end.
+/// Returns a time shortly after the end of the run.
 pub(super) fn end_of(capsule: &Capsule) -> u64 {
     (capsule.outcome.end / 1_000_000 + 2) * 1_000_000
 }
 
-/// The faults end sooner. What comes after falls away.
+/// Ends the fault phase earlier, dropping everything after it.
 fn shorter(capsule: &Capsule) -> Vec<Capsule> {
     let chaos = capsule.scenario.time.chaos_ns;
     let parts = [1, 2, 4, 6, 8, 10, 12, 14, 15].map(|part| chaos / 16 * part);
@@ -131,42 +130,42 @@ fn shorter(capsule: &Capsule) -> Vec<Capsule> {
     parts.map(end).collect()
 }
 
-/// All decisions of a topic fall away, or of all topics.
+/// Drops all decisions, or all decisions of one topic.
 fn fewer_topics(capsule: &Capsule) -> Vec<Capsule> {
-    let decisions = capsule.course.decisions.iter();
+    let decisions = capsule.run_plan.decisions.iter();
     let topics: BTreeSet<_> = decisions.map(|(subject, ..)| subject.topic).collect();
     let all = (!topics.is_empty()).then(|| with_decisions(capsule, |_| false));
     let of = |topic| with_decisions(capsule, |subject| subject.topic != topic);
     all.into_iter().chain(topics.into_iter().map(of)).collect()
 }
 
-/// All decisions about one link or party fall away.
+/// Drops all decisions of one subject: a topic on one link or endpoint.
 fn fewer_subjects(capsule: &Capsule) -> Vec<Capsule> {
-    let subjects: BTreeSet<Subject> = capsule.course.decisions.iter().map(|(subject, ..)| subject).collect();
+    let subjects: BTreeSet<Subject> = capsule.run_plan.decisions.iter().map(|(subject, ..)| subject).collect();
     let of = |gone| with_decisions(capsule, |subject| subject != gone);
     subjects.into_iter().take(64).map(of).collect()
 }
 
 fn fewer_nodes(capsule: &Capsule) -> Vec<Capsule> {
-    let nodes = Draw::new(&capsule.scenario, 0).all_nodes();
+    let nodes = Parameters::new(&capsule.scenario, 0).all_nodes();
     (0..nodes)
         .rev()
         .filter_map(|node| without_node(capsule, node))
         .collect()
 }
 
-/// First all clients that do nothing.
+/// Removes one client, trying the idlest first.
 fn fewer_clients(capsule: &Capsule) -> Vec<Capsule> {
-    let clients = Draw::new(&capsule.scenario, 0).clients;
+    let clients = Parameters::new(&capsule.scenario, 0).clients;
     let mut order: Vec<u16> = (0..clients).collect();
-    order.sort_by_key(|client| capsule.course.tasks_of(*client).tasks.len());
+    order.sort_by_key(|client| capsule.run_plan.tasks_of(*client).tasks.len());
     order
         .into_iter()
         .filter_map(|client| without_client(capsule, client))
         .collect()
 }
 
-/// All that happens comes sooner, or what comes after one of the faults.
+/// Moves everything earlier, or only the faults from a given one onward.
 fn sooner(capsule: &Capsule) -> Vec<Capsule> {
     let part = |ns: u64, of: (u64, u64)| ns / of.1 * of.0;
     let scaled = |by: (u64, u64)| {
@@ -176,7 +175,7 @@ fn sooner(capsule: &Capsule) -> Vec<Capsule> {
             }
             let chaos = part(capsule.scenario.time.chaos_ns, by).max(CHAOS_MIN);
             capsule.scenario.end_faults_at(chaos);
-            for strike in &mut capsule.course.faults {
+            for strike in &mut capsule.run_plan.faults {
                 strike.at = Time(part(strike.at.0, by));
                 if let Some(span) = span_of(&mut strike.action) {
                     *span = Duration(part(span.0, by));
@@ -189,7 +188,7 @@ fn sooner(capsule: &Capsule) -> Vec<Capsule> {
     };
     let mut candidates: Vec<Capsule> = [(1, 4), (1, 2), (3, 4), (7, 8)].map(scaled).into();
     let mut before = 0;
-    let times: BTreeSet<u64> = capsule.course.faults.iter().map(|strike| strike.at.0).collect();
+    let times: BTreeSet<u64> = capsule.run_plan.faults.iter().map(|strike| strike.at.0).collect();
     for at in times.into_iter().take(64) {
         for by in [(1, 1), (1, 2), (1, 4)] {
             let less = part(at - before, by);
@@ -202,16 +201,16 @@ fn sooner(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// The faults from this time on strike earlier by so much.
+/// Moves the faults at or after `from` earlier by `by` nanoseconds.
 fn earlier_from(capsule: &mut Capsule, from: u64, by: u64) {
-    for strike in capsule.course.faults.iter_mut().filter(|strike| strike.at.0 >= from) {
+    for strike in capsule.run_plan.faults.iter_mut().filter(|strike| strike.at.0 >= from) {
         strike.at.0 -= by;
     }
     let chaos = capsule.scenario.time.chaos_ns.saturating_sub(by).max(CHAOS_MIN);
     capsule.scenario.end_faults_at(chaos);
 }
 
-/// Less time between operations.
+/// Shortens the pauses between operations.
 fn shorter_pauses(capsule: &Capsule) -> Vec<Capsule> {
     let with = |change: &dyn Fn(usize, &mut Duration)| {
         changed(capsule, |capsule| {
@@ -232,13 +231,13 @@ fn shorter_pauses(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Shorter crashes, pauses and troubles of disks.
+/// Shortens crashes, pauses and disk faults.
 fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
-    for one in 0..capsule.course.faults.len().min(64) {
+    for one in 0..capsule.run_plan.faults.len().min(64) {
         for part in [16, 2] {
             let mut shorter = capsule.clone();
-            if let Some(span) = span_of(&mut shorter.course.faults[one].action)
+            if let Some(span) = span_of(&mut shorter.run_plan.faults[one].action)
                 && span.0 >= 1_000_000
             {
                 span.0 /= part;
@@ -249,13 +248,14 @@ fn shorter_spans(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Crashes that waited for a situation come at a disk operation instead of at a time. In a capsule such a crash stands
-/// at an instant, behind the very events that brought it about; whatever is cut before makes them come at another time,
-/// and the crash miss them. At the next disk operation after a time it strikes as before where little is changed, and
-/// the same write where much is.
+/// Ties a situation-triggered crash to a disk operation instead of a time.
+///
+/// A capsule pins such a crash to an instant, right after the events that triggered it. Removing anything earlier
+/// shifts those events, and the crash misses them. A crash at the next disk operation after a given time behaves as
+/// before under small changes, and still hits the same write under large ones.
 fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
-    let is_exact = |strike: &Strike| strike.after > 0 && matches!(strike.action, FaultAction::Crash { .. });
-    let Some(index) = capsule.course.faults.iter().rposition(is_exact) else {
+    let is_exact = |strike: &ScheduledFault| strike.after > 0 && matches!(strike.action, FaultAction::Crash { .. });
+    let Some(index) = capsule.run_plan.faults.iter().rposition(is_exact) else {
         return Vec::new();
     };
     let mut candidates = Vec::new();
@@ -263,7 +263,7 @@ fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
         for skip in 0..=8 {
             for part in [1_000_000, 0] {
                 candidates.push(changed(capsule, |capsule| {
-                    let strike = &mut capsule.course.faults[index];
+                    let strike = &mut capsule.run_plan.faults[index];
                     let at = Time(strike.at.0.saturating_sub(sooner));
                     if let FaultAction::Crash { target, restart_after } = strike.action {
                         let action = FaultAction::CrashAtDisk {
@@ -272,9 +272,9 @@ fn crashes_at_disk(capsule: &Capsule) -> Vec<Capsule> {
                             part,
                             restart_after,
                         };
-                        *strike = Strike { at, after: 0, action };
+                        *strike = ScheduledFault { at, after: 0, action };
                     }
-                    capsule.course.faults.sort_by_key(|strike| strike.at);
+                    capsule.run_plan.faults.sort_by_key(|strike| strike.at);
                 }));
             }
         }

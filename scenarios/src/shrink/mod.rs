@@ -1,18 +1,18 @@
-//! From a capsule to the smallest one that fails in the same way.
+//! Shrinks a capsule to the smallest one that fails in the same way.
 //!
-//! Owns the search: what is tried in which order, and what counts as smaller. `cuts` and `settings` say what can be
-//! taken away or made simpler, `change` how a capsule is changed, `pool` tries many candidates at once.
+//! This module owns the search order and the cost function. `cuts` and `settings` generate candidates, `change` edits
+//! capsules, and `pool` evaluates candidates in parallel.
 //!
-//! Lists (faults, operations, decisions) are cut by delta debugging (Zeller and Hildebrandt, "Simplifying and isolating
-//! failure-inducing input", 2002): large pieces first, then halves of them down to single items. Clients and nodes are
-//! removed one by one, settings go back to their defaults, spans are halved. A candidate is tried with the decisions
-//! that the capsule has and, because whatever is taken away shifts what chance meets, with fresh ones; those that turn
-//! out not to matter go later.
+//! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
+//! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
+//! are removed one by one, settings are reset to their defaults, and durations are halved. Any removal shifts the
+//! events that random decisions apply to, so each candidate is tried with fresh decisions as well as the capsule's own.
+//! Irrelevant decisions are removed later.
 //!
-//! A candidate counts if its run fails with the signature of the original and it is smaller. Of the candidates of one
-//! round the first that counts is taken, whichever was tried first by the clock; so for a number of attempts the result
-//! is always the same, and depends on the machine only where time ends the search. The time that a cluster has to
-//! recover is never cut: a bound that is too short makes failures of its own.
+//! A candidate is accepted if it is smaller and fails with the original signature. Each round takes the first such
+//! candidate in list order, regardless of which finished first. The result is therefore deterministic for a given
+//! number of attempts, and depends on the machine only if the time limit ends the search. The recovery bound is never
+//! reduced, because a bound that is too short causes spurious failures.
 
 mod change;
 mod cuts;
@@ -28,73 +28,73 @@ use pool::{Pool, Variant};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// How a capsule is made smaller.
+/// Resource limits for shrinking.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Threads; at least 1.
+    /// The number of worker threads, at least 1.
     pub jobs: usize,
     /// No attempt starts after this time.
     pub time: Option<Duration>,
-    /// Most attempts; `u64::MAX` for as many as it takes.
+    /// The maximum number of attempts, or `u64::MAX` for no limit.
     pub attempts: u64,
 }
 
-/// Looks on.
-pub trait Observer {
-    /// An attempt was made, or something became smaller.
-    fn progress(&mut self, progress: &Progress);
+/// Receives progress updates while a capsule is shrunk.
+pub trait ShrinkObserver {
+    /// Called after each batch of attempts.
+    fn progress(&mut self, progress: &ShrinkProgress);
 }
 
-impl Observer for () {
-    fn progress(&mut self, _: &Progress) {}
+impl ShrinkObserver for () {
+    fn progress(&mut self, _: &ShrinkProgress) {}
 }
 
-/// How far it is.
+/// The progress of shrinking.
 #[derive(Clone, Copy, Debug)]
-pub struct Progress {
-    /// What is being tried.
+pub struct ShrinkProgress {
+    /// The label of the current pass.
     pub pass: &'static str,
-    /// How large the run was.
+    /// The size of the original run.
     pub before: Size,
-    /// How large it is.
+    /// The size of the smallest run so far.
     pub now: Size,
-    /// Runs tried.
+    /// The number of candidates tried so far.
     pub attempts: u64,
     /// Wall time so far.
     pub elapsed: Duration,
 }
 
-/// The result.
+/// The result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
     /// The smallest capsule that was found.
     pub capsule: Capsule,
-    /// How large the original was.
+    /// The size of the original run.
     pub before: Size,
-    /// How large this one is.
+    /// The size of the shrunk run.
     pub after: Size,
-    /// Runs tried.
+    /// The number of candidates tried.
     pub attempts: u64,
-    /// Whether nothing is left to be tried.
+    /// Whether the search ran to completion.
     pub finished: bool,
     /// Wall time.
     pub elapsed: Duration,
-    /// Processor time, where the system tells.
+    /// CPU time, if the OS reports it.
     pub cpu: Option<Duration>,
 }
 
-/// Why a capsule is not made smaller.
+/// The reason a capsule cannot be shrunk.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShrinkError {
-    /// It does not fail.
+    /// The run does not fail.
     #[error("its run passes, so there is no failure to keep: shrink one that fails")]
     Passes,
-    /// It fails in another way than it says.
-    #[error("its run fails otherwise ({now}) than the capsule says ({before}): make it anew from its seed")]
+    /// The run's failure differs from the recorded one.
+    #[error("its failure ({now}) differs from the recorded one ({before}): recreate it from its seed")]
     Stale {
-        /// What the capsule says.
+        /// The recorded signature.
         before: String,
-        /// How it fails.
+        /// The failure that occurs now.
         now: String,
     },
     /// Two runs of one capsule differed.
@@ -102,17 +102,17 @@ pub enum ShrinkError {
     NonDeterminism(String),
 }
 
-/// Makes a capsule smaller. When `interrupted` becomes true, what was found so far is the result.
+/// Shrinks a capsule. When `interrupted` is set, returns the best result so far.
 ///
-/// The result has been run twice more.
+/// The result is verified by running it twice more.
 ///
 /// # Errors
-/// When there is no failure to keep.
+/// Fails if the capsule does not reproduce a failure.
 pub fn shrink(
     capsule: &Capsule,
     options: &Options,
     interrupted: &AtomicBool,
-    observer: &mut dyn Observer,
+    observer: &mut dyn ShrinkObserver,
 ) -> Result<Shrunk, ShrinkError> {
     assert!(options.jobs > 0, "shrinking needs a thread to run on");
     let signature = capsule.signature().ok_or(ShrinkError::Passes)?.to_owned();
@@ -139,8 +139,8 @@ pub fn shrink(
     } else {
         capsule.size()
     };
-    let now = without_the_rest(now);
-    let mut search = Search {
+    let now = trim_fault_phase(now);
+    let mut search = Shrinker {
         pool,
         current: now,
         before,
@@ -168,17 +168,17 @@ pub fn shrink(
     })
 }
 
-/// The same, with the faults' end right after the run's where the failure came before it: nothing that happened is
-/// changed, and an attempt that does not fail is over sooner.
-fn without_the_rest(mut capsule: Capsule) -> Capsule {
+/// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
+/// that pass finish sooner.
+fn trim_fault_phase(mut capsule: Capsule) -> Capsule {
     let end = cuts::end_of(&capsule).max(cuts::CHAOS_MIN);
     let chaos = end.min(capsule.scenario.time.chaos_ns);
     capsule.scenario.end_faults_at(chaos);
     capsule
 }
 
-/// What a capsule costs to be understood, in tenths of an event. Faults and operations are what a reader has to hold in
-/// mind.
+/// Estimates the effort of understanding a capsule, in tenths of an event. A reader has to keep track of the faults and
+/// operations.
 pub(crate) fn cost(size: &Size) -> u64 {
     let Size {
         nodes,
@@ -199,30 +199,30 @@ pub(crate) fn cost(size: &Size) -> u64 {
     weighed.iter().map(|(count, weight)| count * weight).sum()
 }
 
-/// How a search goes on after one round.
-struct Search<'a> {
+/// The state of a search for a smaller capsule.
+struct Shrinker<'a> {
     pool: Pool<'a>,
-    /// The smallest so far.
+    /// The smallest capsule so far.
     current: Capsule,
     before: Size,
     attempts: u64,
-    observer: &'a mut dyn Observer,
+    observer: &'a mut dyn ShrinkObserver,
     pass: &'static str,
-    /// How many sets of fresh decisions each candidate gets beside its own.
+    /// The number of fresh decision sets that each candidate gets in addition to its own.
     fresh: u64,
 }
 
-/// Sets of fresh decisions that are looked through for one in which the failure comes sooner.
+/// The number of fresh decision sets tried when looking for an earlier failure.
 const REROLLS: u64 = 48;
-/// The events that they may take together: of long runs, where all else is yet to be cut, fewer sets are tried.
+/// The event budget for those sets, so that long runs that are not yet shrunk try fewer of them.
 const REROLLED_EVENTS: u64 = 100_000;
-/// How often that is done at most.
+/// The maximum number of reroll rounds.
 const REROLLED_MAX: u64 = 3;
-/// Most pieces that a list is cut into at first.
+/// The maximum number of chunks tried in one batch.
 const PIECES: usize = 32;
 
-impl Search<'_> {
-    /// Tries everything until nothing becomes smaller; false when something ended it before.
+impl Shrinker<'_> {
+    /// Repeats all passes until none makes progress. Returns false if stopped early.
     fn exhaust(&mut self) -> bool {
         let mut cost_before = u64::MAX;
         for round in 0.. {
@@ -231,11 +231,11 @@ impl Search<'_> {
                 return true;
             }
             cost_before = cost_now;
-            // Fresh decisions are for the large steps; later on they only cost time.
+            // Later rounds try more fresh decision sets per candidate.
             self.fresh = if round < 2 { 2 } else { 6 };
             for (pass, cuts) in cuts::PASSES {
                 self.pass = pass;
-                self.go_through(*cuts);
+                self.run_pass(*cuts);
                 if self.is_over() {
                     return false;
                 }
@@ -248,7 +248,7 @@ impl Search<'_> {
         self.pool.is_over() || self.attempts >= self.pool.options.attempts
     }
 
-    fn go_through(&mut self, cuts: Cuts) {
+    fn run_pass(&mut self, cuts: Cuts) {
         match cuts {
             Cuts::List {
                 items,
@@ -265,7 +265,7 @@ impl Search<'_> {
         }
     }
 
-    /// Delta debugging: removes pieces of a list, ever smaller ones.
+    /// Delta debugging: removes ever smaller chunks of a list.
     fn cut_list(
         &mut self,
         items: fn(&Capsule) -> usize,
@@ -298,7 +298,7 @@ impl Search<'_> {
         }
     }
 
-    /// Tries candidates until none of them counts; each that does gives new ones.
+    /// Tries candidates until none is accepted, regenerating them after each success.
     fn try_each(&mut self, candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64, slack: u64) {
         let fresh = if fresh > 0 { fresh.max(self.fresh) } else { 0 };
         while !self.is_over() {
@@ -309,7 +309,7 @@ impl Search<'_> {
         }
     }
 
-    /// Looks for decisions under which the failure comes sooner, and for still others where that helps much.
+    /// Looks for decisions under which the failure occurs sooner, and repeats while that helps substantially.
     fn reroll(&mut self) {
         for turn in 0..REROLLED_MAX {
             let before = cost(&self.current.size());
@@ -324,8 +324,7 @@ impl Search<'_> {
         }
     }
 
-    /// Takes the first candidate that counts, first with its own decisions, then with fresh ones; gives what it came
-    /// with.
+    /// Accepts the first successful candidate, trying its own decisions before fresh ones. Returns the candidate's tag.
     fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
         let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
         let mut variants: Vec<Variant> = capsules.iter().cloned().map(Variant::own).collect();
@@ -343,7 +342,7 @@ impl Search<'_> {
             self.current = capsule;
             marks[index % marks.len()]
         });
-        self.tell();
+        self.report_progress();
         taken
     }
 
@@ -353,16 +352,16 @@ impl Search<'_> {
         if let Some((_, capsule)) = found.taken {
             self.current = capsule;
         }
-        self.tell();
+        self.report_progress();
     }
 
-    /// Attempts that may still be made.
+    /// Returns the number of attempts remaining.
     fn left(&self) -> u64 {
         self.pool.options.attempts - self.attempts
     }
 
-    fn tell(&mut self) {
-        self.observer.progress(&Progress {
+    fn report_progress(&mut self) {
+        self.observer.progress(&ShrinkProgress {
             pass: self.pass,
             before: self.before,
             now: self.current.size(),

@@ -1,4 +1,4 @@
-//! Many candidates at once: each is run on a thread of its own, and the order of the list decides, never the clock.
+//! Evaluates candidates in parallel. List order picks the winner, never timing.
 
 use super::{Options, cost};
 use crate::capsule::{Capsule, Recorded};
@@ -6,7 +6,7 @@ use crate::clock::Stopwatch;
 use crate::run::RunOptions;
 use crate::scenario;
 use crate::sweep::threads;
-use simulator::{Chance, Decisions};
+use simulator::{DecisionSource, Decisions};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -15,14 +15,14 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 #[derive(Clone, Debug)]
 pub(super) struct Variant {
     capsule: Capsule,
-    chance: Chance,
+    chance: DecisionSource,
     seed: u64,
 }
 
 impl Variant {
-    /// With the decisions that it has.
+    /// Uses the capsule's own decisions.
     pub fn own(capsule: Capsule) -> Self {
-        let chance = Chance::Given(Arc::clone(&capsule.course.decisions));
+        let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
         Self {
             capsule,
             chance,
@@ -30,9 +30,9 @@ impl Variant {
         }
     }
 
-    /// With none: everything falls out the neutral way.
+    /// Uses the neutral default for every decision.
     pub fn neutral(capsule: Capsule) -> Self {
-        let chance = Chance::Given(Arc::new(Decisions::default()));
+        let chance = DecisionSource::Given(Arc::new(Decisions::default()));
         Self {
             capsule,
             chance,
@@ -40,37 +40,36 @@ impl Variant {
         }
     }
 
-    /// With those that this seed draws.
+    /// Draws new decisions from `seed`.
     pub fn fresh(capsule: Capsule, seed: u64) -> Self {
-        let chance = Chance::Recorded;
+        let chance = DecisionSource::Recorded;
         Self { capsule, chance, seed }
     }
 }
 
-/// Runs a candidate, for at most so many events if that is said, and makes of it a capsule of what really happened:
-/// what did not come about is not in it.
+/// Runs a candidate for at most `events_max` events, and returns a capsule of only what actually happened.
 ///
 /// # Errors
-/// The failure's message when the run breaks off before its first event; none when it passes.
+/// Returns `Err(None)` if the run passes, or the failure message if it aborts before its first event.
 pub(super) fn evaluate(variant: &Variant, events_max: Option<u64>) -> Result<Capsule, Option<String>> {
     let options = RunOptions {
-        course: true,
+        run_plan: true,
         events_max,
         ..RunOptions::default()
     };
     let mut report = variant.capsule.run_by(&variant.chance, variant.seed, options);
     let failure = report.failure.as_ref().ok_or(None)?;
-    let Some(course) = report.course.take() else {
+    let Some(run_plan) = report.run_plan.take() else {
         return Err(Some(failure.message.clone()));
     };
     Ok(Capsule {
-        course: *course,
+        run_plan: *run_plan,
         outcome: Recorded::of(&report),
         ..variant.capsule.clone()
     })
 }
 
-/// What a search needs to try candidates.
+/// The shared context for evaluating candidates.
 pub(super) struct Pool<'a> {
     pub signature: &'a str,
     pub options: &'a Options,
@@ -78,11 +77,11 @@ pub(super) struct Pool<'a> {
     pub watch: Stopwatch,
 }
 
-/// What came of a list of candidates.
-pub(super) struct Found {
-    /// The one that was taken, with its index.
+/// The result of evaluating a list of candidates.
+pub(super) struct BatchResult {
+    /// The accepted candidate and its index.
     pub taken: Option<(usize, Capsule)>,
-    /// How many counted: all up to the one that was taken.
+    /// The number of attempts charged to the budget.
     pub attempts: u64,
 }
 
@@ -92,31 +91,31 @@ impl Pool<'_> {
         self.interrupted.load(Ordering::Relaxed) || out_of_time()
     }
 
-    /// The first candidate that fails with the signature and costs less than `than`.
-    pub fn first(&self, variants: &[Variant], than: u64, most: u64) -> Found {
+    /// Finds the first candidate that fails with the signature and costs less than `than`.
+    pub fn first(&self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
         let mut counting = self.all(variants, than, most, true);
         counting.sort_by_key(|(index, _)| *index);
         let taken = counting.into_iter().next();
         let attempts = taken.as_ref().map_or(variants.len(), |(index, _)| index + 1) as u64;
-        Found {
+        BatchResult {
             taken,
             attempts: attempts.min(most),
         }
     }
 
-    /// The candidate that costs least, the first of several.
-    pub fn best(&self, variants: &[Variant], than: u64, most: u64) -> Found {
+    /// Finds the cheapest acceptable candidate. Ties go to the first.
+    pub fn best(&self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
         let counting = self.all(variants, than, most, false);
         let taken = counting
             .into_iter()
             .min_by_key(|(index, capsule)| (cost(&capsule.size()), *index));
-        Found {
+        BatchResult {
             taken,
             attempts: (variants.len() as u64).min(most),
         }
     }
 
-    /// Those that count; with `until_first`, at least all up to the first of them.
+    /// Returns the acceptable candidates. With `until_first`, those after the first may be skipped.
     fn all(&self, variants: &[Variant], than: u64, most: u64, until_first: bool) -> Vec<(usize, Capsule)> {
         let variants = &variants[..variants.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
         let (next, first) = (AtomicU64::new(0), AtomicUsize::new(usize::MAX));
@@ -148,7 +147,7 @@ impl Pool<'_> {
     }
 }
 
-/// Whether a file may say this: settings bound each other, and what is in the course.
+/// Returns whether the capsule would parse from its file. Settings constrain each other and the run plan.
 fn reads_back(capsule: &Capsule) -> bool {
     let scenario = &capsule.scenario;
     capsule.check().is_ok()

@@ -1,13 +1,13 @@
-//! Settings of a capsule's scenario: plainer ones, those under which less has to happen before the failure, and those
-//! under which less happens meanwhile. None of them takes from a cluster what it needs to recover.
+//! Passes that edit scenario settings to simplify them, reach the failure sooner, or reduce background activity. None
+//! of them removes anything that a cluster needs to recover.
 
 use super::cuts::{CHAOS_MIN, changed, end_of};
 use crate::capsule::Capsule;
 use crate::scenario::{Choice, DurationRange, Scenario, SettingValue, Shape, log};
 use crate::shrink::change::with_decisions;
-use simulator::{Endpoint, Topic, Whom};
+use simulator::{DecisionScope, Endpoint, Topic};
 
-/// Snapshots after fewer entries, and with fewer of them kept: what it takes to come to one is then done sooner.
+/// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
 pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
     let entries = |setting| match capsule.scenario.setting(setting) {
         SettingValue::Number(entries) => entries,
@@ -34,17 +34,16 @@ pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
     thresholds.chain(tails).map(with).collect()
 }
 
-/// How far away clients that ask seldom are, in nanoseconds.
+/// The latency used to slow clients down, in nanoseconds.
 const FAR: u64 = 50_000_000;
 
-/// Clients that are far away, so that one which is refused again and again asks less often; heartbeats as seldom as
-/// elections allow.
+/// Raises client latency so that refused clients retry less often, or makes heartbeats as rare as elections allow.
 pub(super) fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
     if capsule.scenario.network.client_latency.max_ns < FAR {
         let is_of_client = |party| matches!(party, Endpoint::Client(_));
-        let mut far = with_decisions(capsule, |subject| match (subject.topic, subject.whom) {
-            (Topic::Delay, Whom::Link(from, to)) => !is_of_client(from) && !is_of_client(to),
+        let mut far = with_decisions(capsule, |subject| match (subject.topic, subject.scope) {
+            (Topic::Delay, DecisionScope::Link(from, to)) => !is_of_client(from) && !is_of_client(to),
             _ => true,
         });
         far.scenario.network.client_latency = DurationRange {
@@ -62,7 +61,7 @@ pub(super) fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     candidates
 }
 
-/// Settings as they are by default, or as plain as can be.
+/// Resets settings to their default or simplest values.
 pub(super) fn plainer(capsule: &Capsule) -> Vec<Capsule> {
     let end = end_of(capsule);
     let changes: &[&dyn Fn(&mut Scenario)] = &[
@@ -115,14 +114,14 @@ pub(super) fn plainer(capsule: &Capsule) -> Vec<Capsule> {
         })
     }));
     let is_idle = capsule
-        .course
+        .run_plan
         .orders
         .as_ref()
         .is_none_or(|orders| orders.tasks.is_empty());
     if capsule.scenario.operator.is_some() && is_idle {
         candidates.push(changed(capsule, |capsule| {
             capsule.scenario.operator = None;
-            capsule.course.orders = None;
+            capsule.run_plan.orders = None;
         }));
     }
     candidates

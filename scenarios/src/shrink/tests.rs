@@ -1,4 +1,4 @@
-//! The search: what comes of it fails as before, is smaller, and is the same on every machine.
+//! Tests that a shrunk capsule fails as before, is smaller, and is the same on every machine.
 
 use super::*;
 use crate::raft_kv::find;
@@ -65,7 +65,7 @@ fn what_passes_or_has_become_stale_is_not_shrunk() {
 fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
     use simulator::{FaultAction, NodeId, Target};
     let mut capsule = failing("slow-links", 0, "Q1");
-    let strike = |target: u16| crate::capsule::Strike {
+    let strike = |target: u16| crate::capsule::ScheduledFault {
         at: simulator::Time(5),
         after: 0,
         action: FaultAction::Crash {
@@ -73,19 +73,23 @@ fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
             restart_after: None,
         },
     };
-    capsule.course.faults = vec![strike(1), strike(2)];
+    capsule.run_plan.faults = vec![strike(1), strike(2)];
     let without = change::without_node(&capsule, 1).unwrap();
-    assert_eq!(without.course.faults, [strike(1)]);
+    assert_eq!(without.run_plan.faults, [strike(1)]);
     let nodes = capsule.scenario.cluster.nodes.largest();
     assert_eq!(without.scenario.cluster.nodes.options(), [nodes - 1]);
     let last = format!("n{}", nodes - 1);
-    let names = without.course.decisions.iter().map(|(subject, ..)| subject.to_string());
+    let names = without
+        .run_plan
+        .decisions
+        .iter()
+        .map(|(subject, ..)| subject.to_string());
     assert!(names.into_iter().all(|name| !name.contains(&last)));
 }
 
 #[test]
 fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_is_gone() {
-    // Between the writes of a vote and its term: at a fixed time it misses them as soon as anything is cut.
+    // The crash falls between the writes of a vote and its term. At a fixed time, any removal makes it miss them.
     let capsule = failing("transfer-cut", 0, "E2");
     let shrunk = shrunk(&capsule, 2, 1_000);
     let (before, after) = (shrunk.before, shrunk.after);
@@ -94,8 +98,8 @@ fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_i
         "{before:?} {after:?}"
     );
     let is_at_disk =
-        |strike: &crate::capsule::Strike| matches!(strike.action, simulator::FaultAction::CrashAtDisk { .. });
-    assert!(shrunk.capsule.course.faults.iter().any(is_at_disk));
+        |strike: &crate::capsule::ScheduledFault| matches!(strike.action, simulator::FaultAction::CrashAtDisk { .. });
+    assert!(shrunk.capsule.run_plan.faults.iter().any(is_at_disk));
 }
 
 #[test]
@@ -113,14 +117,14 @@ fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
         tasks,
         rest: simulator::Duration::ZERO,
     };
-    capsule.course.clients = vec![
+    capsule.run_plan.clients = vec![
         tasks(vec![task(10, "a"), task(30, "d")]),
         tasks(vec![task(20, "b"), task(5, "c")]),
     ];
     let merged = &change::merged_clients(&capsule)[0];
     assert_eq!(merged.size().clients, 1);
     let all = vec![task(10, "a"), task(10, "b"), task(5, "c"), task(15, "d")];
-    assert_eq!(merged.course.clients, [tasks(all)]);
+    assert_eq!(merged.run_plan.clients, [tasks(all)]);
 }
 
 #[test]

@@ -1,25 +1,24 @@
-//! What a cluster's state is like, as one number: the same for states that differ only in what a search should not tell
-//! apart.
+//! Hashes a cluster's state to one number, ignoring differences that a search should not distinguish.
 //!
-//! Absolute terms, indexes and the names of the nodes are left out; what is kept of each node is its role, how far its
-//! term, log, commit index and disk are behind the foremost, its part in the configuration, and whether it is receiving
-//! a snapshot, holds a lease, or has cut links. Nodes are put in order, so that clusters which are alike up to their
-//! numbers are one. Which kinds of messages are under way comes from whoever sees the network.
+//! Absolute terms, indexes and node IDs are dropped. Each node contributes its role, how far its term, log, commit
+//! index and disk lag, its membership status, and whether it is receiving a snapshot, holds a lease or has cut links.
+//! Nodes are sorted, so clusters that differ only in numbering hash the same. The caller supplies the kinds of messages
+//! in flight.
 
-use super::cluster::{Mask, bit};
-use super::view::View;
+use super::cluster::{NodeMask, bit};
+use super::view::NodeView;
 use super::watcher::Watcher;
 use checker::properties::Role;
 
-/// Most nodes of a cluster.
+/// The maximum number of nodes in a cluster.
 const NODES: usize = 16;
 
 impl Watcher {
-    /// The abstract state of the cluster, with these kinds of messages under way, a bit for each.
-    pub fn abstraction(&self, under_way: u32) -> u64 {
+    /// Returns the cluster's abstract state. The argument has one bit for each kind of message in flight.
+    pub fn abstraction(&self, in_flight: u32) -> u64 {
         let views = self.views();
-        let of = |value: fn(&View) -> u64| views.iter().map(value).max().unwrap_or(0);
-        let foremost = Foremost {
+        let of = |value: fn(&NodeView) -> u64| views.iter().map(value).max().unwrap_or(0);
+        let foremost = Frontier {
             term: of(|view| view.term),
             last: of(|view| view.last),
             last_term: of(|view| view.terms.at(view.last).unwrap_or(0)),
@@ -34,26 +33,26 @@ impl Watcher {
             codes[node] = code(node, view, &foremost) | u32::from(self.has_cut_links(node)) << 24;
         }
         codes[..count].sort_unstable();
-        let seed = mix(u64::from(under_way) << 8 | count as u64);
+        let seed = mix(u64::from(in_flight) << 8 | count as u64);
         codes[..count]
             .iter()
             .fold(seed, |hash, code| mix(hash ^ u64::from(*code)))
     }
 }
 
-/// What the nodes are compared with.
-struct Foremost {
+/// The cluster-wide maxima and membership that each node is compared with.
+struct Frontier {
     term: u64,
     last: u64,
     last_term: u64,
     commit: u64,
-    voters: Mask,
-    outgoing: Mask,
-    learners: Mask,
+    voters: NodeMask,
+    outgoing: NodeMask,
+    learners: NodeMask,
 }
 
-/// One node in 24 bits.
-fn code(node: usize, view: &View, foremost: &Foremost) -> u32 {
+/// Encodes one node in 24 bits.
+fn code(node: usize, view: &NodeView, foremost: &Frontier) -> u32 {
     let part = match bit(node) {
         own if foremost.voters & foremost.outgoing & own != 0 => 3,
         own if foremost.voters & own != 0 => 2,
@@ -86,7 +85,7 @@ fn code(node: usize, view: &View, foremost: &Foremost) -> u32 {
     fields.into_iter().fold(0, |code, (value, bits)| code << bits | value)
 }
 
-/// A distance: none, one, a few, many.
+/// Buckets a distance as zero, one, a few or many.
 fn step(distance: u64) -> u32 {
     match distance {
         0 => 0,
@@ -96,7 +95,7 @@ fn step(distance: u64) -> u32 {
     }
 }
 
-/// A permutation of the 64-bit numbers that leaves no pattern (the finaliser of SplitMix64).
+/// Mixes the bits of `value` bijectively (the SplitMix64 finaliser).
 fn mix(value: u64) -> u64 {
     let value = value.wrapping_add(0x9e37_79b9_7f4a_7c15);
     let value = (value ^ value >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,16 +1,16 @@
-//! The list of situations: the name of each in scenarios and reports, and when it counts as reached.
+//! The catalog of situations: their names in scenarios and reports, and when each counts as reached.
 
 use std::fmt;
 use std::sync::{PoisonError, RwLock};
 
-/// Something that a run may reach: one of the list below, or one that a system declares.
+/// A noteworthy condition that a run may reach. It is either built in or declared by a system.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Situation(u8);
 
-/// Declares the situations once, so that their order, names and meanings cannot part.
+/// Declares the situations in one table, so that their order, names and descriptions stay in sync.
 macro_rules! situations {
     ($($variant:ident $name:literal $about:literal,)*) => {
-        /// The places of the situations in the order of the reports.
+        /// Assigns each situation its index, in report order.
         #[allow(dead_code, reason = "a place is only counted")]
         enum Place {
             $($variant,)*
@@ -20,10 +20,10 @@ macro_rules! situations {
         impl Situation {
             $(#[doc = $about] pub const $variant: Self = Self(Place::$variant as u8);)*
 
-            /// All that any system may reach, in the order of the reports.
+            /// All built-in situations, in report order.
             pub const ALL: [Self; [$($name),*].len()] = [$(Self::$variant),*];
 
-            /// The names of those.
+            /// The names of the built-in situations, in the same order.
             pub const NAMES: [&str; Self::ALL.len()] = [$($name),*];
 
             const ABOUT: [&str; Self::ALL.len()] = [$($about),*];
@@ -37,46 +37,46 @@ situations! {
     LeaderDeposed "leader-deposed" "a leader became follower or candidate",
     ElectionLost "election-lost" "a candidate's term ended and it had not won",
     PreVoteLost "pre-vote-lost" "a node that asked for pre-votes went back to being a follower",
-    TwoCandidates "two-candidates" "a second node stood for election in a term",
-    SplitVote "split-vote" "a candidate stood again because its term, in which others stood too, brought no leader",
-    TwoLeaders "two-leaders" "a node became leader while another still believed that it leads, in another term",
-    VoteGranted "vote-granted" "a vote for another node left its voter",
+    TwoCandidates "two-candidates" "a second node campaigned in the same term",
+    SplitVote "split-vote" "a candidate campaigned again after a contested term produced no leader",
+    TwoLeaders "two-leaders" "a node became leader while another still considered itself leader, in a different term",
+    VoteGranted "vote-granted" "a node sent a vote for another node",
     DuplicateVote "duplicate-vote" "a vote was delivered a second time",
     LateVote "late-vote" "a vote was delivered when its term was over or its election won",
-    StaleAppendRefused "stale-append-refused" "an append or snapshot of a leader whose term was over arrived",
+    StaleAppendRefused "stale-append-refused" "an append or snapshot arrived from the leader of an old term",
     StaleLeaderAppended "stale-leader-appended" "a leader appended an entry while a leader of a later term existed",
-    RemovedNodeCampaigned "removed-node-campaigned" "a node stood for election that the latest leader's configuration leaves out",
+    RemovedNodeCampaigned "removed-node-campaigned" "a node outside the latest leader's configuration campaigned",
     TransferStarted "transfer-started" "a leader was asked to hand over",
     TransferReceived "transfer-received" "a node was told by its leader to take over",
-    TransferAborted "transfer-aborted" "a transfer of the leadership took too long and was given up",
+    TransferAborted "transfer-aborted" "a leadership transfer timed out and was aborted",
     UpdateHeldUp "update-held-up" "an update was refused because the leadership was being handed over",
     TermNotDurable "term-not-durable" "a node entered a term, perhaps with a vote, that its disk does not have yet",
     // The log.
-    TailUncommitted "leader-has-uncommitted-tail" "a leader appended an entry where all before it was committed",
-    BetweenAppendAndSync "between-append-and-sync" "a node appended an entry where its disk had all before it",
+    TailUncommitted "leader-has-uncommitted-tail" "a leader appended an entry to a fully committed log",
+    BetweenAppendAndSync "between-append-and-sync" "a node appended an entry to a fully durable log",
     EarlierEntryAppended "earlier-entry-appended" "a follower appended an entry of an earlier term than its own",
     EntriesTruncated "entries-truncated" "a node removed entries that conflicted with its leader's",
     DurableTruncated "durable-entries-truncated" "a node removed conflicting entries that its disk already had",
     LongDivergence "long-divergence" "a node removed five or more conflicting entries at once",
-    InheritedTail "tail-inherited" "a leader was elected with entries of earlier terms that it knew of no commitment of",
-    InheritedTailCommitted "inherited-tail-committed" "a leader committed what it had inherited, by an entry of its own term",
+    InheritedTail "tail-inherited" "a leader was elected with entries of earlier terms that it did not know were committed",
+    InheritedTailCommitted "inherited-tail-committed" "a leader committed inherited entries through an entry of its own term",
     FigureEight "figure-eight" "a leader ended with an entry of an earlier term on a majority and uncommitted (Raft paper, figure 8)",
     CommittedBeforeOwnSync "committed-before-own-sync" "a leader committed an entry that its own disk did not have yet",
     // Crashes and restarts.
     LeaderCrashed "leader-crashed" "a leader crashed",
     LeaderCrashedWithTail "leader-crashed-with-tail" "a leader crashed with entries that were not committed",
     CrashedBeforeSync "crashed-before-sync" "a node crashed with entries that its disk did not have yet",
-    TornTailRecovered "torn-tail-recovered" "a node found a torn write when it started again",
-    RewrittenLogRecovered "rewritten-log-recovered" "a node started again from a log file that it had written anew",
-    RewriteCutShort "rewrite-cut-short" "a node had written its log file anew, and crashed before the old part of it was given up for good",
-    RestartedWithTail "restarted-with-tail" "a node started with entries on its disk that nobody had committed",
-    StaleNodeRejoined "stale-node-rejoined" "a node started again two or more terms behind",
-    MassRestart "mass-restart" "a majority of the nodes started again within one second",
+    TornTailRecovered "torn-tail-recovered" "a node found a torn write when it restarted",
+    RewrittenLogRecovered "rewritten-log-recovered" "a node restarted from a log file that it had rewritten",
+    RewriteCutShort "rewrite-cut-short" "a node rewrote its log file and crashed before the old part was durably discarded",
+    RestartedWithTail "restarted-with-tail" "a node started with entries on its disk that no node had committed",
+    StaleNodeRejoined "stale-node-rejoined" "a node restarted two or more terms behind",
+    MassRestart "mass-restart" "a majority of the nodes restarted within one second",
     WholeClusterDown "whole-cluster-down" "all nodes were down at once",
     QuorumLost "quorum-lost" "too few of the voters were up for a majority",
     QuorumRegained "quorum-regained" "enough of the voters were up again",
     LeaderPaused "leader-paused" "a leader was paused",
-    PausedLeaderSuperseded "paused-leader-superseded" "a leader went on after a pause in which another was elected",
+    PausedLeaderSuperseded "paused-leader-superseded" "a leader resumed after a pause in which another was elected",
     // Partitions.
     LeaderIsolated "leader-isolated" "a leader was cut off from a majority of the voters and not deposed yet",
     LeaderReachesOne "leader-reaches-one" "a leader of four or more voters had exactly one other left to reach",
@@ -92,7 +92,7 @@ situations! {
     SnapshotUnderPartition "snapshot-under-partition" "a node installed a snapshot while links between nodes were cut",
     SnapshotReplacedTail "snapshot-replaced-tail" "a node installed a snapshot over entries that it had not known to be committed",
     // Membership.
-    JointConfiguration "joint-configuration" "a node came under a joint configuration",
+    JointConfiguration "joint-configuration" "a node entered a joint configuration",
     ConfigurationRolledBack "configuration-rolled-back" "a node went back to an earlier configuration, as the later one's entry was removed",
     JointUnderPartition "joint-under-partition" "a leader under a joint configuration was cut off from some of its voters",
     JointLeaderCrashed "joint-leader-crashed" "a leader crashed under a joint configuration",
@@ -100,43 +100,42 @@ situations! {
     LearnerPromoted "learner-promoted" "a learner became a voter",
     VoterDemoted "voter-demoted" "a voter became a learner",
     NodeReturned "node-returned" "a node that had been removed became a member again",
-    LeaderRemovedItself "leader-removed-itself" "a leader ended because its configuration leaves it out",
-    ChangeRefused "change-refused" "a change of the members was refused",
+    LeaderRemovedItself "leader-removed-itself" "a leader stepped down because its configuration excludes it",
+    ChangeRefused "change-refused" "a membership change was refused",
     // Reads, leases, clients.
-    LeaseHeld "lease-held" "a leader came to hold a lease",
+    LeaseHeld "lease-held" "a leader acquired a lease",
     LeaseDropped "lease-dropped" "a leader gave up its lease while it led",
     LeaseHalfSpent "lease-half-spent" "half of a leader's lease had passed without renewal",
-    LeaseAcrossPause "lease-held-across-pause" "a leader went on after a pause within the lease that it held before",
-    LeaseRanOutInPause "lease-ran-out-in-pause" "a leader went on after a pause that outlasted its lease",
-    ReadForwarded "read-forwarded" "a node passed a client's read on to the leader",
+    LeaseAcrossPause "lease-held-across-pause" "a leader resumed after a pause within the lease that it held before",
+    LeaseRanOutInPause "lease-ran-out-in-pause" "a leader resumed after a pause that outlasted its lease",
+    ReadForwarded "read-forwarded" "a node forwarded a client's read to the leader",
     ReadRefused "read-refused" "a client's read was refused",
     StaleLeaderRefusedRead "stale-leader-refused-read" "a leader refused a read while a leader of a later term existed",
-    CommandRepeated "command-repeated" "a command came a second time and was recognised",
-    StaleCommand "stale-command" "a command came so late that its session had moved on",
+    CommandRepeated "command-repeated" "a command was recognised as a duplicate",
+    StaleCommand "stale-command" "a command arrived after its session had moved on",
     OutcomeUnknown "outcome-unknown" "a client gave up: an operation's outcome is unknown",
 }
 
 /// A situation that a system declares: something that should happen sometimes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sometimes {
-    /// Its name in scenarios and reports: lower-case words with dashes between them.
+    /// The name used in scenarios and reports, in kebab-case.
     pub name: &'static str,
-    /// When it counts as reached, in one line.
+    /// A one-line description of when the situation is reached.
     pub about: &'static str,
 }
 
-/// What the systems of this program have declared, in the order in which they were registered.
+/// The situations declared by this program's systems, in registration order.
 static DECLARED: RwLock<Vec<Sometimes>> = RwLock::new(Vec::new());
 
-/// So many situations there may be in a program.
-pub(super) const MOST: usize = 128;
+/// The maximum number of situations in a program.
+pub(super) const SITUATIONS_MAX: usize = 128;
 
 impl Situation {
-    /// Makes a situation known under its name, if it is not. Two systems that declare one of the same name count the
-    /// same.
+    /// Registers a situation unless its name is already known. Systems that declare the same name share one situation.
     ///
     /// # Panics
-    /// When a program declares more than there is room for.
+    /// Panics if the program would have more than [`SITUATIONS_MAX`] situations.
     pub(crate) fn declare(sometimes: Sometimes) -> Self {
         if let Some(known) = Self::from_name(sometimes.name) {
             return known;
@@ -144,8 +143,8 @@ impl Situation {
         let mut declared = DECLARED.write().unwrap_or_else(PoisonError::into_inner);
         let place = Self::ALL.len() + declared.len();
         assert!(
-            place < MOST,
-            "a program has at most {MOST} situations, and `{}` is one more",
+            place < SITUATIONS_MAX,
+            "a program has at most {SITUATIONS_MAX} situations, and `{}` is one more",
             sometimes.name
         );
         declared.push(sometimes);
@@ -161,35 +160,35 @@ impl Situation {
             .copied()
     }
 
-    /// Its place among all.
+    /// Returns the index among all situations.
     pub(super) fn index(self) -> usize {
         self.0.into()
     }
 
-    /// The same as a bit.
+    /// Returns this situation's bit in a set of situations.
     pub(super) fn bit(self) -> u128 {
         1 << self.0
     }
 
-    /// All of this program, in the order of the reports.
+    /// Returns all built-in and declared situations, in report order.
     pub fn all() -> impl Iterator<Item = Self> {
         let declared = DECLARED.read().unwrap_or_else(PoisonError::into_inner).len();
         (0..Self::ALL.len() + declared).map(|place| Self(place as u8))
     }
 
-    /// Its name in scenarios and reports.
+    /// Returns the name used in scenarios and reports.
     pub fn name(self) -> &'static str {
         let named = Self::NAMES.get(self.index()).copied();
         named.or_else(|| Some(self.declared()?.name)).unwrap_or("?")
     }
 
-    /// When it counts as reached, in one line.
+    /// Returns a one-line description of when the situation is reached.
     pub fn about(self) -> &'static str {
         let told = Self::ABOUT.get(self.index()).copied();
         told.or_else(|| Some(self.declared()?.about)).unwrap_or("?")
     }
 
-    /// Those that show in the world itself, whatever runs on its nodes.
+    /// Returns the situations that can be detected for any system, without observations from its nodes.
     pub fn of_the_world() -> impl Iterator<Item = Self> {
         [
             Self::MassRestart,
@@ -202,7 +201,7 @@ impl Situation {
         .into_iter()
     }
 
-    /// The situation of this name.
+    /// Looks up a situation by name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::all().find(|situation| situation.name() == name)
     }

@@ -1,44 +1,43 @@
-//! What holds for the cluster as a whole: who reaches whom, and which states follow from that and from all nodes
-//! together.
+//! Cluster-wide conditions, derived from connectivity and the state of all nodes.
 //!
-//! A state counts when it begins: [`States`] remembers which hold.
+//! A condition is counted when it starts to hold, so [`States`] remembers which ones already do.
 
 use super::Situation;
-use super::view::{Members, View};
+use super::view::{MemberMasks, NodeView};
 
 /// A set of nodes, one bit each.
-pub type Mask = u32;
+pub type NodeMask = u32;
 
-/// The set of these nodes.
-pub(super) fn mask(nodes: &[u32]) -> Mask {
+/// Converts a list of nodes to a mask.
+pub(super) fn mask(nodes: &[u32]) -> NodeMask {
     nodes.iter().fold(0, |set, node| set | bit(*node as usize))
 }
 
-pub(super) fn bit(node: usize) -> Mask {
+pub(super) fn bit(node: usize) -> NodeMask {
     1 << node
 }
 
 /// Which links between nodes are cut.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Links {
-    /// For each sender, whom its messages do not reach.
-    cut: Vec<Mask>,
+pub struct Connectivity {
+    /// For each sender, the nodes that its messages cannot reach.
+    cut: Vec<NodeMask>,
     any: bool,
 }
 
-impl Links {
-    /// Between `nodes` nodes, where `is_cut` says whether messages from the first to the second are stopped.
+impl Connectivity {
+    /// Builds the matrix for `nodes` nodes. `is_cut(from, to)` returns whether messages in that direction are blocked.
     pub fn new(nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> Self {
         let row = |from: usize| {
             let lost = (0..nodes).filter(|to| *to != from && is_cut(from, *to));
             lost.fold(0, |set, to| set | bit(to))
         };
-        let cut: Vec<Mask> = (0..nodes).map(row).collect();
+        let cut: Vec<NodeMask> = (0..nodes).map(row).collect();
         let any = cut.iter().any(|set| *set != 0);
         Self { cut, any }
     }
 
-    /// Whether any is cut.
+    /// Returns whether any link is cut.
     pub fn any_cut(&self) -> bool {
         self.any
     }
@@ -48,27 +47,27 @@ impl Links {
         self.any && (self.cut[node] != 0 || self.cut.iter().any(|set| set & bit(node) != 0))
     }
 
-    fn everyone(&self) -> Mask {
+    fn everyone(&self) -> NodeMask {
         bit(self.cut.len()) - 1
     }
 
-    /// Whom a node's messages reach, itself included.
-    fn sends_to(&self, node: usize) -> Mask {
+    /// Returns the nodes that `node` can send to, including itself.
+    fn sends_to(&self, node: usize) -> NodeMask {
         self.everyone() & !self.cut[node]
     }
 
-    /// Whose messages reach a node, its own included.
-    fn hears(&self, node: usize) -> Mask {
+    /// Returns the nodes that `node` can receive from, including itself.
+    fn hears(&self, node: usize) -> NodeMask {
         let heard = (0..self.cut.len()).filter(|from| self.cut[*from] & bit(node) == 0);
         heard.fold(0, |set, from| set | bit(from))
     }
 
-    /// Whom a node reaches both ways, itself included.
-    fn reaches(&self, node: usize) -> Mask {
+    /// Returns the nodes connected to `node` in both directions, including itself.
+    fn reaches(&self, node: usize) -> NodeMask {
         self.sends_to(node) & self.hears(node)
     }
 
-    /// Whether some two nodes do not reach each other while both reach a third.
+    /// Returns whether two nodes cannot reach each other but can both reach a third.
     fn is_partial(&self) -> bool {
         let nodes = 0..self.cut.len();
         let apart = |one: usize, other: usize| {
@@ -82,7 +81,7 @@ impl Links {
     }
 }
 
-/// The states that a leader can be in, by node.
+/// The conditions that are tracked separately for each leader.
 const OF_LEADERS: [Situation; 5] = [
     Situation::LeaderIsolated,
     Situation::LeaderReachesOne,
@@ -91,22 +90,23 @@ const OF_LEADERS: [Situation; 5] = [
     Situation::JointUnderPartition,
 ];
 
-/// The states that held when they were last looked at.
+/// The conditions that held at the last update.
 #[derive(Clone, Debug, Default)]
 pub(super) struct States {
-    of_leaders: [Mask; OF_LEADERS.len()],
+    of_leaders: [NodeMask; OF_LEADERS.len()],
     partial: bool,
     has_quorum: Option<bool>,
     all_down: bool,
 }
 
 impl States {
-    /// Looks again, and tells `reached` which states begin, and on which node if on one.
+    /// Re-evaluates the conditions and calls `reached` for each one that has started to hold, with its node if it has
+    /// one.
     pub fn update(
         &mut self,
-        views: &[View],
-        links: &Links,
-        members: Members,
+        views: &[NodeView],
+        links: &Connectivity,
+        members: MemberMasks,
         mut reached: impl FnMut(Situation, Option<usize>),
     ) {
         for (state, situation) in self.of_leaders.iter_mut().zip(OF_LEADERS) {
@@ -137,7 +137,7 @@ impl States {
     }
 }
 
-fn of_leader(situation: Situation, node: usize, views: &[View], links: &Links) -> bool {
+fn of_leader(situation: Situation, node: usize, views: &[NodeView], links: &Connectivity) -> bool {
     let members = views[node].members();
     let (sends, hears) = (
         members.is_quorum(links.sends_to(node)),

@@ -1,10 +1,9 @@
-//! Situations of interest that a run reached, counted: what a fault is for is to bring them about.
+//! Counts the interesting situations that a run reaches. Faults exist to provoke these situations.
 //!
-//! One vocabulary serves three ends: reports count situations, `[expect] reach` demands them, and a `[[fault]]` may
-//! strike `when` one is reached. [`Situation`] is the list; [`Watcher`] follows a run's observations, signs and steps
-//! and says which were reached, on which node; `view` is what it knows of one node, `cluster` what follows from all of
-//! them together, and `abstraction` the state of all of them as one number, for a search that wants to see new ones.
-//! Judging is left to the checker: nothing here is right or wrong.
+//! Situations have three uses: reports count them, `[expect] reach` requires them, and a `[[fault]]` can fire `when`
+//! one is reached. [`Situation`] lists them. [`Watcher`] detects them from a run's observations, signals and steps.
+//! Internally, `view` tracks one node, `cluster` derives cluster-wide conditions, and `abstraction` hashes the
+//! cluster's state for coverage-guided search. Correctness is left to the checker.
 
 mod abstraction;
 mod catalog;
@@ -16,71 +15,70 @@ mod watcher;
 mod tests;
 
 pub use catalog::{Situation, Sometimes};
-pub use cluster::Links;
+pub use cluster::Connectivity;
 pub use watcher::Watcher;
 
-use catalog::MOST;
+use catalog::SITUATIONS_MAX;
 
-/// Something about messages and answers that no [`Observation`](checker::properties::Observation) tells, because no
-/// property needs it.
+/// An event that is reported only to detect situations. No property needs it, so it is not an
+/// [`Observation`](checker::properties::Observation).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Sign {
+pub enum ServiceSignal {
     /// A granted vote arrived.
     Vote {
-        /// The voter.
+        /// The node that granted the vote.
         from: u32,
-        /// The term that it is for.
+        /// The term of the election.
         term: u64,
     },
-    /// An append or a chunk of a snapshot arrived from the leader of a term that is over.
+    /// An append or snapshot chunk arrived from the leader of an old term.
     StaleAppend,
-    /// A chunk of a snapshot arrived in the receiver's term, or in a later one.
+    /// A snapshot chunk arrived for the receiver's term or a later one.
     SnapshotChunk {
         /// The leader's term.
         term: u64,
     },
-    /// A read was passed on to the leader.
+    /// A read was forwarded to the leader.
     ReadForwarded,
-    /// A read was refused: ask again, here or elsewhere.
+    /// A read was refused, so the client must retry on this node or another.
     ReadRefused,
-    /// An update was refused because the leadership was being handed over.
+    /// An update was refused during a leadership transfer.
     UpdateHeldUp,
-    /// A change of the members was refused.
+    /// A membership change was refused.
     ChangeRefused,
-    /// A transfer of the leadership began.
+    /// A leadership transfer started.
     TransferStarted,
-    /// A transfer of the leadership took too long and was given up.
+    /// A leadership transfer timed out and was aborted.
     TransferAborted,
-    /// A command came so late that its session has moved on.
+    /// A command arrived after its session had moved on.
     StaleCommand,
-    /// A node that started again found a torn write at the end of its file.
+    /// A restarted node found a torn write at the end of its file.
     TornTail,
-    /// A node that started again found a log file that it had written anew.
+    /// A restarted node found a log file that it had rewritten.
     RewrittenLog,
-    /// A node that started again found a log file that it had written anew, and had not given up the old part of it for
-    /// good.
+    /// A restarted node found a rewritten log file whose old part had not been durably discarded.
     RewriteCutShort,
 }
 
-/// How often each situation was reached, of those that a system may reach.
+/// A counter for each situation that a system can reach.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Situations {
-    counts: [u64; MOST],
-    /// Those that may be reached, as bits.
+    counts: [u64; SITUATIONS_MAX],
+    /// The bit set of reachable situations.
     admitted: u128,
 }
 
 impl Default for Situations {
     fn default() -> Self {
         Self {
-            counts: [0; MOST],
+            counts: [0; SITUATIONS_MAX],
             admitted: 0,
         }
     }
 }
 
 impl Situations {
-    /// None of these has been reached.
+    /// Creates zeroed counters for the given situations.
     pub fn of(admitted: impl IntoIterator<Item = Situation>) -> Self {
         Self {
             admitted: admitted.into_iter().fold(0, |bits, situation| bits | situation.bit()),
@@ -88,7 +86,7 @@ impl Situations {
         }
     }
 
-    /// These may be reached, too.
+    /// Marks more situations as reachable.
     pub fn admit(&mut self, situations: &[Situation]) {
         self.admitted = situations
             .iter()
@@ -101,7 +99,7 @@ impl Situations {
         self.admitted |= situation.bit();
     }
 
-    /// How often it was reached.
+    /// Returns how often `situation` was reached.
     pub fn count(&self, situation: Situation) -> u64 {
         self.counts[situation.index()]
     }
@@ -115,7 +113,8 @@ impl Situations {
         self.admitted |= other.admitted;
     }
 
-    /// One for each situation that was reached at all: added up over runs, the number of runs that reached it.
+    /// Returns a copy with each count capped at 1. Summed over runs, this gives the number of runs that reached each
+    /// situation.
     #[must_use]
     pub fn present(&self) -> Self {
         Self {
@@ -124,7 +123,7 @@ impl Situations {
         }
     }
 
-    /// All that may be reached, with their counts.
+    /// Iterates over the reachable situations and their counts.
     pub fn iter(&self) -> impl Iterator<Item = (Situation, u64)> + '_ {
         Situation::all()
             .filter(|situation| self.admitted & situation.bit() != 0)

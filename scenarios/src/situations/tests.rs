@@ -1,15 +1,15 @@
-//! For each situation a story that reaches it, and a story much like it that does not.
+//! Tests each situation with one story that reaches it and a similar story that does not.
 
-use super::{Links, Sign, Situation, Watcher};
+use super::{Connectivity, ServiceSignal, Situation, Watcher};
 use checker::properties::{EntryMark, Observation, Role};
 
-/// A run of five nodes, four of them founders, told by hand.
+/// A hand-scripted run of five nodes, four of which are founders.
 struct Story {
     watcher: Watcher,
     time: u64,
 }
 
-type Told = fn(&mut Story);
+type Steps = fn(&mut Story);
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -30,8 +30,8 @@ impl Story {
         self
     }
 
-    fn sign(&mut self, node: u32, sign: Sign) -> &mut Self {
-        self.watcher.sign(node, sign);
+    fn signal(&mut self, node: u32, signal: ServiceSignal) -> &mut Self {
+        self.watcher.signal(node, signal);
         self
     }
 
@@ -106,9 +106,10 @@ impl Story {
             .members(node, 1, &[0, 1, 4], &[0, 1, 2, 3], &[])
     }
 
-    /// From now on these links, each from the first to the second, are cut.
+    /// Sets the cut links, given as `(from, to)` pairs.
     fn cut(&mut self, cut: &[(usize, usize)]) -> &mut Self {
-        self.watcher.links(Links::new(5, |from, to| cut.contains(&(from, to))));
+        self.watcher
+            .links(Connectivity::new(5, |from, to| cut.contains(&(from, to))));
         self
     }
 
@@ -141,7 +142,7 @@ impl Story {
     }
 
     fn vote(&mut self, node: u32, from: u32, term: u64) -> &mut Self {
-        self.sign(node, Sign::Vote { from, term })
+        self.signal(node, ServiceSignal::Vote { from, term })
     }
 
     fn install(&mut self, node: u32, index: u64, term: u64) -> &mut Self {
@@ -149,16 +150,16 @@ impl Story {
     }
 
     fn chunk(&mut self, node: u32, term: u64) -> &mut Self {
-        self.sign(node, Sign::SnapshotChunk { term })
+        self.signal(node, ServiceSignal::SnapshotChunk { term })
     }
 }
 
-/// Nothing is told; for what one observation or sign alone makes a situation.
+/// The empty story, for situations that a single observation or signal reaches.
 fn nothing(_: &mut Story) {}
 
-/// What of each situation reaches it, and what almost does.
+/// For each situation, a story that reaches it and a near miss.
 #[rustfmt::skip]
-const STORIES: &[(Situation, Told, Told)] = &[
+const STORIES: &[(Situation, Steps, Steps)] = &[
     (Situation::LeaderElected, |s| { s.leader(0, 1); }, |s| { s.candidate(0, 1); }),
     (Situation::LeaderDeposed, |s| { s.leader(0, 1).follower(0, 2); }, |s| { s.leader(0, 1).crash(0); }),
     (Situation::ElectionLost, |s| { s.candidate(0, 1).follower(0, 1); }, |s| { s.leader(0, 1); }),
@@ -173,15 +174,15 @@ const STORIES: &[(Situation, Told, Told)] = &[
     (Situation::DuplicateVote, |s| { s.candidate(0, 1).vote(0, 1, 1).vote(0, 1, 1); },
         |s| { s.candidate(0, 1).vote(0, 1, 1).vote(0, 2, 1).candidate(0, 2).vote(0, 1, 2); }),
     (Situation::LateVote, |s| { s.leader(0, 1).vote(0, 2, 1); }, |s| { s.candidate(0, 1).vote(0, 2, 1); }),
-    (Situation::StaleAppendRefused, |s| { s.sign(0, Sign::StaleAppend); }, nothing),
+    (Situation::StaleAppendRefused, |s| { s.signal(0, ServiceSignal::StaleAppend); }, nothing),
     (Situation::StaleLeaderAppended, |s| { s.leader(0, 1).leader(1, 2).append(0, 1, 1, 1); },
         |s| { s.leader(0, 1).leader(1, 2).append(1, 1, 1, 2); }),
     (Situation::RemovedNodeCampaigned, |s| { s.leader(0, 1).append(0, 1, 1, 1).members(0, 1, &[0, 1, 2], &[], &[]).candidate(3, 2); },
         |s| { s.leader(0, 1).append(0, 1, 1, 1).members(0, 1, &[0, 1, 2], &[], &[]).candidate(2, 2); }),
-    (Situation::TransferStarted, |s| { s.sign(0, Sign::TransferStarted); }, nothing),
-    (Situation::TransferReceived, |s| { s.see(0, Observation::TransferReceived { term: 1 }); }, |s| { s.sign(0, Sign::TransferStarted); }),
-    (Situation::TransferAborted, |s| { s.sign(0, Sign::TransferAborted); }, |s| { s.sign(0, Sign::TransferStarted); }),
-    (Situation::UpdateHeldUp, |s| { s.sign(0, Sign::UpdateHeldUp); }, nothing),
+    (Situation::TransferStarted, |s| { s.signal(0, ServiceSignal::TransferStarted); }, nothing),
+    (Situation::TransferReceived, |s| { s.see(0, Observation::TransferReceived { term: 1 }); }, |s| { s.signal(0, ServiceSignal::TransferStarted); }),
+    (Situation::TransferAborted, |s| { s.signal(0, ServiceSignal::TransferAborted); }, |s| { s.signal(0, ServiceSignal::TransferStarted); }),
+    (Situation::UpdateHeldUp, |s| { s.signal(0, ServiceSignal::UpdateHeldUp); }, nothing),
     (Situation::TermNotDurable, |s| { s.see(0, Observation::Term { term: 1 }); },
         |s| { s.see(0, Observation::DurableHardState { term: 1, voted_for: None }); }),
     (Situation::TailUncommitted, |s| { s.leader(0, 1).append(0, 1, 1, 1); }, |s| { s.append(0, 1, 1, 1); }),
@@ -239,7 +240,7 @@ const STORIES: &[(Situation, Told, Told)] = &[
         |s| { s.leader(0, 1).members(0, 1, &[0, 1], &[], &[]).members(0, 2, &[0, 1, 4], &[], &[]); }),
     (Situation::LeaderRemovedItself, |s| { s.leader(0, 1).members(0, 1, &[1, 2, 3], &[], &[]).follower(0, 1); },
         |s| { s.leader(0, 1).members(0, 1, &[0, 2, 3], &[], &[]).follower(0, 1); }),
-    (Situation::ChangeRefused, |s| { s.sign(0, Sign::ChangeRefused); }, nothing),
+    (Situation::ChangeRefused, |s| { s.signal(0, ServiceSignal::ChangeRefused); }, nothing),
     (Situation::LeaseHeld, |s| { s.leader(0, 1).lease(0, 100); }, |s| { s.leader(0, 1); }),
     (Situation::LeaseDropped, |s| { s.leader(0, 1).lease(0, 100).see(0, Observation::LeaseDropped); }, |s| { s.leader(0, 1).lease(0, 100); }),
     (Situation::LeaseHalfSpent, |s| { s.leader(0, 1).lease(0, 100).pass(50); }, |s| { s.leader(0, 1).lease(0, 100).pass(49).lease(0, 149).pass(49); }),
@@ -247,16 +248,16 @@ const STORIES: &[(Situation, Told, Told)] = &[
         |s| { s.leader(0, 1).pause(0).pass(60).resume(0); }),
     (Situation::LeaseRanOutInPause, |s| { s.leader(0, 1).lease(0, 100).pause(0).pass(100).resume(0); },
         |s| { s.leader(0, 1).lease(0, 100).pause(0).pass(99).resume(0); }),
-    (Situation::ReadForwarded, |s| { s.sign(0, Sign::ReadForwarded); }, |s| { s.sign(0, Sign::ReadRefused); }),
-    (Situation::ReadRefused, |s| { s.sign(0, Sign::ReadRefused); }, |s| { s.sign(0, Sign::ReadForwarded); }),
-    (Situation::StaleLeaderRefusedRead, |s| { s.leader(0, 1).leader(1, 2).sign(0, Sign::ReadRefused); },
-        |s| { s.leader(0, 1).leader(1, 2).sign(1, Sign::ReadRefused); }),
+    (Situation::ReadForwarded, |s| { s.signal(0, ServiceSignal::ReadForwarded); }, |s| { s.signal(0, ServiceSignal::ReadRefused); }),
+    (Situation::ReadRefused, |s| { s.signal(0, ServiceSignal::ReadRefused); }, |s| { s.signal(0, ServiceSignal::ReadForwarded); }),
+    (Situation::StaleLeaderRefusedRead, |s| { s.leader(0, 1).leader(1, 2).signal(0, ServiceSignal::ReadRefused); },
+        |s| { s.leader(0, 1).leader(1, 2).signal(1, ServiceSignal::ReadRefused); }),
     (Situation::CommandRepeated, |s| { s.see(0, Observation::SessionApplied { session: 1, sequence: 1, effect: false, reply: 0 }); },
         |s| { s.see(0, Observation::SessionApplied { session: 1, sequence: 1, effect: true, reply: 0 }); }),
-    (Situation::StaleCommand, |s| { s.sign(0, Sign::StaleCommand); }, nothing),
+    (Situation::StaleCommand, |s| { s.signal(0, ServiceSignal::StaleCommand); }, nothing),
 ];
 
-/// Counted by whoever drives a run, who finds them elsewhere than in observations.
+/// Situations that the run's driver counts from sources other than observations.
 const ELSEWHERE: [Situation; 4] = [
     Situation::TornTailRecovered,
     Situation::RewrittenLogRecovered,
@@ -264,7 +265,7 @@ const ELSEWHERE: [Situation; 4] = [
     Situation::OutcomeUnknown,
 ];
 
-fn count(tell: Told, situation: Situation) -> u64 {
+fn count(tell: Steps, situation: Situation) -> u64 {
     let mut story = Story::new();
     tell(&mut story);
     story.watcher.situations().count(situation)

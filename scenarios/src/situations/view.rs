@@ -1,10 +1,10 @@
-//! What the watcher knows of one node: role, log, members, lease. Sets of nodes are bit masks; a log is kept as the
-//! runs of its terms, so that following it costs no memory per entry.
+//! The watcher's view of one node: role, log, membership and lease. Node sets are bit masks, and the log's terms are
+//! run-length encoded, so no memory is used per entry.
 
-use super::cluster::{Mask, mask};
+use super::cluster::{NodeMask, mask};
 use checker::properties::Role;
 
-/// The terms of a log: where each begins.
+/// A log's terms, run-length encoded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Terms {
     /// First index and term, ascending.
@@ -12,21 +12,21 @@ pub(super) struct Terms {
 }
 
 impl Terms {
-    /// The log ends with an entry of this term at this index.
+    /// Records an entry appended to the log.
     pub fn append(&mut self, index: u64, term: u64) {
         if self.runs.last().is_none_or(|(_, last)| *last != term) {
             self.runs.push((index, term));
         }
     }
 
-    /// Entries from this index on are gone.
+    /// Removes the entries at and after `from`.
     pub fn truncate(&mut self, from: u64) {
         while self.runs.last().is_some_and(|(first, _)| *first >= from) {
             self.runs.pop();
         }
     }
 
-    /// The whole log is what a snapshot up to this entry stands for.
+    /// Replaces the log with a snapshot that ends at this entry.
     pub fn reset(&mut self, index: u64, term: u64) {
         self.runs.clear();
         if index > 0 {
@@ -34,7 +34,7 @@ impl Terms {
         }
     }
 
-    /// The term of the entry at this index of a log that reaches so far; `None` before the log's start.
+    /// Returns the term at `index`, or `None` if it precedes the log. `index` must not be past the end.
     pub fn at(&self, index: u64) -> Option<u64> {
         let run = self.runs.iter().rev().find(|(first, _)| *first <= index);
         run.map(|(_, term)| *term)
@@ -43,33 +43,33 @@ impl Terms {
 
 /// The members of a configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Members {
-    /// Index of its entry.
+pub(super) struct MemberMasks {
+    /// The log index of the configuration entry.
     pub index: u64,
-    pub voters: Mask,
-    /// Of a joint configuration; nobody in a simple one.
-    pub outgoing: Mask,
-    pub learners: Mask,
+    pub voters: NodeMask,
+    /// The outgoing voters. Empty unless the configuration is joint.
+    pub outgoing: NodeMask,
+    pub learners: NodeMask,
 }
 
-impl Members {
+impl MemberMasks {
     pub fn is_joint(&self) -> bool {
         self.outgoing != 0
     }
 
-    /// All who vote.
-    pub fn all_voters(&self) -> Mask {
+    /// Returns the incoming and outgoing voters.
+    pub fn all_voters(&self) -> NodeMask {
         self.voters | self.outgoing
     }
 
-    /// All whom the leader sends to.
-    pub fn all(&self) -> Mask {
+    /// Returns all voters and learners.
+    pub fn all(&self) -> NodeMask {
         self.all_voters() | self.learners
     }
 
-    /// Whether these nodes decide.
-    pub fn is_quorum(&self, nodes: Mask) -> bool {
-        let majority = |of: Mask| 2 * (of & nodes).count_ones() > of.count_ones();
+    /// Returns whether `nodes` form a quorum.
+    pub fn is_quorum(&self, nodes: NodeMask) -> bool {
+        let majority = |of: NodeMask| 2 * (of & nodes).count_ones() > of.count_ones();
         majority(self.voters) && (self.outgoing == 0 || majority(self.outgoing))
     }
 }
@@ -78,13 +78,13 @@ impl Members {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lease {
     pub until: u64,
-    /// When half of it is over; `None` once that was told.
+    /// The lease's halfway point, or `None` once it has been reported.
     pub half: Option<u64>,
 }
 
-/// One node.
+/// The watcher's view of one node.
 #[derive(Clone, Debug)]
-pub(super) struct View {
+pub(super) struct NodeView {
     pub up: bool,
     pub role: Role,
     /// The term in which it holds its role.
@@ -94,33 +94,33 @@ pub(super) struct View {
     pub durable: u64,
     pub commit: u64,
     pub terms: Terms,
-    /// Of the configurations in its log, those that may still matter, oldest first.
-    pub configurations: Vec<Members>,
+    /// The configurations in the log that may still matter, oldest first.
+    pub configurations: Vec<MemberMasks>,
     /// Index of the active configuration.
     pub active: u64,
-    /// As a leader: the last entry of an earlier term, if its commitment was unknown at the election.
+    /// For a leader, the last entry from an earlier term, if it was not known to be committed at the election.
     pub inherited: Option<(u64, u64)>,
     pub lease: Option<Lease>,
     /// Whether it held a lease when it was paused.
     pub paused_with_lease: bool,
     /// The term of the leader whose snapshot it is receiving.
     pub receiving: Option<u64>,
-    /// When it was a leader last and what of, if that is over.
+    /// The time at which the node was last deposed, and the term that it led.
     pub deposed: Option<(u64, u64)>,
-    /// The term in which votes were received, and from whom.
-    pub votes: (u64, Mask),
+    /// The term of the votes received, and their senders.
+    pub votes: (u64, NodeMask),
     /// True time of the latest restart.
     pub restarted: Option<u64>,
-    /// All who ever were members by its log.
-    pub seen_members: Mask,
+    /// Every node that has ever been a member according to this node's log.
+    pub seen_members: NodeMask,
 }
 
-impl View {
-    /// A node before its first boot, in a cluster of these founders.
-    pub fn new(founders: Mask) -> Self {
-        let founding = Members {
+impl NodeView {
+    /// Creates the view of a node before its first boot.
+    pub fn new(founders: NodeMask) -> Self {
+        let founding = MemberMasks {
             voters: founders,
-            ..Members::default()
+            ..MemberMasks::default()
         };
         Self {
             up: true,
@@ -144,26 +144,26 @@ impl View {
         }
     }
 
-    /// The members under whom it acts.
-    pub fn members(&self) -> Members {
+    /// Returns the active configuration.
+    pub fn members(&self) -> MemberMasks {
         let known = || self.configurations.iter().rev();
         let active = known().find(|members| members.index <= self.active);
         active.or(self.configurations.first()).copied().unwrap_or_default()
     }
 
-    /// The configuration at `index` of the log is this; gives the one before it.
+    /// Records the configuration at `index`. Returns the previous configuration and the new one.
     pub fn configuration(
         &mut self,
         index: u64,
         voters: &[u32],
         outgoing: &[u32],
         learners: &[u32],
-    ) -> (Members, Members) {
-        // What lies behind is gone, and a few before it are as many as can come back.
+    ) -> (MemberMasks, MemberMasks) {
+        // Later configurations are gone, and only a few earlier ones can become active again.
         const KEPT: usize = 8;
         self.configurations.retain(|members| members.index < index);
         let before = self.configurations.last().copied().unwrap_or_default();
-        let members = Members {
+        let members = MemberMasks {
             index,
             voters: mask(voters),
             outgoing: mask(outgoing),

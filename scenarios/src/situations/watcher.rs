@@ -1,55 +1,54 @@
-//! Follows a run and counts what it amounts to: observations and signs of the nodes, steps of the world.
+//! Detects situations from the nodes' observations and signals and the world's steps.
 
-use super::cluster::{Links, Mask, States, bit};
-use super::view::{Lease, Members, View};
-use super::{Sign, Situation, Situations};
+use super::cluster::{Connectivity, NodeMask, States, bit};
+use super::view::{Lease, MemberMasks, NodeView};
+use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};
 
-/// From how many removed entries on a divergence is long.
+/// The minimum number of truncated entries in a long divergence.
 const LONG: u64 = 5;
-/// Restarts within this time, in nanoseconds, count together.
+/// The window for a mass restart, in nanoseconds.
 const MASS: u64 = 1_000_000_000;
-/// Terms whose candidates are remembered.
+/// The number of terms whose candidates are remembered.
 const TERMS: usize = 4;
 
-/// Follows a run and counts what it amounts to. Costs no allocation for an observation, apart from new terms and
-/// members.
+/// Counts the situations that a run reaches. Observations do not allocate, except for new terms and configurations.
 #[derive(Clone, Debug)]
 pub struct Watcher {
     now: u64,
     situations: Situations,
-    views: Vec<View>,
-    founders: Mask,
-    links: Links,
+    views: Vec<NodeView>,
+    founders: NodeMask,
+    links: Connectivity,
     states: States,
     /// The highest index that any node knows to be committed.
     committed: u64,
     /// The leader of the latest term that had one, and that term.
     latest: Option<(usize, u64)>,
-    /// Of the latest terms: the candidates, and whether one won.
-    elections: [(u64, Mask, bool); TERMS],
-    /// No lease is half spent before this.
+    /// The most recent elections: the term, its candidates, and whether one of them won.
+    elections: [(u64, NodeMask, bool); TERMS],
+    /// A lower bound on the next time that a lease is half spent.
     next_half: u64,
-    /// The situations of which each occurrence is kept for [`take`](Self::take), as bits.
+    /// The bit set of situations whose occurrences are queued for [`take`](Self::take).
     wanted: u128,
     fresh: Vec<(Situation, Option<u32>)>,
-    /// The situations that must not be reached, as bits, and from when on.
+    /// The bit set of situations that must not be reached at or after `forbidden_from`.
     forbidden: u128,
     forbidden_from: u64,
-    /// The first of them that was reached all the same.
+    /// The first forbidden situation that was reached.
     broken: Option<(Situation, Option<u32>)>,
 }
 
 impl Watcher {
-    /// Of a cluster of `nodes`, of which the first `founders` are its first voters.
+    /// Creates a watcher for `nodes` nodes, of which the first `founders` are the initial voters.
     pub fn new(nodes: u16, founders: u16) -> Self {
         let founders = bit(founders.into()) - 1;
         Self {
             now: 0,
             situations: Situations::default(),
-            views: vec![View::new(founders); nodes.into()],
+            views: vec![NodeView::new(founders); nodes.into()],
             founders,
-            links: Links::new(nodes.into(), |_, _| false),
+            links: Connectivity::new(nodes.into(), |_, _| false),
             states: States::default(),
             committed: 0,
             latest: None,
@@ -63,55 +62,54 @@ impl Watcher {
         }
     }
 
-    /// The same for a system whose runs may reach these situations.
+    /// Sets the situations that the system can reach.
     #[must_use]
     pub fn admitting(mut self, situations: &[Situation]) -> Self {
         self.situations = Situations::of(situations.iter().copied());
         self
     }
 
-    /// These situations must not be reached from a true time (ns) on: see [`broken`](Self::broken).
+    /// Forbids these situations starting at true time `from`, in nanoseconds. See [`broken`](Self::broken).
     pub fn forbid(&mut self, situations: impl Iterator<Item = Situation>, from: u64) {
         self.forbidden = situations.fold(0, |bits, situation| bits | situation.bit());
         self.forbidden_from = from;
     }
 
-    /// The first forbidden situation that was reached, with the node that it was observed on, if it was on one.
+    /// Returns the first forbidden situation reached, with its node if it has one.
     pub fn broken(&self) -> Option<(Situation, Option<u32>)> {
         self.broken
     }
 
-    /// Keeps each occurrence of this situation for [`take`](Self::take).
+    /// Queues each future occurrence of `situation` for [`take`](Self::take).
     pub fn want(&mut self, situation: Situation) {
         self.wanted |= situation.bit();
     }
 
-    /// An occurrence of a wanted situation, oldest first, with the node that it was observed on, if it was on one.
+    /// Removes and returns the oldest queued occurrence, with its node if it has one.
     pub fn take(&mut self) -> Option<(Situation, Option<u32>)> {
         (!self.fresh.is_empty()).then(|| self.fresh.remove(0))
     }
 
-    /// What is known of each node.
-    pub(super) fn views(&self) -> &[View] {
+    pub(super) fn views(&self) -> &[NodeView] {
         &self.views
     }
 
-    /// The members as the latest leader knows them.
-    pub(super) fn members(&self) -> Members {
+    /// Returns the latest leader's configuration.
+    pub(super) fn members(&self) -> MemberMasks {
         self.members_by(&self.views)
     }
 
-    /// Whether some other node does not reach this one, or is not reached by it.
+    /// Returns whether any link to or from `node` is cut.
     pub(super) fn has_cut_links(&self, node: usize) -> bool {
         self.links.is_cut_around(node)
     }
 
-    /// What was reached so far.
+    /// Returns the counts so far.
     pub fn situations(&self) -> &Situations {
         &self.situations
     }
 
-    /// It is this true time now, in nanoseconds.
+    /// Advances to true time `now`, in nanoseconds.
     pub fn at(&mut self, now: u64) {
         self.now = now;
         if now < self.next_half {
@@ -154,13 +152,13 @@ impl Watcher {
         }
     }
 
-    /// Links were cut or mended.
-    pub fn links(&mut self, links: Links) {
+    /// Updates connectivity after links were cut or healed.
+    pub fn links(&mut self, links: Connectivity) {
         self.links = links;
         self.refresh();
     }
 
-    /// Looks which states of the whole cluster have begun.
+    /// Counts the cluster-wide conditions that have started to hold.
     fn refresh(&mut self) {
         let mut states = std::mem::take(&mut self.states);
         let (views, links) = (std::mem::take(&mut self.views), std::mem::take(&mut self.links));
@@ -169,13 +167,13 @@ impl Watcher {
         (self.states, self.views, self.links) = (states, views, links);
     }
 
-    /// The members as the latest leader knows them.
-    fn members_by(&self, views: &[View]) -> Members {
+    /// Returns the latest leader's configuration.
+    fn members_by(&self, views: &[NodeView]) -> MemberMasks {
         match self.latest {
             Some((leader, _)) => views[leader].members(),
-            None => Members {
+            None => MemberMasks {
                 voters: self.founders,
-                ..Members::default()
+                ..MemberMasks::default()
             },
         }
     }
@@ -184,7 +182,7 @@ impl Watcher {
         self.latest.map_or(0, |(_, term)| term)
     }
 
-    /// A node was paused.
+    /// Records that a node was paused.
     pub fn paused(&mut self, node: usize) {
         let (leads, now) = (self.views[node].leads(), self.now);
         self.reached_if(leads, Situation::LeaderPaused, node);
@@ -192,7 +190,7 @@ impl Watcher {
         view.paused_with_lease = leads && view.lease.is_some_and(|lease| lease.until > now);
     }
 
-    /// A paused node may go on.
+    /// Records that a paused node resumed.
     pub fn resumed(&mut self, node: usize) {
         let view = &mut self.views[node];
         let with_lease = std::mem::take(&mut view.paused_with_lease);
@@ -205,7 +203,7 @@ impl Watcher {
         self.reached_if(with_lease && !within, Situation::LeaseRanOutInPause, node);
     }
 
-    /// Takes in one observation. Leases are in true time.
+    /// Processes one observation. Leases must be in true time.
     pub fn observe(&mut self, node: u32, observation: &Observation<'_>) {
         let node = node as usize;
         match *observation {
@@ -251,18 +249,18 @@ impl Watcher {
         }
     }
 
-    /// Takes in one sign.
-    pub fn sign(&mut self, node: u32, sign: Sign) {
+    /// Processes one signal.
+    pub fn signal(&mut self, node: u32, signal: ServiceSignal) {
         let node = node as usize;
-        match sign {
-            Sign::Vote { from, term } => self.vote_arrived(node, from, term),
-            Sign::StaleAppend => self.reached(Situation::StaleAppendRefused, node),
-            Sign::SnapshotChunk { term } => {
+        match signal {
+            ServiceSignal::Vote { from, term } => self.vote_arrived(node, from, term),
+            ServiceSignal::StaleAppend => self.reached(Situation::StaleAppendRefused, node),
+            ServiceSignal::SnapshotChunk { term } => {
                 let before = self.views[node].receiving.replace(term);
                 self.reached_if(before != Some(term), Situation::SnapshotBeingSent, node);
             }
-            Sign::ReadForwarded => self.reached(Situation::ReadForwarded, node),
-            Sign::ReadRefused => {
+            ServiceSignal::ReadForwarded => self.reached(Situation::ReadForwarded, node),
+            ServiceSignal::ReadRefused => {
                 self.reached(Situation::ReadRefused, node);
                 let view = &self.views[node];
                 let term = match view.deposed {
@@ -273,14 +271,14 @@ impl Watcher {
                 let stale = term.is_some_and(|term| term < self.latest_term());
                 self.reached_if(stale, Situation::StaleLeaderRefusedRead, node);
             }
-            Sign::UpdateHeldUp => self.reached(Situation::UpdateHeldUp, node),
-            Sign::ChangeRefused => self.reached(Situation::ChangeRefused, node),
-            Sign::TransferStarted => self.reached(Situation::TransferStarted, node),
-            Sign::TransferAborted => self.reached(Situation::TransferAborted, node),
-            Sign::StaleCommand => self.reached(Situation::StaleCommand, node),
-            Sign::TornTail => self.reached(Situation::TornTailRecovered, node),
-            Sign::RewrittenLog => self.reached(Situation::RewrittenLogRecovered, node),
-            Sign::RewriteCutShort => self.reached(Situation::RewriteCutShort, node),
+            ServiceSignal::UpdateHeldUp => self.reached(Situation::UpdateHeldUp, node),
+            ServiceSignal::ChangeRefused => self.reached(Situation::ChangeRefused, node),
+            ServiceSignal::TransferStarted => self.reached(Situation::TransferStarted, node),
+            ServiceSignal::TransferAborted => self.reached(Situation::TransferAborted, node),
+            ServiceSignal::StaleCommand => self.reached(Situation::StaleCommand, node),
+            ServiceSignal::TornTail => self.reached(Situation::TornTailRecovered, node),
+            ServiceSignal::RewrittenLog => self.reached(Situation::RewrittenLogRecovered, node),
+            ServiceSignal::RewriteCutShort => self.reached(Situation::RewriteCutShort, node),
         }
     }
 
@@ -299,7 +297,7 @@ impl Watcher {
     fn booted(&mut self, node: usize, term: u64, snapshot: u64, entries: &[EntryMark]) {
         let view = &mut self.views[node];
         let is_first = view.up;
-        let mut fresh = View::new(self.founders);
+        let mut fresh = NodeView::new(self.founders);
         fresh.seen_members = view.seen_members;
         fresh.restarted = (!is_first).then_some(self.now);
         (fresh.term, fresh.role_term) = (term, term);
@@ -313,9 +311,9 @@ impl Watcher {
         if !is_first {
             self.reached_if(last > self.committed, Situation::RestartedWithTail, node);
             self.reached_if(term + 2 <= self.latest_term(), Situation::StaleNodeRejoined, node);
-            let lately = |view: &&View| view.restarted.is_some_and(|at| at + MASS > self.now);
+            let lately = |view: &&NodeView| view.restarted.is_some_and(|at| at + MASS > self.now);
             let (restarted, all) = (self.views.iter().filter(lately).count(), self.views.len());
-            // Once for each time: by the one who completes the majority.
+            // Count each mass restart once, on the node that completes the majority.
             self.reached_if(all > 1 && restarted == all / 2 + 1, Situation::MassRestart, node);
         }
         self.refresh();
@@ -338,7 +336,7 @@ impl Watcher {
         self.reached_if(self.views[node].receiving.is_some(), Situation::SnapshotCutShort, node);
         let view = &mut self.views[node];
         (view.up, view.role, view.lease, view.receiving) = (false, Role::Follower, None, None);
-        // What its disk surely has.
+        // Only the durable entries are certain to survive.
         view.last = durable.min(last);
         view.terms.truncate(view.last + 1);
         self.refresh();
@@ -369,8 +367,8 @@ impl Watcher {
         }
     }
 
-    /// The candidates of a term, and whether one won; the oldest term that is remembered makes room.
-    fn election(&mut self, term: u64) -> &mut (u64, Mask, bool) {
+    /// Returns the election record for `term`, evicting the oldest record if the term is new.
+    fn election(&mut self, term: u64) -> &mut (u64, NodeMask, bool) {
         let position = self.elections.iter().position(|election| election.0 == term);
         let slot = position.unwrap_or_else(|| {
             let oldest = (0..TERMS).min_by_key(|slot| self.elections[*slot].0).unwrap_or(0);
@@ -433,12 +431,12 @@ impl Watcher {
         (view.lease, view.deposed) = (None, Some((self.now, term)));
     }
 
-    /// A leader was deposed or crashed: did it leave what figure 8 warns of?
+    /// Checks whether a deposed or crashed leader left the state shown in figure 8 of the Raft paper.
     fn leader_ended(&mut self, node: usize) {
         let Some((index, term)) = self.views[node].inherited.take() else {
             return;
         };
-        let has_it = |view: &View| view.last >= index && view.terms.at(index) == Some(term);
+        let has_it = |view: &NodeView| view.last >= index && view.terms.at(index) == Some(term);
         let holders = (0..self.views.len()).filter(|holder| has_it(&self.views[*holder]));
         let holders = holders.fold(0, |set, holder| set | bit(holder));
         let on_majority = self.views[node].members().is_quorum(holders);

@@ -1,6 +1,6 @@
-//! The classes of faults of a swarm: each is on or off as a whole for a seed, and draws how hard it strikes.
+//! A swarm's fault classes. Each seed turns a class on or off as a whole and draws its intensity.
 //!
-//! Owns the list, the classes that a swarm had first, and what several share; the other ones are in the modules below.
+//! This module holds the list, the original classes and shared helpers. The remaining classes are in submodules.
 
 mod disk;
 mod network;
@@ -16,14 +16,14 @@ const MILLISECOND: u64 = 1_000_000;
 
 /// A class of faults.
 pub struct Class {
-    /// Its name in `[swarm] classes`.
+    /// The name used in `[swarm] classes`.
     pub name: &'static str,
-    /// What it does, in one line.
+    /// A one-line description.
     pub about: &'static str,
     pub(super) apply: fn(&mut Scenario, &mut Draws),
 }
 
-/// All of them. New ones come last, so that they shift none.
+/// All fault classes. Append new ones, so that existing classes keep their random streams.
 pub const CLASSES: &[Class] = &[
     Class {
         name: "loss",
@@ -60,7 +60,7 @@ pub const CLASSES: &[Class] = &[
     },
     Class {
         name: "partition",
-        about: "the nodes fall into two or three groups",
+        about: "the nodes split into two or three groups",
         apply: |scenario, draws| {
             let split = draws.of(&[Split::Random, Split::Even, Split::Minority, Split::Thirds]);
             partition(scenario, draws, split);
@@ -79,7 +79,7 @@ pub const CLASSES: &[Class] = &[
         about: "clients are cut off from nodes",
         apply: |scenario, draws| {
             let kind = FaultKind::CutClients { lasts: draws.lasts() };
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
@@ -92,7 +92,7 @@ pub const CLASSES: &[Class] = &[
                 clients: draws.flag(),
                 keeps: draws.of(&[0, 0, 1]),
             };
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
@@ -105,7 +105,7 @@ pub const CLASSES: &[Class] = &[
                 lasts: draws.lasts(),
                 clients: draws.flag(),
             };
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
@@ -113,7 +113,7 @@ pub const CLASSES: &[Class] = &[
         about: "nodes crash and restart",
         apply: |scenario, draws| {
             let kind = crash(draws, &[Target::Leader, Target::Any, Target::Backup]);
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
@@ -123,23 +123,23 @@ pub const CLASSES: &[Class] = &[
             let lasts = draws.lasts();
             let gap = draws.up_to(50, 800);
             let kind = draws.of(&[FaultKind::PowerLoss { lasts }, FaultKind::RollingRestart { lasts, gap }]);
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
         name: "pause",
-        about: "nodes stand still while their clocks go on",
+        about: "nodes pause while their clocks keep running",
         apply: |scenario, draws| {
             let kind = FaultKind::Pause {
                 target: draws.of(&[Target::Leader, Target::Any]),
                 lasts: draws.lasts(),
             };
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
         name: "slow-disk",
-        about: "some syncs take long",
+        about: "some syncs are slow",
         apply: |scenario, draws| {
             scenario.disk.slow_ppm = draws.ppm(5_000, 200_000);
             scenario.disk.slow_max_ns = draws.log_uniform(50, 600) * MILLISECOND;
@@ -160,7 +160,7 @@ pub const CLASSES: &[Class] = &[
             scenario.clock.offset_max_ns = draws.log_uniform(10, 10_000) * MILLISECOND;
             scenario.clock.drift_max_ppm = draws.ppm(10, 5_000);
             if draws.mask.lease {
-                // Two clocks then differ in rate by nearly as much as leases are told, and no more.
+                // Keep the relative drift of any two clocks just under the bound that leases assume.
                 scenario.clock.drift_max_ppm = draws.mask.lease_ppm / 20 * 9;
             }
         },
@@ -175,7 +175,7 @@ pub const CLASSES: &[Class] = &[
                 max_ns: reach,
             };
             let target = Target::Any;
-            again(scenario, draws, FaultKind::ClockStep { target, by });
+            add_repeating(scenario, draws, FaultKind::ClockStep { target, by });
         },
     },
     Class {
@@ -187,7 +187,7 @@ pub const CLASSES: &[Class] = &[
                 drift_max_ppm: draws.ppm(1_000, 100_000),
                 lasts: draws.lasts(),
             };
-            again(scenario, draws, kind);
+            add_repeating(scenario, draws, kind);
         },
     },
     Class {
@@ -206,7 +206,7 @@ pub const CLASSES: &[Class] = &[
     },
     Class {
         name: "transfer",
-        about: "an operator moves the leadership, and tells nodes to stand for election",
+        about: "an operator transfers leadership and makes nodes campaign",
         apply: |scenario, draws| {
             let mix = OrderMix {
                 change: 0,
@@ -229,7 +229,7 @@ pub const CLASSES: &[Class] = &[
     },
     Class {
         name: "vote",
-        about: "the network falls apart, or the voter crashes, right after a vote",
+        about: "the network partitions, or the voter crashes, right after a vote",
         apply: |scenario, draws| {
             let crash = crash(draws, &[Target::Observed]);
             let cut = FaultKind::Partition {
@@ -320,8 +320,8 @@ pub const CLASSES: &[Class] = &[
     network::IMPAIR,
 ];
 
-/// Those that a swarm draws only where it names its classes: they came when the seeds of the others were in use, and
-/// would change them.
+/// Classes that a swarm draws only if they are listed explicitly. They were added later, and enabling them by default
+/// would change existing seeds.
 pub(super) const ONLY_NAMED: &[&str] = &["impair"];
 
 fn partition(scenario: &mut Scenario, draws: &mut Draws, split: Split) {
@@ -330,7 +330,7 @@ fn partition(scenario: &mut Scenario, draws: &mut Draws, split: Split) {
         split,
         clients: draws.flag(),
     };
-    again(scenario, draws, kind);
+    add_repeating(scenario, draws, kind);
 }
 
 fn crash(draws: &mut Draws, targets: &[Target]) -> FaultKind {
@@ -341,7 +341,7 @@ fn crash(draws: &mut Draws, targets: &[Target]) -> FaultKind {
     }
 }
 
-/// The node on which a situation was observed is cut off from the others, or cannot be heard by them.
+/// Draws a fault that cuts off the node on which a situation was observed, in one or both directions.
 fn cut(draws: &mut Draws) -> FaultKind {
     let (target, lasts, clients) = (Target::Observed, draws.lasts(), draws.flag());
     let both = FaultKind::Isolate {
@@ -359,8 +359,8 @@ fn cut(draws: &mut Draws) -> FaultKind {
     draws.of(&[both, one_way])
 }
 
-/// It strikes again and again.
-fn again(scenario: &mut Scenario, draws: &mut Draws, kind: FaultKind) {
+/// Adds a fault that fires repeatedly.
+fn add_repeating(scenario: &mut Scenario, draws: &mut Draws, kind: FaultKind) {
     let when = When::Every(draws.every());
     scenario.faults.push(Fault {
         when,
@@ -370,7 +370,7 @@ fn again(scenario: &mut Scenario, draws: &mut Draws, kind: FaultKind) {
     });
 }
 
-/// It strikes when a situation is reached, more or less often than `usual` (parts per million).
+/// Adds a fault triggered by `situation`, with a probability drawn around `usual` (parts per million).
 fn when(scenario: &mut Scenario, draws: &mut Draws, situation: &'static str, usual: u32, kind: FaultKind) {
     let trigger = Trigger {
         situation,
@@ -387,7 +387,7 @@ fn when(scenario: &mut Scenario, draws: &mut Draws, situation: &'static str, usu
     });
 }
 
-/// The operator gives these orders too.
+/// Adds `mix` to the operator's commands, creating the operator if necessary.
 fn order(scenario: &mut Scenario, draws: &mut Draws, mix: OrderMix) {
     let every = draws.around(200, 1_500);
     let all = scenario.cluster.nodes.smallest() + scenario.cluster.spares.smallest();

@@ -1,27 +1,27 @@
 //! The distributions of a swarm: log-uniform rates and times, in integers.
 
-use super::masks::Mask;
+use super::masks::SwarmMask;
 use crate::scenario::DurationRange;
 use simulator::Stream;
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// Draws for one class or for the masks, from a stream of its own.
+/// A sampler for one class or for the masks, with its own stream.
 pub(super) struct Draws {
     stream: Stream,
-    /// What the seed drew for the whole.
-    pub mask: Mask,
+    /// The run-wide choices that the seed drew.
+    pub mask: SwarmMask,
 }
 
 impl Draws {
     pub fn new(seed: u64, name: &str, index: u64) -> Self {
         Self {
             stream: Stream::new(seed, name, index),
-            mask: Mask::default(),
+            mask: SwarmMask::default(),
         }
     }
 
-    /// One of these, each as likely.
+    /// Picks one of `items` uniformly.
     pub fn of<T: Copy>(&mut self, items: &[T]) -> T {
         *self.stream.pick(items).expect("a draw is among something")
     }
@@ -30,19 +30,19 @@ impl Draws {
         self.of(&[false, true])
     }
 
-    /// About as likely in each doubling between two bounds above zero, both of which can come out.
+    /// Draws from `min..=max`, with roughly equal probability per doubling. Both bounds must be positive.
     pub fn log_uniform(&mut self, min: u64, max: u64) -> u64 {
         let octaves = (max / min.max(1)).ilog2();
         let low = min.max(1) << self.stream.range(0, octaves.into());
         self.stream.range(low, low.saturating_mul(2).min(max))
     }
 
-    /// A ratio in parts per million.
+    /// Draws a log-uniform ratio, in parts per million.
     pub fn ppm(&mut self, min: u32, max: u32) -> u32 {
         u32::try_from(self.log_uniform(min.into(), max.into())).expect("it lies between two that fit")
     }
 
-    /// A range of times that begins at nothing or next to it.
+    /// Returns a range from zero to a log-uniform upper bound.
     pub fn up_to(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
         DurationRange {
             min_ns: 0,
@@ -50,19 +50,19 @@ impl Draws {
         }
     }
 
-    /// How often a fault strikes: many and short, or few and long.
+    /// Draws the interval between injections. Faults are either frequent and short, or rare and long.
     pub fn every(&mut self) -> DurationRange {
         let (min, max) = if self.mask.many { (300, 1_500) } else { (1_500, 4_000) };
         self.around(min, max)
     }
 
-    /// How long a fault lasts.
+    /// Draws the duration of a fault.
     pub fn lasts(&mut self) -> DurationRange {
         let (min, max) = if self.mask.many { (20, 400) } else { (400, 2_500) };
         self.around(min, max)
     }
 
-    /// A range of times from a draw to thrice that.
+    /// Returns a range from a log-uniform draw to three times that value.
     pub fn around(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
         let shortest = self.log_uniform(min_ms, max_ms) * MILLISECOND;
         DurationRange {

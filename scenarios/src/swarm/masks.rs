@@ -1,55 +1,61 @@
-//! The masks of a swarm: settings and habits under which bugs show that the usual ones cover.
+//! A swarm's masks: settings and client behaviour that expose bugs which the defaults hide.
 
 use super::draws::Draws;
-use crate::scenario::{Choice, DurationRange, Lasting, Scenario, SettingValue, log};
+use crate::scenario::{Choice, DurationRange, PermanentLoss, Scenario, SettingValue, log};
 
 const MILLISECOND: u64 = 1_000_000;
-/// How far clocks may differ in rate under a lease, in parts per million: as little as clocks do, or so much that a
-/// lease which forgot it would outlive an election.
+/// The drift bounds for leases, in parts per million. One is realistic, and the other is so large that a lease that
+/// ignored it would outlive an election.
 const LEASE_PPM: [u32; 2] = [20_000, 200_000];
 
-/// Bytes of a large value.
+/// The size of a large value, in bytes.
 const LARGE: u64 = 16 << 10;
 
-/// What the masks say to the classes.
+/// The mask choices that fault classes depend on.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Mask {
+pub(super) struct SwarmMask {
     /// Faults are many and short rather than few and long.
     pub many: bool,
     /// Leaders answer reads from leases.
     pub lease: bool,
-    /// How far clocks may differ in rate then, in parts per million.
+    /// The clock drift bound that leases assume, in parts per million.
     pub lease_ppm: u32,
 }
 
-/// Draws the masks, given the classes of faults that are on.
-/// What was thought of later is drawn from `late`, a stream of its own, so that it shifts nothing.
-pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> Mask {
+/// Draws the masks, given the enabled fault classes. Masks added later use the separate stream `late`, so that they do
+/// not shift existing draws.
+pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> SwarmMask {
     let has = |class: &str| on.contains(&class);
-    let mask = Mask {
+    let mask = SwarmMask {
         many: draws.flag(),
-        // A clock that is set by hand, or that drifts without a bound, keeps within none that a lease could declare.
+        // Stepped, frozen or freely drifting clocks violate any drift bound that a lease could assume.
         lease: draws.flag() && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
         lease_ppm: late.of(&LEASE_PPM),
     };
     cluster(scenario, on, mask, draws);
     workload(scenario, draws);
-    // Values of which a few make a record, or a snapshot, of more than 64 KiB.
+    // A few large values are enough to push a record or snapshot past 64 KiB.
     let large = late.of(&[false, false, false, false, false, true]);
-    // Over narrow links, or in small pieces, they would not get there in time.
+    // With limited bandwidth or small snapshot chunks, they would not arrive in time.
     if large && !has("bandwidth") {
         scenario.workload.value_bytes = Choice::one(LARGE);
         scenario.set(&log::SNAPSHOT_CHUNK, log::SNAPSHOT_CHUNK.default());
     }
-    scenario.recovery.lasting = draws.of(&[Lasting::None, Lasting::None, Lasting::Down, Lasting::Cut, Lasting::Any]);
+    scenario.recovery.lasting = draws.of(&[
+        PermanentLoss::None,
+        PermanentLoss::None,
+        PermanentLoss::Down,
+        PermanentLoss::Cut,
+        PermanentLoss::Any,
+    ]);
     mask
 }
 
-fn cluster(scenario: &mut Scenario, on: &[&str], mask: Mask, draws: &mut Draws) {
+fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Draws) {
     let cluster = &mut scenario.cluster;
     let has_changes = ["membership", "joint"].iter().any(|class| on.contains(class));
     let may_replace = on.contains(&"wipe") && draws.flag();
-    // Even sizes too, and clusters that a single node decides for.
+    // Include even sizes and single-node clusters.
     let nodes = draws.of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]);
     let spares = draws.of(&[1, 2, 3]);
     let has_changes = has_changes || may_replace;
@@ -70,7 +76,7 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: Mask, draws: &mut Draws) 
     if has_changes {
         scenario.set(&log::PRE_VOTE, SettingValue::Flag(true));
     }
-    // Voters that listen to every candidate keep no lease.
+    // Leases require voters to ignore candidates while they have a leader.
     if mask.lease {
         scenario.set(&log::CHECK_QUORUM, SettingValue::Flag(true));
         scenario.set(&log::LEASE, SettingValue::Number(mask.lease_ppm.into()));
@@ -78,7 +84,7 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: Mask, draws: &mut Draws) 
         scenario.set(&log::LEASE, SettingValue::Off);
     }
     scenario.disk.sync = draws.up_to(1, 30);
-    // The end of the tail is never below the longest usual time.
+    // The tail's upper bound must be at least the longest normal sync time.
     scenario.disk.slow_max_ns = scenario.disk.slow_max_ns.max(scenario.disk.sync.max_ns);
 }
 
@@ -88,7 +94,7 @@ fn workload(scenario: &mut Scenario, draws: &mut Draws) {
     workload.keys = Choice::one(draws.of(&[1, 3, 8]));
     workload.sticky = Choice::one(draws.flag());
     workload.value_bytes = Choice::one(draws.of(&[8, 8, 700]));
-    // Idle spells: long enough that timers which only run when nothing happens come to run.
+    // Include idle periods long enough for inactivity timers to fire.
     let (min, max) = draws.of(&[(1, 20), (5, 60), (5, 60), (100, 2_000)]);
     workload.think = DurationRange {
         min_ns: min * MILLISECOND,

@@ -1,13 +1,13 @@
 //! Swarm testing: each seed of a scenario with `[swarm]` draws a scenario of its own (Groce et al., "Swarm Testing",
 //! 2012).
 //!
-//! What everybody has on all the time hides what only shows without it. So each seed draws which *classes* of faults
-//! are on at all (`classes`), how hard they strike, and *masks* (`masks`): settings of the cluster and habits of the
-//! clients under which bugs show that the usual ones cover. What comes out is an ordinary scenario without `[swarm]`,
-//! as data: it is printed, it is in the trace, and overrides are applied to it last.
+//! A feature that is always on hides bugs that only appear without it. Each seed therefore draws which fault *classes*
+//! are enabled (`classes`), their intensity, and *masks* (`masks`): cluster settings and client behaviour that expose
+//! bugs which the defaults hide. The result is an ordinary scenario without `[swarm]`. It is printed and stored in the
+//! trace, and overrides are applied to it last.
 //!
-//! Each class and each mask draws from a stream of its own, so that one more class shifts no other. Combinations that
-//! are outside of what Raft promises are not drawn; each says why where it is left out.
+//! Each class and the masks draw from separate streams, so adding a class does not shift the others. Combinations
+//! outside Raft's guarantees are never drawn; a comment at each exclusion explains why.
 
 mod classes;
 mod draws;
@@ -22,11 +22,10 @@ use draws::Draws;
 use simulator::{Ratio, Stream};
 use std::borrow::Cow;
 
-/// The scenario that a seed runs: the given one, with one value of each list that stands for a value, and for one with
-/// `[swarm]` what the seed draws from it.
+/// Returns the scenario that `seed` runs, by drawing one value from each list of alternatives and expanding `[swarm]`.
 ///
 /// # Errors
-/// When an override does not fit what was drawn, for example one of a fault that this seed does not have.
+/// Fails if an override does not fit the drawn scenario, for example if it refers to a fault that this seed lacks.
 pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, ScenarioError> {
     let chosen = scenario.of_seed(seed)?;
     let Some(swarm) = &scenario.swarm else {
@@ -37,8 +36,8 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
         return Ok(Cow::Owned(drawn));
     }
     keep_removals_harmless(&mut drawn, &swarm.overrides);
-    // A fault that comes too late in every case is drawn all the same, and no scenario that is read may have one: at
-    // its earliest it comes in the last moment.
+    // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
+    // the last instant of the phase.
     let last = drawn.time.chaos_ns - 1;
     for fault in &mut drawn.faults {
         if let When::Every(pause) = &mut fault.when {
@@ -50,8 +49,8 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
     Ok(Cow::Owned(overridden.of_seed(seed)?.into_owned()))
 }
 
-/// Where an override takes away the pre-vote that is drawn wherever members change, the quorum check stays on instead:
-/// without either, a node that missed its removal may disturb for ever (Raft thesis, section 4.2.3).
+/// Keeps check-quorum on if an override disables pre-vote, which the swarm enables whenever the membership changes.
+/// Without either, a node that missed its removal can disrupt the cluster forever (Raft thesis, section 4.2.3).
 fn keep_removals_harmless(drawn: &mut Scenario, overrides: &[(String, String)]) {
     let sets_pre_vote = overrides
         .iter()
@@ -106,8 +105,7 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64) -> Scenario {
     drawn
 }
 
-/// What a seed drew, for people: each setting that differs from the scenario's own as a line, and of a swarm each
-/// fault.
+/// Describes what a seed drew: one line per setting that differs from `base` and, for a swarm, one line per fault.
 pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
     let (before, after) = (base.to_toml(), drawn.to_toml());
     if base.swarm.is_none() {
@@ -131,7 +129,7 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
     said
 }
 
-/// The lines in which two files of one scenario differ, each with the path of its section.
+/// Returns the lines of `after` that differ from `before`, each prefixed with its section path.
 fn drawn_from_lists(before: &str, after: &str) -> Vec<String> {
     let numbered = |text: &str| -> Vec<String> {
         let (mut section, mut path, mut count) = ("", String::new(), 0);

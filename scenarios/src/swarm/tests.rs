@@ -1,4 +1,4 @@
-//! What seeds draw: ordinary scenarios, functions of the seed, different enough, and open to overrides.
+//! Tests that drawn scenarios are valid, determined by the seed, varied and overridable.
 
 use super::*;
 use crate::raft_kv::find;

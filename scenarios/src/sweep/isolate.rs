@@ -1,18 +1,18 @@
-//! Runs in processes of their own, so that one bad run costs one run.
+//! Executes runs in separate processes, so that a crash or hang loses only one run.
 //!
-//! Each thread of the sweep has a worker: a process that is told the number of a job, runs it and answers with what
-//! came of it. A worker that dies, or has to be killed because its limit is reached, takes one run with it; that is the
-//! run's failure, and a new worker goes on. What a run counts is the same as without.
+//! Each sweep thread has a worker process that reads a job number, runs the job and replies with the outcome. If a
+//! worker dies or is killed for exceeding a limit, that run fails and a new worker takes over. Isolation does not
+//! change a run's counters.
 //!
-//! Owns both ends of the pipe and what the end of a worker says about its run. Leaves to others: which program a worker
-//! is.
+//! This module implements both ends of the pipe and maps a worker's death to a failure. The caller chooses the worker
+//! program.
 
 use super::journal::Early;
-use super::{Outcome, Sweep, Tally, job, split, threads};
+use super::{JobOutcome, Sweep, Tally, job, split, threads};
 use crate::clock::{Stopwatch, cpu_time_of};
 use crate::plain;
 use crate::run::RunReport;
-use crate::setup::Draw;
+use crate::setup::Parameters;
 use crate::verdict::{Failure, FailureKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,32 +26,31 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// The property that a run does not end, or have to be ended, with its process.
+/// The property that a run's process neither dies nor has to be killed.
 pub const PROCESS: &str = "process";
 /// The rule of that property for a run whose process could not be started.
 pub const NOT_STARTED: &str = "not-started";
-/// How often the limit of time is looked at.
+/// The interval between checks of the time limit.
 const TICK: Duration = Duration::from_millis(100);
-/// How many times its limit of processor time a run may take by the clock on the wall: it may have to wait for a
-/// processor.
+/// The wall time limit as a multiple of the CPU time limit, since a run may have to wait for a CPU.
 const WAITING: u32 = 10;
 /// How many of the last lines of a worker's standard error are kept.
 const LINES: usize = 6;
-/// Longest of them, in characters.
+/// The maximum length of each kept line, in characters.
 const LINE_MAX: usize = 400;
 
-/// What one run may use.
+/// The resource limits for one run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Limits {
-    /// Processor time of a run; ten times as much by the clock on the wall. A run that is done twice may use twice as
-    /// much.
+    /// The CPU time limit for a run. The wall time limit is ten times this. Both double for a run that is executed
+    /// twice.
     pub time: Duration,
     /// Address space of a worker, in bytes.
     pub memory: u64,
 }
 
 impl Limits {
-    /// Those that hold if none are given: 60 s and 4 GiB.
+    /// The default limits: 60 s and 4 GiB.
     pub const DEFAULT: Self = Self {
         time: Duration::from_secs(60),
         memory: 4 << 30,
@@ -67,30 +66,29 @@ impl fmt::Display for Limits {
 /// How workers are started.
 #[derive(Clone, Debug)]
 pub struct Isolation {
-    /// The program of a worker.
+    /// The worker executable.
     pub program: PathBuf,
-    /// Its arguments.
+    /// The worker's command-line arguments.
     pub arguments: Vec<OsString>,
-    /// The first line that it reads: what is swept.
+    /// The first line sent to a worker, which describes the sweep.
     pub brief: String,
-    /// What each run may use.
+    /// The resource limits for each run.
     pub limits: Limits,
 }
 
-/// What a worker answers to the number of a job.
+/// A worker's reply to a job number.
 #[derive(Serialize, Deserialize)]
-struct Answer(Early);
+struct WorkerReply(Early);
 
-/// The end of the pipe at which runs are made: reads numbers of jobs, one in each line, and answers each, until there
-/// are no more.
+/// Runs the worker's side of the pipe: reads one job number per line and replies to each, until the input ends.
 ///
 /// # Errors
-/// When the other end is gone.
+/// Returns an error if the other end has closed the pipe.
 pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, mut answers: impl Write + Send) -> io::Result<()> {
     let (sender, receiver) = sync_channel::<io::Result<()>>(1);
     let jobs = Mutex::new(Some(jobs));
     let answers = Mutex::new(&mut answers);
-    // The stack is that of a sweep's threads.
+    // Run on a sweep thread to get the same stack size.
     threads(
         1,
         sender,
@@ -108,22 +106,22 @@ pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, mut answers: impl Writ
 fn answer_all(sweep: &Sweep<'_>, jobs: impl BufRead, answers: &mut impl Write) -> io::Result<()> {
     for line in jobs.lines() {
         let index = line?.trim().parse().map_err(io::Error::other)?;
-        let answer = Answer(Early::new(index, &job(sweep, index)));
+        let answer = WorkerReply(Early::new(index, &job(sweep, index)));
         let text = serde_json::to_string(&answer).map_err(io::Error::other)?;
-        // On a line of its own, whatever the code under test has printed before.
+        // Start a new line, in case the code under test printed a partial one.
         answers.write_all(format!("\n{text}\n").as_bytes())?;
         answers.flush()?;
     }
     Ok(())
 }
 
-/// How the first run of a sweep failed, in a worker.
+/// Runs the sweep's first job in a worker and returns its failure, if any.
 pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
     let isolation = sweep.isolation?;
     Isolated::new(sweep, isolation).job(0).failure
 }
 
-/// The runs of one thread of a sweep, each in the worker of that thread.
+/// Executes one sweep thread's runs in that thread's worker.
 pub(super) struct Isolated<'a> {
     sweep: &'a Sweep<'a>,
     isolation: &'a Isolation,
@@ -140,18 +138,18 @@ impl<'a> Isolated<'a> {
     }
 
     /// Runs a job.
-    pub fn job(&mut self, index: u64) -> Outcome {
+    pub fn job(&mut self, index: u64) -> JobOutcome {
         let (seed_index, _) = split(index, self.sweep.scenarios.len());
         let twice = self.sweep.verify_every > 0 && seed_index.is_multiple_of(self.sweep.verify_every);
         let limit = self.isolation.limits.time * if twice { 2 } else { 1 };
-        // One that was idle and is gone says nothing of this run.
+        // A worker that died while idle is not this run's fault.
         let was_idle = self.worker.as_mut().is_some_and(|worker| worker.put(index).is_err());
         let started = match self.worker.take().filter(|_| !was_idle) {
             Some(worker) => Ok(worker),
             None => Worker::start(self.isolation).and_then(|mut worker| worker.put(index).map(|()| worker)),
         };
         let ended = match started {
-            Err(error) => Ended::NotStarted(error.to_string()),
+            Err(error) => WorkerExit::NotStarted(error.to_string()),
             Ok(mut worker) => match worker.answer(index, limit) {
                 Ok(outcome) => {
                     self.worker = Some(worker);
@@ -163,12 +161,12 @@ impl<'a> Isolated<'a> {
         let (seed_index, scenario) = split(index, self.sweep.scenarios.len());
         let (scenario, seed) = (&self.sweep.scenarios[scenario], self.sweep.seeds.at(seed_index));
         let failure = ended.failure(self.isolation.limits);
-        let report = RunReport::without_events(seed, Draw::new(scenario, seed), failure.clone());
+        let report = RunReport::without_events(seed, Parameters::new(scenario, seed), failure.clone());
         let tally = Tally {
             failed: 1,
             ..Tally::of(&report)
         };
-        Outcome {
+        JobOutcome {
             tally,
             failure: Some(failure),
         }
@@ -177,16 +175,16 @@ impl<'a> Isolated<'a> {
 
 /// How a worker ended in the middle of a run.
 #[derive(Debug)]
-enum Ended {
-    /// It could not even be started.
+enum WorkerExit {
+    /// The worker could not be started.
     NotStarted(String),
-    /// It was killed because its time was up.
+    /// The worker was killed for exceeding the time limit.
     Late,
-    /// By itself, or by somebody else; with the last lines of its standard error.
+    /// The worker exited or was killed externally. Includes the last lines of its standard error.
     Died(ExitStatus, Vec<String>),
 }
 
-impl Ended {
+impl WorkerExit {
     fn failure(&self, limits: Limits) -> Failure {
         let (kind, place, what, lines): (_, _, _, &[String]) = match self {
             Self::NotStarted(error) => {
@@ -195,7 +193,7 @@ impl Ended {
             }
             Self::Late => {
                 let what = format!(
-                    "the run did not end within {:?} of processor time, and its process was killed: it may go on for ever",
+                    "the run did not end within {:?} of processor time, and its process was killed: it may never terminate",
                     limits.time
                 );
                 (FailureKind::Liveness, "timeout", what, &[])
@@ -213,7 +211,7 @@ impl Ended {
     }
 }
 
-/// Place and message of a worker's death.
+/// Returns the rule name and message for a worker's death.
 fn cause(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str, String) {
     let says = |text: &str| lines.iter().any(|line| line.contains(text));
     let mebibytes = limits.memory >> 20;
@@ -221,19 +219,18 @@ fn cause(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str,
         return ("stack-overflow", "the code under test overflowed its stack".to_owned());
     }
     if says("memory allocation of") {
-        let message = format!("the run asked for more memory than its process may have, {mebibytes} MiB");
+        let message = format!("the run asked for more memory than its limit of {mebibytes} MiB");
         return ("memory", message);
     }
     #[cfg(unix)]
     if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
         return match signal {
-            6 => ("aborted", "the process of the run was aborted (SIGABRT)".to_owned()),
+            6 => ("aborted", "the run's process was aborted (SIGABRT)".to_owned()),
             9 => (
                 "killed",
-                "the process of the run was killed from outside (SIGKILL): perhaps the machine ran out of memory"
-                    .to_owned(),
+                "the run's process was killed from outside (SIGKILL): perhaps the machine ran out of memory".to_owned(),
             ),
-            _ => ("signal", format!("the process of the run was ended by signal {signal}")),
+            _ => ("signal", format!("the run's process was ended by signal {signal}")),
         };
     }
     let code = status.code().unwrap_or_default();
@@ -248,9 +245,9 @@ struct Worker {
     jobs: ChildStdin,
     answers: Receiver<String>,
     last_lines: Arc<Mutex<VecDeque<String>>>,
-    /// Is through when standard error is at its end.
+    /// Signals the end of standard error.
     read: Receiver<()>,
-    /// Processor time that it had used when it was asked last.
+    /// The worker's CPU time when it was sent its latest job.
     used: Duration,
 }
 
@@ -259,12 +256,12 @@ impl Worker {
         let mut command = Command::new(&isolation.program);
         command
             .args(&isolation.arguments)
-            // What a run says at its end is kept, and a trace of calls would crowd it out.
+            // Only the last lines of output are kept, and a backtrace would crowd out the message.
             .env("RUST_BACKTRACE", "0")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        // A signal of the terminal is for the sweep, which finishes what is under way.
+        // Terminal signals should reach only the sweep, which lets runs in progress finish.
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         let mut child = command.spawn()?;
@@ -289,7 +286,7 @@ impl Worker {
             keep_last_lines(BufReader::new(err), &kept);
             let _ = through.send(());
         })?;
-        // If it is dead already, the first question finds out.
+        // If the worker is already dead, the first job will detect that.
         let _ = writeln!(jobs, "{}", isolation.brief);
         Ok(Self {
             child,
@@ -301,23 +298,23 @@ impl Worker {
         })
     }
 
-    /// Asks for a job.
+    /// Sends a job to the worker.
     fn put(&mut self, index: u64) -> io::Result<()> {
         self.used = cpu_time_of(self.child.id()).unwrap_or_default();
         writeln!(self.jobs, "{index}")
     }
 
-    /// What comes of the job that was asked for, within a time.
-    fn answer(&mut self, index: u64, limit: Duration) -> Result<Outcome, Ended> {
+    /// Waits for the outcome of job `index`, subject to the time limit.
+    fn answer(&mut self, index: u64, limit: Duration) -> Result<JobOutcome, WorkerExit> {
         let watch = Stopwatch::start();
         let before = self.used;
         let used = |child: &Child| cpu_time_of(child.id());
         loop {
             match self.answers.recv_timeout(TICK) {
                 Ok(line) => {
-                    let answer = serde_json::from_str::<Answer>(&line).ok();
-                    let outcome = answer.and_then(|Answer(early)| early.outcome());
-                    // All else is what the code under test has printed.
+                    let answer = serde_json::from_str::<WorkerReply>(&line).ok();
+                    let outcome = answer.and_then(|WorkerReply(early)| early.outcome());
+                    // Any other line is output from the code under test.
                     if let Some((_, outcome)) = outcome.filter(|(answered, _)| *answered == index) {
                         return Ok(outcome);
                     }
@@ -328,7 +325,7 @@ impl Worker {
                     let cpu = used(&self.child).map_or(elapsed, |now| now.saturating_sub(before));
                     if cpu > limit || elapsed > limit * WAITING {
                         self.end();
-                        return Err(Ended::Late);
+                        return Err(WorkerExit::Late);
                     }
                 }
             }
@@ -336,13 +333,13 @@ impl Worker {
     }
 
     fn end(&mut self) {
-        // One that is gone already cannot be killed, and need not be.
+        // Ignore errors: the worker may already have exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
-    fn died(&mut self) -> Ended {
-        // Standard output may be at its end a moment before the process is.
+    fn died(&mut self) -> WorkerExit {
+        // Standard output may close just before the process exits.
         let _ = self.read.recv_timeout(Duration::from_secs(5));
         let status = match self.child.try_wait() {
             Ok(Some(status)) => Ok(status),
@@ -353,8 +350,8 @@ impl Worker {
         };
         let lines = self.last_lines.lock().unwrap_or_else(PoisonError::into_inner);
         match status {
-            Ok(status) => Ended::Died(status, lines.iter().cloned().collect()),
-            Err(error) => Ended::NotStarted(error.to_string()),
+            Ok(status) => WorkerExit::Died(status, lines.iter().cloned().collect()),
+            Err(error) => WorkerExit::NotStarted(error.to_string()),
         }
     }
 }
@@ -384,7 +381,7 @@ fn keep_last_lines(mut err: impl BufRead, kept: &Mutex<VecDeque<String>>) {
     }
 }
 
-/// Without the numbers of threads, which differ each time: ` (1234)`.
+/// Strips thread IDs such as ` (1234)`, which vary between runs.
 fn without_numbers(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;

@@ -1,11 +1,10 @@
-//! What a sweep writes down as it goes, so that one that was killed can be taken up again.
+//! The journal that lets a killed sweep be resumed.
 //!
-//! Records are deltas: [`Record::Progressed`] says what a stretch of jobs came to, in the order of their numbers, and
-//! [`Record::Early`] what is known of a job before its turn. Added up ([`Begun::add`]) they give where the sweep was;
-//! what was under way is run again, and as runs are deterministic the report in the end is that of a sweep which was
-//! never killed.
+//! Records are deltas: [`Record::Progressed`] holds the results of a range of consecutive jobs, and [`Record::Early`]
+//! holds one out-of-order result. Applying them with [`SweepState::add`] restores the sweep's state. Jobs that were in
+//! progress run again, and since runs are deterministic, the final report matches that of an uninterrupted sweep.
 
-use super::{Begun, Group, Outcome, SweepReport, Tally, is_enough};
+use super::{Group, JobOutcome, SweepReport, SweepState, Tally, is_enough};
 use crate::pairs::Pairs;
 use crate::situations::{Situation, Situations};
 use crate::tally::Recoveries;
@@ -19,16 +18,16 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Record {
-    /// A stretch of jobs.
+    /// The results of a range of consecutive jobs.
     Progressed(Progressed),
-    /// A job before its turn, because it failed and had to wait.
+    /// A failed job, recorded out of order because it had to wait for earlier jobs.
     Early(Box<Early>),
-    /// The sweep has ended by itself.
+    /// The sweep finished normally.
     End(Took),
 }
 
 impl Record {
-    /// Whether a failure is in it that somebody is about to be told of.
+    /// Returns whether the record contains a failure that is about to be reported.
     pub fn is_finding(&self) -> bool {
         match self {
             Self::Progressed(stretch) => !stretch.first.is_empty(),
@@ -37,8 +36,7 @@ impl Record {
         }
     }
 
-    /// What a whole sweep came to, in one record. What only all runs together show is left out: it follows from the
-    /// counts.
+    /// Summarizes a whole sweep in one record. Sweep-wide findings are omitted because they follow from the counts.
     pub fn of(report: &SweepReport) -> Self {
         let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
         let found = || report.groups.iter().filter(|group| group.seed.is_some());
@@ -55,9 +53,9 @@ impl Record {
 }
 
 impl Record {
-    /// Without the counters that this version does not know: what another version has counted is still of use.
+    /// Drops counters that this version does not know, so that a record from a different version remains usable.
     #[must_use]
-    pub fn without_strange(mut self) -> Self {
+    pub fn without_unknown_counters(mut self) -> Self {
         if let Self::Progressed(stretch) = &mut self {
             for (_, counted) in &mut stretch.tallies {
                 for counts in [&mut counted.faults, &mut counted.runs_with_fault] {
@@ -72,35 +70,35 @@ impl Record {
     }
 }
 
-/// What a sweep took since it was begun or taken up again.
+/// The time that a sweep took since it was started or resumed.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Took {
     /// Wall time, in milliseconds.
     pub wall_ms: u64,
-    /// Processor time, in milliseconds; null where the system does not tell.
+    /// CPU time, in milliseconds; null if the OS does not report it.
     pub cpu_ms: Option<u64>,
-    /// Whether that is the time of all its runs, because it never had to be taken up again.
+    /// Whether the times cover all runs, meaning that the sweep was never resumed.
     pub is_whole: bool,
 }
 
-/// What a stretch of jobs came to.
+/// The results of a range of consecutive jobs.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Progressed {
-    /// The first job.
+    /// The first job in the range.
     from: u64,
-    /// The first that is not in it.
+    /// The end of the range (exclusive).
     to: u64,
-    /// By scenario, for those that ran.
+    /// The counters of each scenario that ran, by scenario index.
     tallies: Vec<(usize, Counted)>,
     /// How many runs failed, by signature.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     failed: BTreeMap<String, u64>,
-    /// The first failures of their signatures.
+    /// The first failure with each new signature.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     first: Vec<Group>,
 }
 
-/// A stretch that is being counted.
+/// Accumulates the results of a range of jobs for the next record.
 #[derive(Debug, Default)]
 pub(super) struct Stretch {
     from: u64,
@@ -110,7 +108,7 @@ pub(super) struct Stretch {
 }
 
 impl Stretch {
-    /// A stretch that begins at a job.
+    /// Starts an empty range at `job`.
     pub fn from(job: u64) -> Self {
         Self {
             from: job,
@@ -130,7 +128,7 @@ impl Stretch {
         self.first.push(group.clone());
     }
 
-    /// The record of the stretch up to a job, and the next begins; `None` if nothing happened.
+    /// Returns the record for the jobs before `to` and starts a new range. Returns `None` if the range is empty.
     pub fn take(&mut self, to: u64) -> Option<Record> {
         if to == self.from {
             return None;
@@ -147,19 +145,19 @@ impl Stretch {
     }
 }
 
-/// What is known of a job before its turn.
+/// The result of a job that finished out of order.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Early {
-    /// The job.
+    /// The job number.
     index: u64,
-    /// Its counters.
+    /// The run's counters.
     tally: Counted,
-    /// How it failed.
+    /// The run's failure, if any.
     failure: Option<Failure>,
 }
 
 impl Early {
-    pub(super) fn new(index: u64, outcome: &Outcome) -> Self {
+    pub(super) fn new(index: u64, outcome: &JobOutcome) -> Self {
         Self {
             index,
             tally: Counted::of(&outcome.tally),
@@ -167,9 +165,9 @@ impl Early {
         }
     }
 
-    /// The job, and what came of it; `None` if this version has no such counters.
-    pub(super) fn outcome(self) -> Option<(u64, Outcome)> {
-        let outcome = Outcome {
+    /// Returns the job number and outcome, or `None` if a counter is unknown to this version.
+    pub(super) fn outcome(self) -> Option<(u64, JobOutcome)> {
+        let outcome = JobOutcome {
             tally: self.tally.tally()?,
             failure: self.failure,
         };
@@ -177,7 +175,7 @@ impl Early {
     }
 }
 
-/// A [`Tally`] as data: counters by name, those at zero left out.
+/// The serialized form of a [`Tally`]. Counters are keyed by name, and zeros are omitted.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 struct Counted {
     runs: u64,
@@ -278,33 +276,33 @@ impl Counted {
     }
 }
 
-/// Why a record does not go on where the ones before it end.
+/// The reason that a record cannot follow the previous ones.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Gap {
-    /// Jobs are missing, or come twice.
-    #[error("it goes on at run {from}, and those before it end at {next}")]
+    /// Jobs are missing or duplicated.
+    #[error("the record starts at run {from}, but the previous ones end at {next}")]
     Jobs {
-        /// Where the record begins.
+        /// The job at which the record starts.
         from: u64,
-        /// Where it should.
+        /// The job at which it should start.
         next: u64,
     },
-    /// A number or a name that this sweep does not have.
-    #[error("it counts what this sweep does not have")]
+    /// The record has an index or name that is unknown to this sweep.
+    #[error("the record counts something unknown to this sweep")]
     Unknown,
 }
 
-impl Begun {
-    /// Adds what a record says.
+impl SweepState {
+    /// Applies a journal record.
     ///
     /// # Errors
-    /// When the record does not follow the ones before it.
+    /// Returns an error if the record does not follow the previous ones.
     pub fn add(&mut self, record: Record) -> Result<(), Gap> {
         match record {
             Record::End(_) => Ok(()),
             Record::Early(early) => {
                 let (index, outcome) = early.outcome().ok_or(Gap::Unknown)?;
-                // Its turn may have come since.
+                // The job may already have been folded.
                 if index >= self.next {
                     self.early.insert(index, outcome);
                 }
@@ -343,7 +341,7 @@ impl Begun {
         Ok(())
     }
 
-    /// Whether so many signatures have been found that nothing more is run.
+    /// Returns whether the failure limit has been reached.
     pub fn is_over(&self, max_fail: usize) -> bool {
         is_enough(self.groups.len(), max_fail)
     }
@@ -354,18 +352,18 @@ mod tests {
     use super::*;
     use crate::raft_kv::find;
     use crate::scenario::{Scenario, parse};
-    use crate::sweep::{Observer, Progress, Seeds, Sweep, SweepReport, resume, sweep};
+    use crate::sweep::{Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, resume, sweep};
     use std::sync::atomic::{AtomicBool, Ordering};
 
-    /// Keeps everything as text, and stops after so many records.
+    /// Saves records as text and interrupts the sweep after a given number of them.
     struct Keeper<'a> {
         lines: Vec<String>,
         told: Vec<String>,
         stop: (&'a AtomicBool, usize),
     }
 
-    impl Observer for Keeper<'_> {
-        fn progress(&mut self, _: &Progress) {}
+    impl SweepObserver for Keeper<'_> {
+        fn progress(&mut self, _: &SweepProgress) {}
         fn found(&mut self, group: &Group) {
             self.told.push(group.failure.signature.clone());
         }
@@ -404,7 +402,7 @@ mod tests {
         let whole = sweep(&plan, &never, &mut all);
         assert!(!whole.groups.is_empty() && all.lines.len() > 1, "{:?}", all.lines);
         for kept in 0..=all.lines.len() {
-            let mut begun = Begun::new(2);
+            let mut begun = SweepState::new(2);
             for line in &all.lines[..kept] {
                 begun.add(serde_json::from_str(line).unwrap()).unwrap();
             }
@@ -422,8 +420,8 @@ mod tests {
                 ),
             );
         }
-        // How much a record holds depends on the machine; what comes later does not stand alone.
-        let alone = |line: &String| Begun::new(2).add(serde_json::from_str(line).unwrap());
+        // Record boundaries depend on the machine, but a later record is never valid on its own.
+        let alone = |line: &String| SweepState::new(2).add(serde_json::from_str(line).unwrap());
         let gaps = all
             .lines
             .iter()
@@ -444,9 +442,9 @@ mod tests {
             verify_every: 0,
             isolation: None,
         };
-        // It never happened: so it can only come from the record.
+        // This failure is made up, so it can only come from the record.
         let failure = Failure::new(crate::verdict::FailureKind::Safety, "p", "q", String::new());
-        let outcome = Outcome {
+        let outcome = JobOutcome {
             tally: Tally {
                 runs: 1,
                 failed: 1,
@@ -454,7 +452,7 @@ mod tests {
             },
             failure: Some(failure),
         };
-        let mut begun = Begun::new(1);
+        let mut begun = SweepState::new(1);
         begun.add(Record::Early(Box::new(Early::new(4, &outcome)))).unwrap();
         let never = AtomicBool::new(false);
         let mut keeper = Keeper {

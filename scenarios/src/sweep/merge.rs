@@ -1,33 +1,33 @@
-//! Sweeps of the same scenarios with other seeds, added up to one: a large sweep that several machines have shared.
+//! Merges sweeps of the same scenarios over different seeds, such as the shards of a sweep spread across machines.
 
 use super::journal::Took;
-use super::{Begun, Group, Seeds, SweepReport, concluded, split};
+use super::{Group, Seeds, SweepReport, SweepState, concluded, split};
 use crate::scenario::Scenario;
 use std::time::Duration;
 
-/// One of the sweeps.
+/// One of the sweeps to merge.
 #[derive(Clone, Debug)]
-pub struct Part {
-    /// What it came to.
-    pub begun: Begun,
-    /// What it took, if it has ended.
+pub struct SweepPart {
+    /// The sweep's results.
+    pub begun: SweepState,
+    /// The sweep's timings, if it finished.
     pub took: Option<Took>,
 }
 
-/// The sum of parts that are added in the order of their seeds.
+/// The sum of several sweeps, added in seed order.
 #[derive(Debug)]
-pub struct Merged {
-    all: Begun,
+pub struct MergedSweep {
+    all: SweepState,
     parts: usize,
-    /// The longest of the wall times, and the processor time of all parts.
+    /// The longest wall time and the total CPU time of the parts.
     took: Took,
 }
 
-impl Merged {
-    /// Begins the sum for a sweep of this many scenarios.
+impl MergedSweep {
+    /// Creates an empty sum for a sweep of `scenarios` scenarios.
     pub fn new(scenarios: usize) -> Self {
         Self {
-            all: Begun::new(scenarios),
+            all: SweepState::new(scenarios),
             parts: 0,
             took: Took {
                 wall_ms: 0,
@@ -37,9 +37,8 @@ impl Merged {
         }
     }
 
-    /// Adds the part that had `seeds`. Of one that was killed, failures that were printed ahead of their turn count
-    /// too.
-    pub fn add(&mut self, seeds: &Seeds, mut part: Part) {
+    /// Adds the part that ran `seeds`. If it was killed, the failures that it reported out of order also count.
+    pub fn add(&mut self, seeds: &Seeds, mut part: SweepPart) {
         let took = part.took.unwrap_or_default();
         self.parts += 1;
         self.took = Took {
@@ -63,8 +62,8 @@ impl Merged {
         }
     }
 
-    /// Adds a failure from an attempt that does not count, as one more run, unless the parts have its signature.
-    /// Returns whether it was added. So a failure that depends on the machine is not lost when its shard is run again.
+    /// Adds a failure from a discarded attempt as one extra run, unless its signature is already known. Returns whether
+    /// it was added. This preserves a machine-dependent failure when its shard is rerun.
     pub fn rescue(&mut self, group: &Group) -> bool {
         let is_known = self
             .all
@@ -88,7 +87,7 @@ impl Merged {
         self.parts
     }
 
-    /// The report of one sweep over the seeds of all parts, apart from its times.
+    /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
     pub fn report(self, scenarios: &[Scenario]) -> SweepReport {
         SweepReport {
             wall: Duration::from_millis(self.took.wall_ms),
@@ -99,18 +98,17 @@ impl Merged {
     }
 }
 
-/// The report of sweeps that each had one of these scenarios, which is given by its place, and were made one after the
-/// other.
+/// Merges the reports of single-scenario sweeps that ran in sequence. Each is paired with its index in `scenarios`.
 pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> SweepReport {
-    let mut all = Begun::new(scenarios.len());
+    let mut all = SweepState::new(scenarios.len());
     let (mut wall, mut cpu, mut interrupted) = (Duration::ZERO, Some(Duration::ZERO), false);
     for (scenario, report) in reports {
         wall += report.wall;
         cpu = cpu.zip(report.cpu).map(|(all, more)| all + more);
         interrupted |= report.interrupted;
-        let mut part = Begun::new(scenarios.len());
+        let mut part = SweepState::new(scenarios.len());
         part.tallies[scenario] = report.scenarios.into_iter().next().unwrap_or_default();
-        // What never came about in a part may have in another.
+        // Drop sweep-wide findings: an expectation missed in one part may be met in another.
         let found = report.groups.into_iter().filter(|group| group.seed.is_some());
         part.groups = found.map(|group| Group { scenario, ..group }).collect();
         all.join(part);
@@ -123,8 +121,8 @@ pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> Sw
     }
 }
 
-impl Begun {
-    /// Adds what came of later seeds.
+impl SweepState {
+    /// Adds the results of later seeds.
     fn join(&mut self, later: Self) {
         for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
             tally.merge(more);
@@ -144,13 +142,13 @@ impl Begun {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::{Outcome, Tally};
+    use crate::sweep::{JobOutcome, Tally};
     use crate::verdict::{Failure, FailureKind};
 
     #[test]
     fn a_failure_that_a_killed_part_printed_ahead_of_its_turn_is_not_lost() {
-        let mut begun = Begun::new(2);
-        let outcome = Outcome {
+        let mut begun = SweepState::new(2);
+        let outcome = JobOutcome {
             tally: Tally {
                 runs: 1,
                 failed: 1,
@@ -159,8 +157,8 @@ mod tests {
             failure: Some(Failure::new(FailureKind::Safety, "a", "b", String::new())),
         };
         begun.early.insert(7, outcome);
-        let mut merged = Merged::new(2);
-        merged.add(&Seeds::Range { first: 100, count: 10 }, Part { begun, took: None });
+        let mut merged = MergedSweep::new(2);
+        merged.add(&Seeds::Range { first: 100, count: 10 }, SweepPart { begun, took: None });
         let found: Vec<_> = merged
             .all
             .groups

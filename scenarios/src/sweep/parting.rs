@@ -1,4 +1,4 @@
-//! Where a run parts from another, or from a trace of it: both go along side by side, and neither is kept.
+//! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
 
 use serde_json::Value;
 use simulator::{EventLine, TraceSink};
@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// How many events one of two runs may be ahead of the other.
 const AHEAD: usize = 64;
 
-/// Where two runs part that tell their events to the sinks they are given, with the event of each; `None` if they do
-/// not. The first runs in a thread of its own.
+/// Describes the first differing events of two runs, or returns `None` if they match. Each closure must send its trace
+/// to the given sink. The first runs on a separate thread.
 pub fn of_runs(one: impl FnOnce(Box<dyn TraceSink>) + Send, other: impl FnOnce(Box<dyn TraceSink>)) -> Option<String> {
     let (sender, receiver) = sync_channel(AHEAD);
     #[expect(
@@ -17,40 +17,40 @@ pub fn of_runs(one: impl FnOnce(Box<dyn TraceSink>) + Send, other: impl FnOnce(B
         reason = "two runs of one seed, which know nothing of each other"
     )]
     std::thread::scope(|scope| {
-        scope.spawn(move || one(Box::new(Telling(Some(sender)))));
+        scope.spawn(move || one(Box::new(ForwardingSink(Some(sender)))));
         of_run(move || receiver.recv().ok(), other)
     })
 }
 
-/// Where a run parts from the events that `expected` gives as lines, one after the other: as [`of_runs`].
+/// Like [`of_runs`], but compares a run with the trace lines that `expected` yields.
 pub fn of_run(
     expected: impl FnMut() -> Option<String> + Send + 'static,
     run: impl FnOnce(Box<dyn TraceSink>),
 ) -> Option<String> {
-    let comparison = Comparison {
+    let comparison = TraceComparison {
         expected: Some(Box::new(expected)),
         equal: 0,
         found: None,
     };
     let comparison = Arc::new(Mutex::new(comparison));
-    run(Box::new(Comparing(Arc::clone(&comparison))));
+    run(Box::new(ComparingSink(Arc::clone(&comparison))));
     let mut comparison = comparison.lock().unwrap_or_else(PoisonError::into_inner);
     comparison.ends();
     comparison.found.take()
 }
 
-/// Passes the events on to another thread, as long as anybody there wants them.
-struct Telling(Option<SyncSender<String>>);
+/// Forwards events to another thread until the receiver is dropped.
+struct ForwardingSink(Option<SyncSender<String>>);
 
-impl TraceSink for Telling {
+impl TraceSink for ForwardingSink {
     fn record(&mut self, event: EventLine<'_>) {
         self.0.take_if(|sender| sender.send(event.json.to_owned()).is_err());
     }
 }
 
-struct Comparing(Arc<Mutex<Comparison>>);
+struct ComparingSink(Arc<Mutex<TraceComparison>>);
 
-impl TraceSink for Comparing {
+impl TraceSink for ComparingSink {
     fn record(&mut self, event: EventLine<'_>) {
         self.0
             .lock()
@@ -59,14 +59,14 @@ impl TraceSink for Comparing {
     }
 }
 
-struct Comparison {
-    /// Gives the other's events; gone once the two have parted.
+struct TraceComparison {
+    /// Yields the other side's events. `None` once the two have diverged.
     expected: Option<Box<dyn FnMut() -> Option<String> + Send>>,
     equal: u64,
     found: Option<String>,
 }
 
-impl Comparison {
+impl TraceComparison {
     fn take(&mut self, event: Option<&str>) {
         let Some(expected) = &mut self.expected else { return };
         let other = expected();
@@ -80,13 +80,13 @@ impl Comparison {
         self.expected = None;
     }
 
-    /// The run is over: so must the other be.
+    /// Checks that the other side ends when the run does.
     fn ends(&mut self) {
         self.take(None);
     }
 }
 
-/// Whether two lines say the same in another order or spacing.
+/// Returns whether two lines are the same JSON, ignoring key order and whitespace.
 fn is_same(one: Option<&str>, other: Option<&str>) -> bool {
     let value = |line: &str| serde_json::from_str::<Value>(line).ok();
     match (one.and_then(value), other.and_then(value)) {

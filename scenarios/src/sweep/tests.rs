@@ -6,8 +6,8 @@ use simulator::{TraceEvent, TraceSink};
 
 struct Silent;
 
-impl Observer for Silent {
-    fn progress(&mut self, _: &Progress) {}
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
     fn found(&mut self, _: &Group) {}
 }
 
@@ -29,14 +29,14 @@ fn plan(scenarios: &[Scenario], seeds: Seeds) -> Sweep<'_> {
     }
 }
 
-fn outcome(signature: Option<&str>) -> Outcome {
+fn outcome(signature: Option<&str>) -> JobOutcome {
     let failure = signature.map(|place| Failure::new(FailureKind::Safety, "p", place, String::new()));
     let tally = Tally {
         runs: 1,
         failed: u64::from(failure.is_some()),
         ..Tally::default()
     };
-    Outcome { tally, failure }
+    JobOutcome { tally, failure }
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn an_interrupted_sweep_and_one_without_time_start_nothing() {
 #[test]
 fn a_panic_in_a_run_is_its_failure() {
     let mut broken = calm();
-    // No scenario file can say this: the core refuses it with an assertion.
+    // A scenario file cannot express this. The core rejects it with an assertion.
     broken.cluster.heartbeat_ns = 2 * broken.cluster.election.max_ns;
     let scenarios = [broken];
     let report = sweep(
@@ -110,7 +110,7 @@ fn a_panic_in_a_run_is_its_failure() {
 #[test]
 fn two_runs_that_differ_are_a_failure_of_their_own() {
     let scenario = calm();
-    let run = |seed| attempt(&scenario, seed, RunOptions::default());
+    let run = |seed| guarded(&scenario, seed, RunOptions::default());
     assert_eq!(difference(&scenario, 1, None, &run(1), &run(1)), None);
     let failure = difference(&scenario, 1, None, &run(1), &run(2)).unwrap();
     assert_eq!(
@@ -120,16 +120,16 @@ fn two_runs_that_differ_are_a_failure_of_their_own() {
     assert!(failure.details.contains("not known"), "{}", failure.details);
 }
 
-/// Carries out a run of `calm`, which tells its trace to a sink.
+/// Runs `calm` and streams its trace to `sink`.
 fn tell(sink: Box<dyn TraceSink>) {
-    attempt_recorded(&calm(), 1, RunOptions::default(), Some(sink));
+    guarded_with_sink(&calm(), 1, RunOptions::default(), Some(sink));
 }
 
 #[test]
 fn two_runs_of_one_seed_part_nowhere_and_others_at_an_event_that_is_named() {
     assert_eq!(parting::of_runs(tell, tell), None);
     let other = |sink| {
-        attempt_recorded(&calm(), 2, RunOptions::default(), Some(sink));
+        guarded_with_sink(&calm(), 2, RunOptions::default(), Some(sink));
     };
     let place = parting::of_runs(tell, other).unwrap();
     assert!(place.starts_with("after ") && place.lines().count() == 3, "{place}");
@@ -141,7 +141,7 @@ fn a_run_parts_from_a_trace_at_the_first_event_that_differs() {
         trace: true,
         ..RunOptions::default()
     };
-    let trace = attempt(&calm(), 1, options).trace;
+    let trace = guarded(&calm(), 1, options).trace;
     let against = |trace: &[TraceEvent]| {
         let lines = trace.iter().map(|event| serde_json::to_string(event).unwrap());
         let mut lines = lines.collect::<Vec<_>>().into_iter();
@@ -171,10 +171,10 @@ fn failures_are_grouped_and_the_lowest_seed_stands_for_its_group() {
         max_fail: 0,
         ..plan(&scenarios, Seeds::Range { first: 100, count: 9 })
     };
-    let mut fold = Fold::new(&sweep, Begun::new(sweep.scenarios.len()));
+    let mut fold = Fold::new(&sweep, SweepState::new(sweep.scenarios.len()));
     for (index, place) in [(3, Some("a")), (1, Some("b")), (0, None), (2, Some("a"))] {
         fold.early.insert(index, outcome(place));
-        fold.take_those_in_turn(&mut Silent);
+        fold.fold_ready(&mut Silent);
     }
     let groups: Vec<_> = fold
         .groups
@@ -185,7 +185,7 @@ fn failures_are_grouped_and_the_lowest_seed_stands_for_its_group() {
 }
 
 proptest! {
-    /// Whatever the order in which the outcomes come in, the fold is the same, early end included.
+    /// The fold, including an early stop, does not depend on the order in which outcomes arrive.
     #[test]
     fn the_fold_does_not_depend_on_the_order_of_arrival(
         fails in prop::collection::vec(prop::option::weighted(0.2, 0_u8..4), 1..40),
@@ -196,10 +196,10 @@ proptest! {
         let scenarios = [calm()];
         let sweep = Sweep { max_fail, ..plan(&scenarios, Seeds::Range { first: 0, count: 40 }) };
         let folded = |indices: &[usize]| {
-            let mut fold = Fold::new(&sweep, Begun::new(sweep.scenarios.len()));
+            let mut fold = Fold::new(&sweep, SweepState::new(sweep.scenarios.len()));
             for &index in indices {
                 fold.early.insert(index as u64, outcome(fails[index].map(|place| place.to_string()).as_deref()));
-                fold.take_those_in_turn(&mut Silent);
+                fold.fold_ready(&mut Silent);
             }
             let groups: Vec<_> = fold.groups.iter().map(|group| (group.failure.clone(), group.count, group.seed)).collect();
             (groups, fold.tallies[0].runs, fold.failed, fold.is_over)

@@ -1,29 +1,29 @@
-//! Planted bugs: names and finding them. What is wrong in the code, and where, is the system's own.
+//! Describes and looks up planted bugs. Each system implements the bugs in its own code.
 
 use serde::Serialize;
 use std::fmt;
 
-/// A planted bug of a system: one guard removed, or one expression replaced.
+/// A deliberate bug in a system: one guard removed, or one expression replaced.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct PlantedBug {
-    /// Its short name in the catalogue.
+    /// The short ID in the catalogue.
     pub id: &'static str,
-    /// Its long name.
+    /// The descriptive name, which is accepted in place of the ID.
     pub name: &'static str,
-    /// What is wrong.
+    /// A description of the defect.
     pub about: &'static str,
-    /// The documented bugs behind it, as numbered in the collection that the catalogue was drawn from.
+    /// The documented bugs that this one is based on, as numbered in the catalogue's source collection.
     pub origin: &'static str,
-    /// The property that it breaks, often with others; `None` for a control, which is expected to break nothing.
+    /// The property that the bug violates, often among others. `None` marks a control, which should violate nothing.
     pub breaks: Option<&'static str>,
-    /// What brings it to light.
+    /// The conditions that expose the bug.
     pub exposed_by: &'static str,
-    /// What hides it.
+    /// The conditions that mask the bug.
     pub masked_by: &'static str,
 }
 
 impl PlantedBug {
-    /// A bug that is called and known by `id` alone.
+    /// Creates a bug that uses `id` as both its ID and its name.
     pub const fn new(id: &'static str, about: &'static str, breaks: Option<&'static str>) -> Self {
         Self {
             id,
@@ -36,27 +36,27 @@ impl PlantedBug {
         }
     }
 
-    /// Whether it is expected to break anything; a control is not.
+    /// Returns whether the bug is expected to violate a property, which a control is not.
     pub fn is_harmful(&self) -> bool {
         self.breaks.is_some()
     }
 
-    /// Whether this is its id or its name, in any case.
+    /// Returns whether `name` matches the bug's ID or name, ignoring case.
     pub fn is_called(&self, name: &str) -> bool {
         self.id.eq_ignore_ascii_case(name) || self.name.eq_ignore_ascii_case(name)
     }
 }
 
-/// Declares what can be left out of a protocol, to see whether that is found: an enum with a variant for each, and the
-/// list of them as [`PlantedBug`]s.
+/// Declares deliberate bugs in a protocol, to test whether they are found. Generates an enum with one variant per bug
+/// and a matching list of [`PlantedBug`]s.
 ///
 /// ```
 /// use squall::prelude::*;
 ///
 /// squall::planted_bugs! {
-///     /// Steps that are left out, each in one place.
+///     /// Deliberate bugs, each affecting one place in the code.
 ///     pub enum Mutant {
-///         HalfQuorum = "half-quorum", "half of the replicas are taken for a majority", breaks "linearizable";
+///         HalfQuorum = "half-quorum", "half of the replicas count as a majority", breaks "linearizable";
 ///     }
 /// }
 ///
@@ -77,11 +77,11 @@ macro_rules! planted_bugs {
         }
 
         impl $name {
-            /// All of them, for the lists.
+            /// All declared bugs, for `System::bugs`.
             pub const PLANTED: &'static [$crate::system::PlantedBug] =
                 &[$($crate::system::PlantedBug::new($id, $about, Some($property))),+];
 
-            /// The one that is switched on in a run.
+            /// Returns the bug enabled in this run, if any.
             pub fn of(cluster: &$crate::system::Cluster<'_>) -> Option<Self> {
                 match cluster.bug?.id {
                     $($id => Some(Self::$variant),)+
@@ -95,15 +95,15 @@ macro_rules! planted_bugs {
 /// A documented bug that is not planted, and why.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct NotPlanted {
-    /// Its short name.
+    /// The short ID in the catalogue.
     pub id: &'static str,
-    /// Its long name.
+    /// The descriptive name.
     pub name: &'static str,
-    /// Why it has no place in this code, or what it would take.
+    /// Why the bug does not apply to this code, or what planting it would require.
     pub reason: &'static str,
 }
 
-/// No planted bug is called that.
+/// The error returned when no planted bug has the requested name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnknownBug {
     pub(super) name: String,

@@ -1,42 +1,41 @@
-//! The systems of this program: what is known of each without running it. A system is registered once, under its name,
-//! and stays.
+//! The registry of this program's systems and their metadata. A system is registered once, by name, and never removed.
 
 use super::System;
 use super::bug::{NotPlanted, PlantedBug, UnknownBug};
-use crate::scenario::{Builtin, CLUSTER_KEYS, Known, Model, Scenario, Setting, UnknownScenario, nearest};
+use crate::scenario::{Builtin, CLUSTER_KEYS, KnownNames, Model, Scenario, Setting, UnknownScenario, nearest};
 use crate::situations::Situation;
 use std::sync::RwLock;
 
-/// What is known of a system.
+/// The metadata of a registered system.
 #[derive(Debug)]
 pub struct Info {
-    /// Its name.
+    /// The name used by `--system` and in scenario files.
     pub name: &'static str,
-    /// What it is, in one line.
+    /// A one-line description.
     pub about: &'static str,
-    /// Which workloads it serves, the usual one first.
+    /// The supported workload models, default first.
     pub models: &'static [Model],
     /// The situations that its runs can reach.
     pub situations: Vec<Situation>,
-    /// The properties of a replicated log that its observations can break.
+    /// The replicated-log properties that its observations are checked against.
     pub log_properties: Vec<&'static str>,
-    /// The properties of its own, each with what it demands.
+    /// The name and description of each custom property.
     pub own_properties: Vec<(&'static str, &'static str)>,
-    /// The built-in scenarios that it is run under.
+    /// The system's built-in scenarios.
     pub scenarios: Vec<Builtin>,
-    /// Its planted bugs.
+    /// The planted bugs available in this build.
     pub bugs: &'static [PlantedBug],
-    /// What can be switched on like a planted bug, and is listed nowhere.
+    /// Unlisted switches that are enabled like planted bugs.
     pub drills: &'static [PlantedBug],
     /// Documented bugs that are not planted, and why.
     pub not_planted: &'static [NotPlanted],
     /// The names that its scenarios may use.
-    pub known: Known,
+    pub known: KnownNames,
 }
 
 static SYSTEMS: RwLock<Vec<&'static Info>> = RwLock::new(Vec::new());
 
-/// Registers what is known of a system under its name. Gives what is known already if there is one of that name.
+/// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
 pub fn register<S: System>(system: &S) -> &'static Info {
     let mut systems = SYSTEMS.write().unwrap_or_else(std::sync::PoisonError::into_inner);
     if let Some(info) = systems.iter().find(|info| info.name == system.name()) {
@@ -47,7 +46,7 @@ pub fn register<S: System>(system: &S) -> &'static Info {
     info
 }
 
-/// All systems of this program, the default one first.
+/// Returns all registered systems, default first.
 pub fn all() -> Vec<&'static Info> {
     SYSTEMS
         .read()
@@ -55,20 +54,20 @@ pub fn all() -> Vec<&'static Info> {
         .clone()
 }
 
-/// The system that is meant where none is named: the first that was registered.
+/// Returns the default system, which is the first one registered.
 ///
 /// # Panics
-/// When this program has registered none.
+/// Panics if no system is registered.
 pub fn default() -> &'static Info {
     let first = all().first().copied();
     first
         .expect("a program registers its systems before it reads a scenario: see `squall::main` and `squall::register`")
 }
 
-/// The system of this name.
+/// Looks up a system by name.
 ///
 /// # Errors
-/// When this program has none.
+/// Returns an error if no such system is registered.
 pub fn find(name: &str) -> Result<&'static Info, UnknownSystem> {
     let systems = all();
     let found = systems.iter().find(|info| info.name == name).copied();
@@ -78,15 +77,15 @@ pub fn find(name: &str) -> Result<&'static Info, UnknownSystem> {
     })
 }
 
-/// The system of a scenario.
+/// Returns the system that a scenario targets.
 ///
 /// # Panics
-/// When this program has registered none of that name, which a scenario that was read by it never names.
+/// Panics if that system is not registered, which cannot happen for a scenario parsed by this program.
 pub fn of(scenario: &Scenario) -> &'static Info {
     find(scenario.known.system).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// The settings that are keys of `[cluster]`, or those that are keys of `[system]`.
+/// Returns the names of the `[cluster]` settings if `in_cluster` is set, and otherwise of the `[system]` settings.
 fn keys(settings: &'static [Setting], in_cluster: bool) -> impl Iterator<Item = &'static str> {
     let here = settings
         .iter()
@@ -94,17 +93,17 @@ fn keys(settings: &'static [Setting], in_cluster: bool) -> impl Iterator<Item = 
     here.map(|setting| setting.name)
 }
 
-fn known_of(name: &str) -> Option<Known> {
+fn known_of(name: &str) -> Option<KnownNames> {
     find(name).ok().map(|info| info.known)
 }
 
-/// No system of this program is called that.
+/// The error returned when no registered system has the requested name.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("this program has no system \"{name}\": it has {}", known.join(", "))]
 pub struct UnknownSystem {
-    /// The name that was asked for.
+    /// The requested name.
     pub name: String,
-    /// Those that there are.
+    /// The names of the registered systems.
     pub known: Vec<&'static str>,
 }
 
@@ -123,7 +122,7 @@ impl Info {
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
         let leak = |names: Vec<&'static str>| -> &'static [&'static str] { Box::leak(names.into_boxed_slice()) };
-        let known = Known {
+        let known = KnownNames {
             system: system.name(),
             systems: known_of,
             models: system.models(),
@@ -158,10 +157,10 @@ impl Info {
         }
     }
 
-    /// Finds a planted bug by its id or its name, in any case.
+    /// Looks up a planted bug by ID or name, ignoring case.
     ///
     /// # Errors
-    /// When there is none of that name in this build.
+    /// Returns an error if this build has no such bug.
     pub fn bug(&self, name: &str) -> Result<&'static PlantedBug, UnknownBug> {
         let found = self.bugs.iter().chain(self.drills).find(|bug| bug.is_called(name));
         let is_named = |bug: &&NotPlanted| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name);
@@ -173,10 +172,10 @@ impl Info {
         })
     }
 
-    /// The built-in scenario of this name.
+    /// Looks up a built-in scenario by name.
     ///
     /// # Errors
-    /// [`UnknownScenario`] with the nearest name, if there is none.
+    /// Returns [`UnknownScenario`], with the closest match, if there is no such scenario.
     pub fn scenario(&self, name: &str) -> Result<&Builtin, UnknownScenario> {
         let found = self.scenarios.iter().find(|builtin| builtin.name == name);
         found.ok_or_else(|| {

@@ -1,17 +1,17 @@
-//! The system under test, as the engine sees it: what a system says of itself, and what it is told.
+//! The interface between the engine and the system under test.
 //!
-//! [`System`] is the trait that somebody's own code implements; everything in it beyond the first tier has a default,
-//! and each tier lights up more of the tool:
+//! Implement [`System`] to test your own code. Only tier 0 is required. Everything else has a default, and each tier
+//! enables more of the tool:
 //!
-//! | tier | the system gives | and gets |
+//! | tier | you provide | you get |
 //! |---|---|---|
-//! | 0 | its [`Process`], how an [`Operation`] becomes its request, what its response means | scenarios, faults, sweeps, capsules, shrinking, histories held against a model; stories and pages of messages, disks and faults, which speak of no role and no term |
-//! | 1 | a [`Stand`] of each node; `Process::is_primary` | whether somebody leads, when recovery is judged; faults that aim at the primary; what each node stands as, in stories and on the page |
-//! | 2 | [observations](System::observe) of a replicated log | the properties of [`checker::properties`], counted situations, triggers, the log on the page |
-//! | 3 | properties and settings of its own | its own words in `[expect]` and `[system]` |
-//! | 4 | [planted bugs](System::bugs) | `squall bugs` for that system |
+//! | 0 | a [`Process`], a mapping from [`Operation`] to requests, and one from responses to replies | scenarios, faults, sweeps, capsules, shrinking, linearizability checking; stories and a viewer that show messages, disks and faults, but no roles or terms |
+//! | 1 | each node's [`NodeStatus`]; `Process::is_primary` | a check for a leader during recovery; faults that target the primary; node roles in stories and the viewer |
+//! | 2 | [observations](System::observe) of a replicated log | the properties in [`checker::properties`], situation counts, triggers, logs in the viewer |
+//! | 3 | custom properties and settings | your own names in `[expect]` and `[system]` |
+//! | 4 | [planted bugs](System::bugs) | `squall bugs` for your system |
 //!
-//! Owns the trait and the register of the systems of this program ([`Info`]). Running one is for [`mod@crate::run`].
+//! This module defines the trait and the registry of systems ([`Info`]). See [`mod@crate::run`] to run one.
 
 mod bug;
 mod info;
@@ -22,189 +22,197 @@ pub use info::{Info, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 
-use crate::draw::Draw;
+use crate::draw::Parameters;
 use crate::operation::{Operation, Reply};
 use crate::scenario::{Flips, Model, Scenario, Setting, SettingValue};
-use crate::situations::{Sign, Situation, Sometimes};
+use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::Observation;
 use simulator::{ClientOf, Duration, LocalTime, NodeId, Process, World};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What clients send to the nodes of a system.
+/// The request type that clients send to a system's nodes.
 pub type RequestOf<S> = <<S as System>::Process as Process>::Request;
-/// What they are answered.
+/// The response type that a system's nodes send to clients.
 pub type ResponseOf<S> = <<S as System>::Process as Process>::Response;
-/// What a node of a system is booted with.
+/// The configuration type that a system's nodes boot with.
 pub type ConfigOf<S> = <<S as System>::Process as Process>::Config;
 
-/// A system under test: a protocol that runs on the simulator's nodes, and what the engine has to know of it.
+/// A system under test: connects a protocol that runs on the simulator's nodes to the engine.
+///
+/// See the [crate documentation](crate) for a complete example.
 pub trait System: Sized + Send + Sync + 'static {
-    /// What runs on each node.
+    /// The process that runs on each node.
     type Process: Process<Config: Send, Message: 'static, Request: 'static, Response: 'static> + 'static;
 
-    /// Its name, for `--system` and the key `system` of scenario files: lower-case words with dashes between them.
+    /// Returns the system's kebab-case name, used by `--system` and the `system` key in scenario files.
     fn name(&self) -> &'static str;
 
-    /// What it is, in one line.
+    /// Returns a one-line description.
     fn about(&self) -> &'static str {
         ""
     }
 
-    /// Which workloads it serves, the usual one first; at least one.
+    /// Returns the supported workload models, default first. There must be at least one.
     fn models(&self) -> &'static [Model];
 
-    /// What a node is told at each boot.
+    /// Returns the configuration that `node` receives each time it boots.
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ConfigOf<Self>;
 
-    /// The request by which a client asks for an operation. All attempts at one operation have the same session and
-    /// sequence number, whichever node they go to. `None` for an operation that the system does not have, such as an
-    /// operator's order; of the workloads that it serves it has all.
+    /// Translates an operation into a request. All attempts at one operation have the same session and sequence number,
+    /// whichever node they go to.
+    ///
+    /// Return `None` for an unsupported operation, such as an operator command. Every operation of the workloads in
+    /// [`models`](Self::models) must be supported.
     fn request(&self, operation: Operation, attempt: Attempt) -> Option<RequestOf<Self>>;
 
-    /// Whether an operation that is asked for twice takes effect once, because the system knows it again by its session
-    /// and number. One of which this is not so is asked for once: without an answer its outcome is unknown. By default
-    /// all are.
+    /// Returns whether a retried operation takes effect only once, because the system deduplicates it by session and
+    /// sequence number. Defaults to `true`.
+    ///
+    /// If this returns `false`, a client that gets no response does not retry, and records the outcome as unknown.
     fn is_idempotent(&self, operation: &Operation) -> bool {
         let _ = operation;
         true
     }
 
-    /// What a response means.
+    /// Translates a response into a reply, with the sequence number of the operation that it answers.
     fn answer(&self, response: ResponseOf<Self>) -> Answer;
 
-    /// The scenarios that it is run under where none is named: name and text of each. By default those
-    /// [for any system](crate::scenario::FOR_ANY_SYSTEM).
+    /// Returns the name and source text of each built-in scenario. These run when the user names none. Defaults to the
+    /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM).
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         crate::scenario::FOR_ANY_SYSTEM.to_vec()
     }
 
-    /// The kinds of its messages, as [`simulator::Payload::kind`] names them: the values of `message` of a `hold`.
+    /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for
+    /// `message` in a `hold` fault.
     fn message_kinds(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Its settings: keys of `[system]` in a scenario file, and those of [`scenario::log`](crate::scenario::log) that
-    /// it has, keys of `[cluster]`.
+    /// Returns the settings that a scenario file may set. Custom settings go in `[system]`, and those taken from
+    /// [`scenario::log`](crate::scenario::log) go in `[cluster]`.
     fn settings(&self) -> &'static [Setting] {
         &[]
     }
 
-    /// Whether clients speak with its nodes over connections, as over TCP, unless a scenario says otherwise; by default
-    /// they do. By datagrams a request may come twice, or long after it was sent.
+    /// Returns whether clients use TCP-like connections, unless a scenario overrides it. Defaults to `true`. With
+    /// datagrams, a request may arrive twice or long after it was sent.
     fn has_client_connections(&self) -> bool {
         true
     }
 
-    /// A copy of a node's process that goes on as the original would, for runs that are forked: `explain --when`.
-    /// `None`, the default, where it cannot be copied.
+    /// Returns a copy of a process that behaves exactly like the original. `explain --when` needs this to fork runs.
+    /// The default, `None`, means that the process cannot be copied.
     fn copy(&self, process: &Self::Process) -> Option<Self::Process> {
         let _ = process;
         None
     }
 
-    /// What a node takes itself for, in the protocol's own words.
-    fn stand(&self, process: &Self::Process) -> Option<Stand> {
+    /// Returns a node's own view of its role, in the protocol's terms. Defaults to `None`.
+    fn status(&self, process: &Self::Process) -> Option<NodeStatus> {
         let _ = process;
         None
     }
 
-    /// The properties of [`checker::properties`] that its observations can break; none by default.
+    /// Returns the names of the [`checker::properties`] to check the system's observations against. Defaults to none.
     fn log_properties(&self) -> Vec<&'static str> {
         Vec::new()
     }
 
-    /// Index and term of the last entry for which the snapshot stands that its founders begin with; `(0, 0)`, the
-    /// default, where they begin with an empty log. Some libraries begin behind index 0, so that whoever joins later
-    /// needs a snapshot first.
+    /// Returns the last index and term of the snapshot that the founding members start with. The default, `(0, 0)`,
+    /// means an empty log. Some libraries start after index 0 so that nodes joining later must first receive a
+    /// snapshot.
     fn founded_at(&self) -> (u64, u64) {
         (0, 0)
     }
 
-    /// The situations that its runs can reach; by default those that need no observation.
+    /// Returns the built-in situations that the system can reach. Defaults to the ones that need no observations.
     fn situations(&self) -> Vec<Situation> {
         Situation::of_the_world().collect()
     }
 
-    /// The situations of its own, counted in reports, demanded by `[expect] reach` and waited for by a fault's `when`;
-    /// told through [`Tell::sometimes`].
+    /// Returns the system's custom situations, which it reports through [`Reporter::sometimes`]. Reports count them,
+    /// `[expect] reach` can require them, and a fault's `when` can wait for them.
     fn sometimes(&self) -> &'static [Sometimes] {
         &[]
     }
 
-    /// The properties of its own, in the order in which they are judged.
+    /// Returns the system's custom properties, in the order in which they are checked.
     fn properties(&self) -> Vec<OwnProperty<Self::Process>> {
         Vec::new()
     }
 
-    /// What the replicated state of a node holds, by name: shown where two nodes should have the same and have not. By
-    /// default nothing.
+    /// Returns a node's replicated state as named values, used to show the difference when two nodes diverge. Empty by
+    /// default.
     fn state(&self, process: &Self::Process) -> BTreeMap<String, String> {
         let _ = process;
         BTreeMap::new()
     }
 
-    /// Tells what a node has done since it was last asked, in the words of a replicated log.
+    /// Reports what a node has done since the previous call, as observations of a replicated log.
     ///
     /// # Errors
-    /// What `tell` says: nothing more is to be told then.
-    fn observe<T: Tell>(&self, process: &mut Self::Process, tell: &mut T) -> Result<(), T::Stop> {
+    /// If the reporter returns an error, stop reporting and propagate it.
+    fn observe<T: Reporter>(&self, process: &mut Self::Process, tell: &mut T) -> Result<(), T::Stop> {
         let _ = (process, tell);
         Ok(())
     }
 
-    /// The planted bugs of this build.
+    /// Returns the planted bugs available in this build.
     fn bugs(&self) -> &'static [PlantedBug] {
         &[]
     }
 
-    /// What can be switched on like a planted bug and is none: what the drills of the tool itself need.
+    /// Returns unlisted switches that are enabled like planted bugs. They exist to test Squall itself.
     fn drills(&self) -> &'static [PlantedBug] {
         &[]
     }
 
-    /// Documented bugs that are not planted, and why.
+    /// Returns the documented bugs that are not planted, each with a reason.
     fn not_planted(&self) -> &'static [NotPlanted] {
         &[]
     }
 
-    /// Whether somebody leads, once the faults are over; by default whether a node stands as the primary, where stands
-    /// say who does.
+    /// Returns whether the cluster has a leader during recovery. By default, this is true if a running node's
+    /// [`NodeStatus`] says that it is primary, or if no node reports either way.
     fn is_led(&self, survivors: &Survivors<'_, Self::Process>) -> bool {
-        let stands = survivors.up().filter_map(|(_, process)| self.stand(process));
-        let mut leads = stands.filter_map(|stand| stand.is_primary).peekable();
+        let statuses = survivors.up().filter_map(|(_, process)| self.status(process));
+        let mut leads = statuses.filter_map(|status| status.is_primary).peekable();
         leads.peek().is_none() || leads.any(|leads| leads)
     }
 
-    /// What keeps the nodes that are left from being in order, once the faults are over; by default nothing: that
-    /// clients are served is all that is asked.
+    /// Returns the reason that the surviving nodes have not yet converged after the faults, or `None` if they have. The
+    /// default is `None`, so serving the clients is sufficient.
     fn obstacle(&self, survivors: &Survivors<'_, Self::Process>) -> Option<Obstacle> {
         let _ = survivors;
         None
     }
 
-    /// How far a node has got: as long as this grows somewhere, a cluster is on its way to recovery. By default only
-    /// what clients are served counts.
-    fn advance(&self, process: &Self::Process) -> Advance {
+    /// Returns a node's replication progress. As long as it grows on some node, the cluster counts as still recovering.
+    /// By default, only served client operations count as progress.
+    fn progress(&self, process: &Self::Process) -> NodeProgress {
         let _ = process;
-        Advance::default()
+        NodeProgress::default()
     }
 
-    /// How long those that are furthest behind need to catch up when the faults end, beyond what a scenario allows for
-    /// recovery.
+    /// Returns the extra time that the most lagging nodes need to catch up when the faults end. It is added to the
+    /// scenario's recovery deadlines.
     fn catch_up(&self, survivors: &Survivors<'_, Self::Process>, cluster: &Cluster<'_>) -> Duration {
         let _ = (survivors, cluster);
         Duration::ZERO
     }
 
-    /// Until when, on its own clock, a node waits for others before it acts itself.
+    /// Returns the local time until which a node waits for others before acting, such as its election deadline.
     fn waits_until(&self, process: &Self::Process) -> Option<LocalTime> {
         let _ = process;
         None
     }
 
-    /// Whether the others can go on without these nodes, for ever; by default whether they are most of the nodes.
-    /// `asked`: every set of members that an operator has asked for, and `scripted`: the operators' orders at given
-    /// times.
+    /// Returns whether the cluster can tolerate the permanent loss of the `lost` nodes. By default, it can if a
+    /// majority remains.
+    ///
+    /// `asked` holds every voter set that an operator has requested, and `scripted` holds the operator commands
+    /// scheduled at fixed times.
     fn can_do_without(
         &self,
         lost: &BTreeSet<NodeId>,
@@ -218,25 +226,25 @@ pub trait System: Sized + Send + Sync + 'static {
 
 /// The cluster that a run is about to boot.
 ///
-/// The values of settings are those of the node that boots, where one does: some may have them
-/// [apart](crate::scenario::Apart).
+/// When a specific node boots, the getters return that node's settings, including any
+/// [overrides](crate::scenario::NodeOverrides).
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster<'a> {
-    /// The scenario.
+    /// The scenario being run.
     pub scenario: &'a Scenario,
-    /// What the seed drew of it.
-    pub draw: &'a Draw,
+    /// The scenario parameters drawn from the seed.
+    pub draw: &'a Parameters,
     /// The settings that upgrades flip, if there are any.
     pub flips: Option<Flips>,
-    /// The planted bug that is switched on.
+    /// The enabled planted bug, if any.
     pub bug: Option<&'static PlantedBug>,
-    /// The node whose settings are asked for; `None` for those of the whole cluster.
+    /// The node whose settings the getters return, or `None` for the cluster-wide settings.
     pub node: Option<NodeId>,
 }
 
 impl<'a> Cluster<'a> {
-    /// The cluster of a scenario, under what a seed drew of it.
-    pub fn new(scenario: &'a Scenario, draw: &'a Draw) -> Self {
+    /// Describes the cluster for a scenario and the parameters drawn from it.
+    pub fn new(scenario: &'a Scenario, draw: &'a Parameters) -> Self {
         Self {
             scenario,
             draw,
@@ -246,7 +254,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// The same as one of its nodes has it.
+    /// Returns a view that uses the settings of `node`.
     #[must_use]
     pub fn at(self, node: NodeId) -> Self {
         Self {
@@ -257,47 +265,47 @@ impl<'a> Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// The nodes that found the cluster; those after them are spares.
+    /// Returns the number of founding members. Nodes with higher IDs are spares.
     pub fn founders(&self) -> u16 {
         self.draw.nodes
     }
 
-    /// All nodes, spares included.
+    /// Returns the number of nodes, including spares.
     pub fn nodes(&self) -> u16 {
         self.draw.all_nodes()
     }
 
-    /// The clients that there are at most.
+    /// Returns the maximum number of clients.
     pub fn clients(&self) -> u16 {
         self.draw.clients
     }
 
-    /// The value of a setting of the system that is `true` or `false`.
+    /// Returns the value of a boolean setting.
     ///
     /// # Panics
-    /// When the system declares no such setting.
+    /// Panics if the system declares no setting with this name and type.
     pub fn flag(&self, name: &str) -> bool {
         match self.value(name) {
             SettingValue::Flag(flag) => flag,
-            value => panic!("the setting `{name}` is no flag: it is {value:?}"),
+            value => panic!("the setting `{name}` is not a flag: it is {value:?}"),
         }
     }
 
-    /// The value of a setting of the system that is a number: a count, or bytes, nanoseconds, parts per million.
+    /// Returns the value of a numeric setting: a count, bytes, nanoseconds or parts per million.
     ///
     /// # Panics
-    /// When the system declares no such setting.
+    /// Panics if the system declares no setting with this name and type.
     pub fn number(&self, name: &str) -> u64 {
         match self.value(name) {
             SettingValue::Number(number) => number,
-            value => panic!("the setting `{name}` is no number: it is {value:?}"),
+            value => panic!("the setting `{name}` is not a number: it is {value:?}"),
         }
     }
 
-    /// The value of a setting of the system that is a number or `"off"`, which is `None`.
+    /// Returns the value of a numeric setting, or `None` if it is `"off"`.
     ///
     /// # Panics
-    /// When the system declares no such setting.
+    /// Panics if the system declares no setting with this name and type.
     pub fn number_or_off(&self, name: &str) -> Option<u64> {
         match self.value(name) {
             SettingValue::Off => None,
@@ -305,14 +313,14 @@ impl Cluster<'_> {
         }
     }
 
-    /// The value of a setting of the system that is a word.
+    /// Returns the value of a keyword setting.
     ///
     /// # Panics
-    /// When the system declares no such setting.
+    /// Panics if the system declares no setting with this name and type.
     pub fn word(&self, name: &str) -> &'static str {
         match self.value(name) {
             SettingValue::Word(word) => word,
-            value => panic!("the setting `{name}` is no word: it is {value:?}"),
+            value => panic!("the setting `{name}` is not a word: it is {value:?}"),
         }
     }
 
@@ -329,7 +337,7 @@ impl Cluster<'_> {
         })
     }
 
-    /// Whether a bug is planted under this id or name.
+    /// Returns whether the planted bug with this ID or name is enabled.
     pub fn has_bug(&self, name: &str) -> bool {
         self.bug.is_some_and(|bug| bug.is_called(name))
     }
@@ -338,26 +346,26 @@ impl Cluster<'_> {
 /// One attempt at an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Attempt {
-    /// Who asks: a number of one's own for each client and operator.
+    /// The sender's session ID, unique to each client and operator.
     pub session: u32,
-    /// The number of the operation within the session, from 1 on; a later operation has a greater one.
+    /// The operation's sequence number within the session. It starts at 1 and increases.
     pub sequence: u64,
 }
 
-/// What a response means.
+/// A system's response, translated for the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Answer {
-    /// The number of the operation that it answers.
+    /// The sequence number of the operation being answered.
     pub sequence: u64,
-    /// What it says.
+    /// The result of the operation.
     pub reply: Reply,
-    /// Where in an order of all operations that the system knows the answer stands, by which the checker can look for
-    /// an order.
+    /// The reply's position in the system's own total order of operations, if known. The checker uses it as a hint when
+    /// searching for a linearization.
     pub applied: Option<u64>,
 }
 
 impl Answer {
-    /// An answer to the operation of this number.
+    /// Creates an answer to operation `sequence`, with no ordering hint.
     pub fn new(sequence: u64, reply: Reply) -> Self {
         Self {
             sequence,
@@ -367,49 +375,49 @@ impl Answer {
     }
 }
 
-/// What a node takes itself for.
+/// A node's own view of its role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Stand {
-    /// In the protocol's own word: `primary`, `acceptor`.
+pub struct NodeStatus {
+    /// The protocol's name for the role, such as `primary` or `acceptor`.
     pub word: &'static str,
-    /// The term, ballot or view in which it does, 0 where there are none.
+    /// The current term, ballot or view, or 0 if the protocol has none.
     pub epoch: u64,
-    /// Whether it takes itself for the one that leads; `None` in a protocol in which nobody ever does.
+    /// Whether the node considers itself the leader, or `None` in a leaderless protocol.
     pub is_primary: Option<bool>,
 }
 
-/// Who is told what the nodes of a replicated log do.
-pub trait Tell {
-    /// Why nothing more is to be told.
+/// Receives the events that a node reports from [`System::observe`].
+pub trait Reporter {
+    /// The error that tells the caller to stop reporting.
     type Stop;
 
-    /// An observation for the properties. A lease is told in the node's own time.
+    /// Reports an observation to the property checkers. Give leases in the node's local time.
     ///
     /// # Errors
-    /// When it breaks a property.
+    /// Returns an error if the observation violates a property.
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Self::Stop>;
 
-    /// An operation of a client, by its session and number, took effect at this place in an order of all operations
-    /// that the system knows: in this slot of a log, say. The checker tries that order first, and decides with it what
-    /// would take too long to search for. Only the first place that is told of an operation counts.
+    /// Reports that a client operation, identified by `(session, sequence)`, took effect at position `place` in the
+    /// system's total order, such as a log slot. The checker tries that order first, which lets it decide histories
+    /// that are too expensive to search. Only the first position reported for an operation counts.
     fn took_effect(&mut self, operation: (u32, u64), place: u64) {
         let _ = (operation, place);
     }
 
-    /// Something that should happen sometimes has happened: a situation of [`System::sometimes`], by its name.
+    /// Reports that the custom situation `name`, declared in [`System::sometimes`], has occurred.
     fn sometimes(&mut self, name: &str);
 
-    /// Something about a replicated log that only who counts situations wants to know.
-    fn sign(&mut self, sign: Sign);
+    /// Reports a replicated-log event that is used only to count situations.
+    fn signal(&mut self, signal: ServiceSignal);
 }
 
-/// The nodes of a world without those that never come back.
+/// A view of a world's nodes that excludes the permanently lost ones.
 pub struct Survivors<'a, P: Process> {
     nodes: &'a dyn Nodes<P>,
     lost: &'a BTreeSet<NodeId>,
 }
 
-/// The nodes of a world, whoever its clients are.
+/// Access to a world's nodes, with the client type erased.
 trait Nodes<P> {
     fn count(&self) -> u16;
     fn process(&self, node: NodeId) -> Option<&P>;
@@ -426,17 +434,17 @@ impl<P: Process, C: ClientOf<P>> Nodes<P> for World<P, C> {
 }
 
 impl<'a, P: Process> Survivors<'a, P> {
-    /// Those of a world, without the lost ones.
+    /// Creates a view of `world` without the `lost` nodes.
     pub fn of<C: ClientOf<P>>(world: &'a World<P, C>, lost: &'a BTreeSet<NodeId>) -> Self {
         Self { nodes: world, lost }
     }
 
-    /// How many there are in all, the lost ones included.
+    /// Returns the total number of nodes, including lost ones.
     pub fn count(&self) -> usize {
         self.nodes.count().into()
     }
 
-    /// Each with its process; `None` while it is down.
+    /// Iterates over the survivors and their processes. The process is `None` while a node is down.
     pub fn each(&self) -> impl Iterator<Item = (NodeId, Option<&'a P>)> + '_ {
         let nodes = (0..self.nodes.count()).map(NodeId);
         nodes
@@ -444,18 +452,18 @@ impl<'a, P: Process> Survivors<'a, P> {
             .map(|node| (node, self.nodes.process(node)))
     }
 
-    /// Those that are up.
+    /// Iterates over the survivors that are up.
     pub fn up(&self) -> impl Iterator<Item = (NodeId, &'a P)> + '_ {
         self.each().filter_map(|(node, process)| Some((node, process?)))
     }
 
-    /// The process of one, if it is up.
+    /// Returns the process of `node`, if it is up.
     pub fn process(&self, node: NodeId) -> Option<&'a P> {
         self.nodes.process(node)
     }
 
-    /// What keeps a replicated log from being in order: the first of its members that is left and up, and has not
-    /// applied all that the leader has committed.
+    /// Returns an obstacle for the first surviving, running member that has not applied everything the leader has
+    /// committed. Use it to implement [`System::obstacle`] for a replicated log.
     pub fn member_behind(
         &self,
         (leader, committed): (NodeId, u64),
@@ -475,26 +483,26 @@ impl<'a, P: Process> Survivors<'a, P> {
     }
 }
 
-/// What keeps a cluster from having recovered: a short name and a sentence.
+/// A reason that a cluster has not recovered.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Obstacle {
-    /// A short name: lower-case words with dashes between them.
+    /// A short kebab-case name, used in the failure's signature.
     pub place: &'static str,
-    /// The same in words.
+    /// A human-readable explanation.
     pub sentence: String,
-    /// Whether clients can be served all the same.
+    /// Whether clients can be served despite the obstacle.
     pub is_late: bool,
 }
 
-/// How far a node has got. Each number only grows as it comes nearer to the others.
+/// A node's replication progress. Each value only increases as the node catches up.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
-pub struct Advance {
-    /// What it has of the others' operations: the last index of its log, say.
+pub struct NodeProgress {
+    /// The number of operations that the node has received, such as its last log index.
     pub has: u64,
-    /// How many of them it has applied.
+    /// The number of operations that the node has applied.
     pub applied: u64,
-    /// How many it knows to be decided.
+    /// The number of operations that the node knows to be decided.
     pub decided: u64,
-    /// What it receives in one piece, and how much of it has come: the index of a snapshot and its bytes.
+    /// The bulk transfer in progress: the snapshot's index and the bytes received so far.
     pub receiving: (u64, u64),
 }

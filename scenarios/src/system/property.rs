@@ -1,12 +1,12 @@
-//! Properties of a system's own: whatever must hold of its nodes at every event.
+//! Custom properties: invariants over a system's nodes that must hold after every event.
 //!
-//! A [`Property`] looks at the nodes after each event, and remembers what it has seen. One that is broken ends the run
-//! with a safety violation under the property's name. A run has instances of its own, each made by [`OwnProperty`].
+//! A [`Property`] inspects the nodes after each event and may keep state. If it fails, the run ends with a safety
+//! violation under the property's name. [`OwnProperty`] creates a fresh instance for each run.
 
 use super::{Cluster, Nodes};
 use simulator::{NodeId, Process, Step, Time};
 
-/// What must hold of a system's nodes.
+/// An invariant over a system's nodes.
 ///
 /// ```
 /// use simulator::{NodeId, Process};
@@ -18,7 +18,7 @@ use simulator::{NodeId, Process, Step, Time};
 ///     fn count(&self) -> u64;
 /// }
 ///
-/// /// No node's count goes down, unless it starts again.
+/// /// No node's count goes down, unless it restarts.
 /// #[derive(Clone, Default)]
 /// struct NeverLess(BTreeMap<NodeId, u64>);
 ///
@@ -34,35 +34,35 @@ use simulator::{NodeId, Process, Step, Time};
 /// }
 /// ```
 pub trait Property<P: Process>: Clone + 'static {
-    /// Looks at the nodes after an event.
+    /// Checks the nodes after an event.
     ///
     /// # Errors
-    /// When the property is broken.
+    /// Returns an error if the property is violated.
     fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken>;
 
-    /// Looks at the nodes when the run is over and all is at rest. By default nothing.
+    /// Checks the nodes at the end of the run, once the cluster has settled. Does nothing by default.
     ///
     /// # Errors
-    /// When the property is broken.
+    /// Returns an error if the property is violated.
     fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
         let _ = moment;
         Ok(())
     }
 }
 
-/// How a property was broken.
+/// A violation of a custom property.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broken {
-    /// Which part of it, for the failure's signature: lower-case words with dashes between them.
+    /// The kebab-case name of the violated rule, used in the failure's signature.
     pub rule: &'static str,
-    /// The same in a sentence.
+    /// A one-sentence description of the violation.
     pub message: String,
-    /// The nodes that it is about, the one to look at first.
+    /// The nodes involved, most relevant first.
     pub nodes: Vec<NodeId>,
 }
 
 impl Broken {
-    /// In these words.
+    /// Creates a violation that names no nodes yet.
     pub fn new(rule: &'static str, message: impl Into<String>) -> Self {
         Self {
             rule,
@@ -71,7 +71,7 @@ impl Broken {
         }
     }
 
-    /// About this node, too.
+    /// Adds `node` to the nodes involved.
     #[must_use]
     pub fn of(mut self, node: NodeId) -> Self {
         self.nodes.push(node);
@@ -95,59 +95,59 @@ impl<'a, P: Process> Moment<'a, P> {
         }
     }
 
-    /// What has happened; `None` before the first event, and at the end.
+    /// Returns the event that just occurred, or `None` before the first event and at the end of the run.
     pub fn step(&self) -> Option<&'a Step> {
         self.step
     }
 
-    /// True time.
+    /// Returns the current true time.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// The node that the event happened on, with its process, if it is one that is up.
+    /// Returns the node and process on which the event occurred, if it occurred on a node that is up.
     pub fn node(&self) -> Option<(NodeId, &'a P)> {
         let node = self.step?.node?;
         Some((node, self.nodes.process(node)?))
     }
 
-    /// Whether the event is that a node runs again.
+    /// Returns whether the event is a node restart.
     pub fn has_restarted(&self) -> bool {
         self.step
             .is_some_and(|step| step.kind == simulator::StepKind::Restarted)
     }
 
-    /// The process of a node, if it is up.
+    /// Returns the process of `node`, if it is up.
     pub fn process(&self, node: NodeId) -> Option<&'a P> {
         self.nodes.process(node)
     }
 
-    /// Every node that is up.
+    /// Iterates over the nodes that are up.
     pub fn up(&self) -> impl Iterator<Item = (NodeId, &'a P)> + '_ {
         let nodes = (0..self.nodes.count()).map(NodeId);
         nodes.filter_map(|node| Some((node, self.nodes.process(node)?)))
     }
 }
 
-/// A property of a system's own, and how it is made for a run.
+/// The declaration of a custom property: its name, description and constructor.
 pub struct OwnProperty<P: Process> {
-    /// Its name in `[expect] properties` and in reports: lower-case words with dashes between them.
+    /// The kebab-case name used in `[expect] properties` and in reports.
     pub name: &'static str,
-    /// What it demands, in one line.
+    /// A one-line description of the invariant.
     pub about: &'static str,
     make: Box<Make<P>>,
 }
 
-/// Makes an instance for a run.
+/// Creates an instance for a run.
 type Make<P> = dyn Fn(&Cluster<'_>) -> Box<dyn Judge<P>>;
 
 impl<P: Process> OwnProperty<P> {
-    /// One that begins as its default.
+    /// Declares a property that starts each run as `J::default()`.
     pub fn new<J: Property<P> + Default>(name: &'static str, about: &'static str) -> Self {
         Self::with(name, about, |_| J::default())
     }
 
-    /// One that is made of what is known of the cluster.
+    /// Declares a property that `make` builds from each run's cluster.
     pub fn with<J: Property<P>>(
         name: &'static str,
         about: &'static str,
@@ -160,13 +160,13 @@ impl<P: Process> OwnProperty<P> {
         }
     }
 
-    /// An instance for a run.
+    /// Creates an instance for a run.
     pub(crate) fn judge(&self, cluster: &Cluster<'_>) -> Box<dyn Judge<P>> {
         (self.make)(cluster)
     }
 }
 
-/// A property whatever its type.
+/// The dyn-compatible form of [`Property`].
 pub(crate) trait Judge<P: Process> {
     fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken>;
     fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken>;

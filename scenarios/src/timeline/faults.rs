@@ -1,46 +1,46 @@
-//! Faults as spans: from the event that began one to the event that ended it.
+//! Faults as intervals, each from its start event to its end event.
 
 use super::{Row, Timeline};
 use serde_json::Value;
-use simulator::{Duration, Endpoint, Held, Impairment, Latency, TraceEvent};
+use simulator::{Duration, Endpoint, HoldFilter, Impairment, Latency, TraceEvent};
 use std::collections::BTreeMap;
 
-/// A fault while it lasts.
+/// The interval during which a fault is active.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Band {
-    /// `crash`, `pause`, `cut`, `hold-links`, `impair-links`, `network`, or whatever an event of a moment is called.
+    /// `crash`, `pause`, `cut`, `hold-links`, `impair-links`, `network`, or the event kind of an instantaneous fault.
     pub kind: String,
-    /// In a few words.
+    /// A short description.
     pub label: String,
-    /// The event that began it.
+    /// The event that started the fault.
     pub row: Row,
-    /// The event that ended it; `None` for one that lasts to the end of the trace. A fault of a moment ends with its
-    /// own event.
+    /// The event that ended the fault, or `None` if it outlasts the trace. An instantaneous fault ends with its own
+    /// event.
     pub end: Option<Row>,
-    /// True time in nanoseconds.
+    /// The start, in nanoseconds of true time.
     pub from: u64,
-    /// True time in nanoseconds; `from` for a fault of a moment.
+    /// The end, in nanoseconds of true time. Equals `from` for an instantaneous fault.
     pub to: u64,
-    /// Whom it strikes: of a cut the smaller side.
+    /// The affected lanes. For a cut, these are the smaller side.
     pub lanes: Vec<usize>,
 }
 
 impl Band {
-    /// Whether it is in force just after an event.
+    /// Returns whether the fault is active just after an event.
     pub fn is_in_force(&self, row: Row) -> bool {
         self.row <= row && self.end.is_none_or(|end| end > row)
     }
 }
 
-/// What ends a fault: its sort and the number of its node or cut.
+/// The indices of active bands, keyed by fault kind and node or cut id.
 type Open = BTreeMap<(&'static str, u64), Vec<usize>>;
 
-/// All faults in the order of their beginnings.
+/// Returns all faults, ordered by start.
 pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
     let (mut bands, mut open) = (Vec::new(), Open::new());
     for (row, event) in timeline.events.iter().enumerate() {
         let node = u64::from(event.node.unwrap_or(u16::MAX));
-        // Only of those that have one: most events are no faults, and to read a field takes its time.
+        // Read the id lazily: most events are not faults, and reading a field is slow.
         let number = |kind| (kind, Timeline::number(event, "id").unwrap_or(u64::MAX));
         let (ends, begins) = match &*event.kind {
             "crash" => (Some(("pause", node)), Some(("crash", node))),
@@ -62,7 +62,7 @@ pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
                 (None, None)
             }
             "skip" => continue,
-            // Whatever else was done to the world: a moment.
+            // Any other fault action is instantaneous.
             _ if event.cause.is_none() && event.fields.text("action").is_some() => (None, None),
             _ => continue,
         };
@@ -72,7 +72,7 @@ pub fn bands(timeline: &Timeline<'_>) -> Vec<Band> {
         if let Some(key) = begins {
             open.entry(key).or_default().push(bands.len());
         }
-        // What a world begins with is no fault.
+        // The world's initial conditions are not faults.
         if begins.is_some() || (event.kind != "heal" && event.t > 0 && ends.is_none()) {
             let ends = begins.is_none().then_some((row, event.t));
             bands.push(band(timeline, event, row, ends));
@@ -92,7 +92,7 @@ fn end(bands: &mut [Band], open: &mut Open, key: (&'static str, u64), (row, at):
     }
 }
 
-/// A fault in a few words.
+/// Returns a short description of a fault.
 pub(crate) fn label(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
     band(timeline, event, 0, None).label
 }
@@ -103,7 +103,7 @@ fn band(timeline: &Timeline<'_>, event: &TraceEvent, row: Row, ends: Option<(Row
         "cut" => cut(timeline, event),
         "impair-links" => impaired(timeline, event),
         "hold-links" => held(timeline, event),
-        "network" => ("network behaves otherwise".to_owned(), Vec::new()),
+        "network" => ("network settings changed".to_owned(), Vec::new()),
         "clock" => (clock(event), own()),
         kind @ ("crash" | "pause") => (format!("{} {kind}", name(event)), own()),
         kind => {
@@ -142,9 +142,13 @@ fn side(event: &TraceEvent, field: &str) -> Vec<Endpoint> {
     names.into_iter().flatten().filter_map(parsed).collect()
 }
 
-/// Which messages are held back, and on which links.
+/// Describes which messages are held back on which links.
 fn held(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
-    let chosen = event.fields.get("chosen").cloned().map(serde_json::from_value::<Held>);
+    let chosen = event
+        .fields
+        .get("chosen")
+        .cloned()
+        .map(serde_json::from_value::<HoldFilter>);
     let chosen = chosen.and_then(Result::ok).unwrap_or_default();
     let kind = chosen.kind.map_or_else(String::new, |kind| kind + " ");
     let what = match chosen.count {
@@ -161,16 +165,16 @@ fn held(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
     };
     let after = match chosen.skip {
         0 => String::new(),
-        skip => format!(", but for the first {skip}"),
+        skip => format!(", except the first {skip}"),
     };
     let order = if chosen.reversed { ", to arrive in reverse" } else { "" };
     (
         format!("{what} {links} held back{after}{order}"),
-        struck(timeline, event),
+        affected_lanes(timeline, event),
     )
 }
 
-/// The links between two sides, in words.
+/// Describes the links between two sides.
 fn link(event: &TraceEvent) -> String {
     let names = |field| {
         let names: Vec<String> = side(event, field).iter().map(ToString::to_string).collect();
@@ -181,8 +185,8 @@ fn link(event: &TraceEvent) -> String {
     format!("{} {arrow} {}", names("from"), names("to"))
 }
 
-/// The node that an event is about, or those at the ends of its links.
-fn struck(timeline: &Timeline<'_>, event: &TraceEvent) -> Vec<usize> {
+/// Returns the lane of the event's node, or else the lanes at the ends of its links.
+fn affected_lanes(timeline: &Timeline<'_>, event: &TraceEvent) -> Vec<usize> {
     let ends = [side(event, "from"), side(event, "to")].concat();
     match timeline.lane_of(event) {
         Some(lane) => vec![lane],
@@ -190,7 +194,7 @@ fn struck(timeline: &Timeline<'_>, event: &TraceEvent) -> Vec<usize> {
     }
 }
 
-/// Which links are worse than usual, and by what.
+/// Describes which links are impaired and how.
 fn impaired(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
     let one_way = event.fields.get("one_way");
     let links = match (event.node, one_way.and_then(Value::as_str)) {
@@ -217,11 +221,11 @@ fn impaired(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>)
     let said: Vec<String> = said.into_iter().flatten().collect();
     (
         format!("{links} impaired: {}", said.join(", ")),
-        struck(timeline, event),
+        affected_lanes(timeline, event),
     )
 }
 
-/// The nodes of the smaller side stand for a cut.
+/// Describes a cut and returns the lanes of its smaller side.
 fn cut(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
     let (from, to) = (side(event, "from"), side(event, "to"));
     let nodes = |side: &[Endpoint]| side.iter().filter(|end| end.node().is_some()).count();

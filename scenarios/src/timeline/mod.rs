@@ -1,42 +1,42 @@
-//! A trace read as what a person looks at: lanes, messages, states of nodes, faults that last, operations of clients.
+//! A trace organized for display: lanes, messages, node states, fault intervals and client operations.
 //!
-//! Owns the order of events, who is who, and the way from an event to its cause; the files beside it own one sort of
-//! span each. The page and the exports are made from this and never from the raw lines, so that they tell the same
-//! story. Nothing in a trace is trusted: numbers may be absurd, causes may be missing, texts may be anything.
+//! This module owns event order, lane assignment and causal links. Each submodule derives one kind of interval. The
+//! page and the exports are built from the timeline, not the raw lines, so they agree. Traces are untrusted: numbers
+//! may be absurd, causes may be missing, and strings may contain anything.
 
 pub mod faults;
 pub mod operations;
 pub mod state;
 
-use simulator::trace::events::{Meaning, Violated};
+use simulator::trace::events::{TypedEvent, Violated};
 use simulator::trace::format::{Trace, TraceFooter};
 use simulator::{Endpoint, TraceEvent};
 use std::collections::BTreeMap;
 
-/// So many nodes and clients of a header are believed without an event of theirs.
+/// The maximum number of nodes, and of clients, that get a lane just because the header declares them.
 const DECLARED_MAX: u16 = 64;
 
-/// The number of a line of a [`Timeline`].
+/// The index of an event in a [`Timeline`].
 pub type Row = usize;
 
-/// A trace in the order of time, with its lanes.
+/// A trace in time order, with its lanes.
 #[derive(Debug)]
 pub struct Timeline<'a> {
-    /// The trace.
+    /// The underlying trace.
     pub trace: &'a Trace,
-    /// Its events by time and number.
+    /// The events, sorted by time and then by sequence number.
     pub events: Vec<&'a TraceEvent>,
     /// Nodes first, then clients, each ascending.
     pub lanes: Vec<Endpoint>,
     /// For each event, the event that caused it.
     pub causes: Vec<Option<Row>>,
-    numbers: BTreeMap<Key, usize>,
+    numbers: BTreeMap<LaneKey, usize>,
 }
 
-/// An endpoint as it is sorted: nodes before clients.
-type Key = (bool, u16);
+/// An endpoint's sort key, which puts nodes before clients.
+type LaneKey = (bool, u16);
 
-fn key(endpoint: Endpoint) -> Key {
+fn key(endpoint: Endpoint) -> LaneKey {
     match endpoint {
         Endpoint::Node(node) => (false, node.0),
         Endpoint::Client(client) => (true, client.0),
@@ -44,7 +44,7 @@ fn key(endpoint: Endpoint) -> Key {
 }
 
 impl<'a> Timeline<'a> {
-    /// Reads a trace.
+    /// Builds the timeline of a trace.
     pub fn new(trace: &'a Trace) -> Self {
         let mut events: Vec<&TraceEvent> = trace.events.iter().collect();
         if !events.is_sorted_by_key(|event| (event.t, event.seq)) {
@@ -67,7 +67,7 @@ impl<'a> Timeline<'a> {
             .enumerate()
             .map(|(lane, key)| (key, lane))
             .collect();
-        // Numbers ascend with time but in traces that somebody has bent.
+        // Sequence numbers increase with time unless the trace has been tampered with.
         let is_ascending = events.is_sorted_by(|one, other| one.seq < other.seq);
         let numbered = events.iter().enumerate().filter(|_| !is_ascending);
         let rows: BTreeMap<u64, Row> = numbered.map(|(row, event)| (event.seq, row)).collect();
@@ -101,7 +101,7 @@ impl<'a> Timeline<'a> {
         self.lane(place(event)?)
     }
 
-    /// The lane at the other end of what travels: of a send its receiver, of an arrival or a loss its sender.
+    /// Returns the lane at the other end of a message: the receiver of a send, or the sender of an arrival or drop.
     pub fn peer_of(&self, event: &TraceEvent) -> Option<usize> {
         let name = match &*event.kind {
             "send" => "to",
@@ -111,39 +111,39 @@ impl<'a> Timeline<'a> {
         self.lane(event.fields.text(name)?.parse().ok()?)
     }
 
-    /// How many of the lanes are nodes; they come first.
+    /// Returns the number of node lanes, which come first.
     pub fn nodes(&self) -> usize {
         self.lanes.iter().filter(|lane| lane.node().is_some()).count()
     }
 
-    /// The true time of the end in nanoseconds: of the run, or of its last event if that is later.
+    /// Returns the end of the run or the time of its last event, whichever is later, in nanoseconds of true time.
     pub fn end(&self) -> u64 {
         let last = self.events.last().map_or(0, |event| event.t);
         last.max(self.trace.footer.end)
     }
 
-    /// Whether the run passed; of a trace that is cut short nobody knows.
+    /// Returns whether the run is known to have passed, which a truncated trace cannot show.
     pub fn passed(&self) -> bool {
         self.trace.footer.verdict == "pass"
     }
 
-    /// Whether the run failed, as far as the trace says it.
+    /// Returns whether the trace shows that the run failed.
     pub fn failed(&self) -> bool {
         !self.passed() && (self.cut_short().is_none() || self.violated().is_some())
     }
 
-    /// Where the trace ends, in a sentence, if it is cut short.
+    /// Returns a sentence saying where the trace ends, if it is truncated.
     pub fn cut_short(&self) -> Option<String> {
         cut_short(&self.trace.footer, self.events.last().map(|event| event.seq))
     }
 
-    /// What the run found to be violated.
+    /// Returns the violation that the run recorded.
     pub fn violated(&self) -> Option<Violated> {
         self.events.iter().rev().find_map(|event| Violated::read(event))
     }
 
-    /// The last thing that happened in the event that was judged, and found to violate a property: what a node was
-    /// after it is what it was judged by. Where that event is not in the trace, the last one that is before it.
+    /// Returns the last immediate effect of the violating event, since the property was checked against the node's
+    /// state after it. If the violating event is not in the trace, returns the last event before it.
     pub fn failing(&self) -> Option<Row> {
         let violated = self.violated()?;
         let judged = self.events.iter().rposition(|event| event.seq <= violated.event)?;
@@ -164,47 +164,47 @@ impl<'a> Timeline<'a> {
             .or(Some(judged))
     }
 
-    /// How many nanoseconds a message was under way, and so on: the number in a field.
+    /// Reads a numeric field of an event.
     pub(crate) fn number(event: &TraceEvent, field: &str) -> Option<u64> {
         event.fields.number(field)
     }
 }
 
-/// Where a trace ends whose last event has this number, in a sentence, if it is cut short.
+/// Returns a sentence saying where a truncated trace ends. `last` is the sequence number of its last event.
 pub fn cut_short(footer: &TraceFooter, last: Option<u64>) -> Option<String> {
     footer.is_missing().then(|| match last {
         Some(seq) => format!(
-            "the trace is cut short: it ends after event {seq}, at {}, and how the run went on is not known",
+            "the trace is cut short: it ends after event {seq}, at {}, and the rest of the run is unknown",
             seconds(footer.end)
         ),
         None => "the trace is cut short before its first event".to_owned(),
     })
 }
 
-/// Seconds with nine digits: the place of an event in the run.
+/// Formats a timestamp in nanoseconds as seconds with nine decimals.
 pub fn seconds(t: u64) -> String {
     format!("{}.{:09} s", t / 1_000_000_000, t % 1_000_000_000)
 }
 
-/// Where an event happened.
+/// Returns the node or client where an event happened.
 pub fn place(event: &TraceEvent) -> Option<Endpoint> {
     let node = event.node.map(|node| Endpoint::Node(simulator::NodeId(node)));
     node.or_else(|| event.client.map(|client| Endpoint::Client(simulator::ClientId(client))))
 }
 
-/// What becomes of one copy of what was sent.
+/// The fate of one copy of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Passage {
-    /// The send.
+    /// The send event.
     pub sent: Row,
-    /// Its arrival or its loss; `None` for what was under way at the end.
+    /// The arrival or drop event, or `None` if the copy was still in flight at the end.
     pub ended: Option<Row>,
-    /// Whether it was lost.
+    /// Whether the copy was dropped.
     pub lost: bool,
 }
 
 impl Timeline<'_> {
-    /// Every copy of every message, request and response, in the order of the sends.
+    /// Returns every copy of every message, request and response, in send order.
     pub fn passages(&self) -> Vec<Passage> {
         let mut ends: Vec<Vec<Row>> = vec![Vec::new(); self.events.len()];
         for (row, event) in self.events.iter().enumerate() {

@@ -1,79 +1,79 @@
-//! What clients asked and were told, and where each operation took effect.
+//! Client operations, their responses, and their linearization points.
 //!
-//! Pairs invocations with returns, and marks them as the run judged them: the trace tells for which order, or which
-//! operation has no place. Nothing is judged here, so that this says of every model what the run said. The history of a
-//! trace is the history of the run: same operations, same order.
+//! Pairs invocations with returns and annotates them with the verdict in the trace: a linearization, or the operation
+//! that cannot be placed. Nothing is checked again here, so the result matches the run's verdict for every model. The
+//! trace's history has the same operations as the run's, in the same order.
 
 use super::{Row, Timeline};
-use checker::history::{History, Op, Output, Value as Text};
+use checker::history::{self, History, Op, Output};
 use serde_json::Value;
 use simulator::TraceEvent;
-use simulator::trace::events::{EnabledProperties, HistoryVerdict, Meaning};
+use simulator::trace::events::{HistoryChecked, HistoryVerdict, TypedEvent};
 use std::collections::BTreeMap;
 
-/// Longest text of a value, in characters.
+/// The maximum displayed length of a value, in characters.
 const SHOWN: usize = 28;
 
-/// What is known of an operation in the end.
+/// The status of an operation at the end of the trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Outcome {
-    /// It was answered.
+pub enum OperationStatus {
+    /// The client received a response.
     Answered,
-    /// The client gave up: it may have taken effect at any time since.
+    /// The client gave up. The operation may have taken effect at any time after its invocation.
     Unknown,
-    /// It was under way at the end.
+    /// The operation was still in flight.
     Open,
 }
 
-/// The part of an operation in a refusal.
+/// An operation's role in a refusal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Part {
-    /// None.
+pub enum RefusalRole {
+    /// The operation is not involved.
     #[default]
     None,
-    /// The first that cannot be placed.
+    /// The first operation that cannot be linearized.
     Stuck,
-    /// Of those that are impossible together.
+    /// One of the operations that contradict each other.
     Core,
-    /// Needed to see why.
+    /// An operation that is needed to understand the contradiction.
     Context,
 }
 
 /// One operation of a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Operation {
+pub struct TracedOperation {
     /// The client's lane.
     pub lane: usize,
-    /// The client's name in the history: a new one after an unknown outcome.
+    /// The client's process id in the history. It changes after an unknown outcome.
     pub process: u32,
-    /// Its invocation.
+    /// The invocation event.
     pub call: Row,
-    /// Its return, or when the client gave up.
+    /// The return event, or the event at which the client gave up.
     pub returned: Option<Row>,
-    /// What was asked, in words.
+    /// A description of the request.
     pub asked: String,
-    /// What was answered, in words.
+    /// A description of the response.
     pub answer: String,
-    /// What is known of it.
-    pub outcome: Outcome,
-    /// The order of its taking effect within its key, from 1 on, and a true time in nanoseconds for it.
+    /// Whether the operation was answered, abandoned or still in flight.
+    pub outcome: OperationStatus,
+    /// The linearization point: a 1-based position within the key, and a true time in nanoseconds.
     pub point: Option<(u32, u64)>,
-    /// Its part in a refusal.
-    pub part: Part,
+    /// The operation's role in a refusal.
+    pub part: RefusalRole,
 }
 
-/// All operations, and what they say together.
+/// All operations of a trace, and the verdict on them.
 #[derive(Clone, Debug, Default)]
 pub struct Operations {
-    /// In the order of their calls.
-    pub list: Vec<Operation>,
-    /// What the run made of it, in a few words; empty where it did not judge what clients saw.
+    /// The operations, in invocation order.
+    pub list: Vec<TracedOperation>,
+    /// A summary of the run's verdict, or empty if the run did not check the history.
     pub verdict: String,
-    /// Why there is no linearization: in a sentence or two, and with the operations.
+    /// Why there is no linearization: a short summary, and a full account with the operations.
     pub refusal: Option<(String, String)>,
 }
 
-/// All operations of a trace.
+/// Extracts all operations from a trace.
 pub fn operations(timeline: &Timeline<'_>) -> Operations {
     let mut list = paired(timeline);
     list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
@@ -85,7 +85,7 @@ pub fn operations(timeline: &Timeline<'_>) -> Operations {
     found
 }
 
-/// The history of a trace; `None` when it has no operation that a history can hold.
+/// Returns the trace's history, or `None` if it has no operation that a history can represent.
 pub fn history(timeline: &Timeline<'_>) -> Option<History> {
     let mut list = paired(timeline);
     list.sort_by_key(|operation| (timeline.events[operation.call].t, operation.process, operation.call));
@@ -106,28 +106,28 @@ pub fn history(timeline: &Timeline<'_>) -> Option<History> {
     (!history.is_empty()).then_some(history)
 }
 
-fn paired(timeline: &Timeline<'_>) -> Vec<Operation> {
-    let mut list: Vec<Operation> = Vec::new();
+fn paired(timeline: &Timeline<'_>) -> Vec<TracedOperation> {
+    let mut list: Vec<TracedOperation> = Vec::new();
     let mut open: BTreeMap<usize, usize> = BTreeMap::new();
     for (row, event) in timeline.events.iter().enumerate() {
         let Some(lane) = timeline.lane_of(event) else { continue };
         match &*event.kind {
             "invoke" | "order" => {
                 if let Some(given_up) = open.insert(lane, list.len()) {
-                    let given_up: &mut Operation = &mut list[given_up];
-                    (given_up.returned, given_up.outcome) = (Some(row), Outcome::Unknown);
+                    let given_up: &mut TracedOperation = &mut list[given_up];
+                    (given_up.returned, given_up.outcome) = (Some(row), OperationStatus::Unknown);
                 }
                 let process = Timeline::number(event, "process").and_then(|process| u32::try_from(process).ok());
-                list.push(Operation {
+                list.push(TracedOperation {
                     lane,
                     process: process.unwrap_or(u32::MAX),
                     call: row,
                     returned: None,
                     asked: event.fields.get("operation").map_or_else(String::new, asked),
                     answer: String::new(),
-                    outcome: Outcome::Open,
+                    outcome: OperationStatus::Open,
                     point: None,
-                    part: Part::None,
+                    part: RefusalRole::None,
                 });
             }
             "return" | "ordered" => {
@@ -138,9 +138,9 @@ fn paired(timeline: &Timeline<'_>) -> Vec<Operation> {
                 operation.returned = Some(row);
                 operation.answer = answered(reply);
                 operation.outcome = match reply {
-                    Value::String(unknown) if unknown == "unknown" => Outcome::Unknown,
-                    Value::Null => Outcome::Unknown,
-                    _ => Outcome::Answered,
+                    Value::String(unknown) if unknown == "unknown" => OperationStatus::Unknown,
+                    Value::Null => OperationStatus::Unknown,
+                    _ => OperationStatus::Answered,
                 };
             }
             _ => {}
@@ -149,7 +149,7 @@ fn paired(timeline: &Timeline<'_>) -> Vec<Operation> {
     list
 }
 
-/// A value in few characters: what pads it and what is beyond the bound goes, and its length is stated.
+/// Abbreviates a value by removing padding and excess characters, and appends its original length.
 fn shown(value: &Value) -> String {
     if let Some(text) = value.as_str().filter(|text| is_abbreviated(text)) {
         let (head, length) = text.rsplit_once("… (").unwrap_or((text, ""));
@@ -172,13 +172,13 @@ fn shown(value: &Value) -> String {
     format!("{head}…{quote} ({length})")
 }
 
-/// Whether a text says itself that it was cut, and how long it was, as those of long messages do.
+/// Returns whether the text is already abbreviated and ends with its length, as in long messages.
 fn is_abbreviated(text: &str) -> bool {
     let length = text.rsplit_once("… (").and_then(|(_, length)| length.strip_suffix(')'));
     text.len() <= 400 && length.is_some_and(|length| length.parse::<u64>().is_ok())
 }
 
-/// An operation in words: its name, its key, and whatever else it says.
+/// Describes an operation by its name, key and remaining fields.
 pub(crate) fn asked(operation: &Value) -> String {
     let Some(fields) = operation.as_object() else {
         return shown(operation);
@@ -204,7 +204,7 @@ pub(crate) fn asked(operation: &Value) -> String {
     format!("{name}{key}{gap}{}", others.join(" "))
 }
 
-/// The nodes of a list, by their names.
+/// Formats a list of node ids as names.
 fn nodes(list: &Value) -> String {
     let nodes = list.as_array().into_iter().flatten().map(|node| format!("n{node}"));
     let nodes: Vec<String> = nodes.collect();
@@ -216,7 +216,7 @@ fn nodes(list: &Value) -> String {
 
 pub(crate) fn answered(reply: &Value) -> String {
     match output(reply) {
-        Some(Output::Value(Text::Text(text))) => shown(&Value::from(text)),
+        Some(Output::Value(history::Value::Text(text))) => shown(&Value::from(text)),
         Some(Output::Done(swapped)) => if swapped { "swapped" } else { "not swapped" }.to_owned(),
         _ => match reply.get("answer").and_then(|answer| answer.get("answer")) {
             Some(answer) => object_answer(answer),
@@ -225,7 +225,7 @@ pub(crate) fn answered(reply: &Value) -> String {
     }
 }
 
-/// What an object answered.
+/// Describes an object's response.
 fn object_answer(answer: &Value) -> String {
     match answer.as_object().and_then(|fields| fields.iter().next()) {
         Some((_, inner)) => shown(inner),
@@ -233,8 +233,8 @@ fn object_answer(answer: &Value) -> String {
     }
 }
 
-/// What the checker understands of a reply; `None` for an outcome that nobody knows.
-fn output(reply: &Value) -> Option<Output<Text<'_>>> {
+/// Converts a reply to the checker's form. Returns `None` for an unknown outcome.
+fn output(reply: &Value) -> Option<Output<history::Value<'_>>> {
     match reply {
         Value::String(done) if done == "done" => Some(Output::Ok),
         Value::Object(fields) => {
@@ -242,15 +242,15 @@ fn output(reply: &Value) -> Option<Output<Text<'_>>> {
             let swapped = fields.get("swapped").and_then(|swapped| swapped.get("swapped"));
             let value = value
                 .and_then(Value::as_str)
-                .map(|text| Output::Value(Text::Text(text)));
+                .map(|text| Output::Value(history::Value::Text(text)));
             value.or_else(|| swapped.and_then(Value::as_bool).map(Output::Done))
         }
         _ => None,
     }
 }
 
-/// What the checker understands of an operation.
-fn op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<Text<'a>>> {
+/// Converts an invocation to the checker's form.
+fn op<'a>(event: &'a TraceEvent, key: &'a str) -> Option<Op<history::Value<'a>>> {
     let fields = event.fields.get("operation")?.as_object()?;
     let text = |name: &str| fields.get(name).and_then(Value::as_str);
     Some(match fields.get("op")?.as_str()? {
@@ -271,8 +271,8 @@ fn key(event: &TraceEvent) -> Option<String> {
         .map(|key| format!("k{key}"))
 }
 
-/// Whether an answer is one to this question: a trace may say anything.
-fn fits(op: &Op<Text<'_>>, output: &Output<Text<'_>>) -> bool {
+/// Returns whether the output has the right type for the operation, since traces are untrusted.
+fn fits(op: &Op<history::Value<'_>>, output: &Output<history::Value<'_>>) -> bool {
     let info = op.info();
     match output {
         Output::Value(_) => info.answers_value,
@@ -281,13 +281,13 @@ fn fits(op: &Op<Text<'_>>, output: &Output<Text<'_>>) -> bool {
     }
 }
 
-/// Marks the operations as the run judged them.
+/// Annotates the operations with the run's verdict.
 fn place(timeline: &Timeline<'_>, found: &mut Operations) {
     let Some(judged) = timeline
         .events
         .iter()
         .rev()
-        .find_map(|event| EnabledProperties::read(event))
+        .find_map(|event| HistoryChecked::read(event))
     else {
         return;
     };
@@ -300,9 +300,9 @@ fn place(timeline: &Timeline<'_>, found: &mut Operations) {
         number(timeline, &mut found.list, order.iter().filter_map(place));
     }
     let parts = [
-        (Part::Context, &judged.context[..]),
-        (Part::Core, &judged.core[..]),
-        (Part::Stuck, judged.stuck.as_slice()),
+        (RefusalRole::Context, &judged.context[..]),
+        (RefusalRole::Core, &judged.core[..]),
+        (RefusalRole::Stuck, judged.stuck.as_slice()),
     ];
     for (part, calls) in parts {
         calls
@@ -327,8 +327,8 @@ fn place(timeline: &Timeline<'_>, found: &mut Operations) {
     }
 }
 
-/// Gives the operations of an order their numbers, and each a time as early as may be.
-fn number(timeline: &Timeline<'_>, list: &mut [Operation], order: impl Iterator<Item = usize>) {
+/// Numbers the operations of a linearization and gives each the earliest possible time.
+fn number(timeline: &Timeline<'_>, list: &mut [TracedOperation], order: impl Iterator<Item = usize>) {
     let mut latest = 0;
     for (number, index) in (1..).zip(order) {
         latest = latest.max(timeline.events[list[index].call].t);

@@ -1,41 +1,40 @@
-//! What each node was at each moment: what it stands as, role, term, vote, configuration, commit and applied index, and
-//! the terms of its log; and which of these a trace tells at all ([`Tells`]).
+//! Reconstructs each node's state over time: status, role, term, vote, configuration, commit and applied index, and log
+//! terms. [`ReportedState`] says which of these a trace contains.
 //!
-//! One pass over the events, one event at a time: [`Node::take`] knows what a node was from what it told and from what
-//! was done to it, and from nothing else. What a node did not tell is not known, and no arrival of a message is taken
-//! for its acceptance.
+//! This takes one pass over the events. [`Node::take`] uses only the node's own reports and the faults applied to it.
+//! Unreported state stays unknown, and a message's arrival is never taken to mean that it was accepted.
 
 use super::{Row, Timeline};
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::{
-    Append, Apply, Commit, Compact, Configured, Install, LogHeld, LogMark, Meaning, Part, Recovered, Snapshot,
-    Stand as Took, Stood, TermSpans, Truncate, Vote,
+    Append, Apply, Commit, Compact, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
+    StatusChanged, TermSpans, TracedRole, Truncate, TypedEvent, Vote,
 };
 
-/// What a node is.
+/// A node's lifecycle state or, if it reports one, its Raft role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[repr(u8)]
-pub enum Stand {
+pub enum DisplayStatus {
     /// Not started yet.
     #[default]
     Absent,
-    /// It runs, and has said nothing of a role.
+    /// Running, with no reported role.
     Up,
-    /// Follower.
+    /// Following a leader or waiting for one.
     Follower,
-    /// Asks whether it would win.
+    /// Requesting pre-votes.
     PreCandidate,
-    /// Candidate.
+    /// Requesting votes.
     Candidate,
-    /// Leader.
+    /// Acting as the leader of its term.
     Leader,
-    /// Killed, or stopped of its own accord.
+    /// Killed, or exited on its own.
     Crashed,
 }
 
-impl Stand {
-    /// In words.
+impl DisplayStatus {
+    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Absent => "absent",
@@ -49,29 +48,29 @@ impl Stand {
     }
 }
 
-impl From<Part> for Stand {
-    fn from(part: Part) -> Self {
+impl From<TracedRole> for DisplayStatus {
+    fn from(part: TracedRole) -> Self {
         match part {
-            Part::Follower => Self::Follower,
-            Part::PreCandidate => Self::PreCandidate,
-            Part::Candidate => Self::Candidate,
-            Part::Leader => Self::Leader,
+            TracedRole::Follower => Self::Follower,
+            TracedRole::PreCandidate => Self::PreCandidate,
+            TracedRole::Candidate => Self::Candidate,
+            TracedRole::Leader => Self::Leader,
         }
     }
 }
 
-/// A system's own word for what a node is. What is longer than [`Word::MAX`] bytes is cut.
+/// A system's own name for a role, truncated to [`RoleName::MAX`] bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Word {
+pub struct RoleName {
     bytes: [u8; Self::MAX],
     length: u8,
 }
 
-impl Word {
-    /// So many bytes are kept.
+impl RoleName {
+    /// The maximum length, in bytes.
     pub const MAX: usize = 30;
 
-    /// A word, without what would not be one: nothing of it moves a cursor or turns a line round.
+    /// Creates a name, sanitized so that it cannot move the cursor or change the text direction.
     pub fn new(text: &str) -> Self {
         let text = crate::plain::line(text);
         let cut = &text[..text.floor_char_boundary(Self::MAX)];
@@ -83,81 +82,81 @@ impl Word {
         }
     }
 
-    /// Its text.
+    /// Returns the name as a string slice.
     pub fn as_str(&self) -> &str {
         str::from_utf8(&self.bytes[..self.length.into()]).unwrap_or_default()
     }
 }
 
-impl std::fmt::Display for Word {
+impl std::fmt::Display for RoleName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.as_str())
     }
 }
 
-impl std::fmt::Debug for Word {
+impl std::fmt::Debug for RoleName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.as_str().fmt(f)
     }
 }
 
-/// What a node of a system stands as, in that system's own words.
+/// A node's role in its system's own vocabulary.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Own {
-    /// The word.
-    pub word: Word,
+pub struct CustomRole {
+    /// The role's name, such as `primary`.
+    pub word: RoleName,
     /// The term, ballot or view.
     pub epoch: u64,
-    /// Whether it leads.
+    /// Whether the role is a leading one.
     pub primary: bool,
 }
 
-/// A node from one event on.
+/// A node's state from a given event onward.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct NodeState {
-    /// What it is.
-    pub stand: Stand,
-    /// What its system calls it, if it does.
-    pub own: Option<Own>,
-    /// Whether it is held.
+    /// The lifecycle state or Raft role.
+    pub stand: DisplayStatus,
+    /// The system-specific role, if the node reports one.
+    pub own: Option<CustomRole>,
+    /// Whether the node is paused.
     pub paused: bool,
-    /// Its term.
+    /// The current term.
     pub term: u64,
-    /// Whom it voted for in this term.
+    /// The node it voted for in this term.
     pub vote: Option<u64>,
-    /// Its commit index.
+    /// The commit index.
     pub commit: u64,
-    /// The last entry that it applied.
+    /// The index of the last applied entry.
     pub applied: u64,
-    /// The last entry of its log.
+    /// The index of the last log entry.
     pub last: u64,
-    /// The last entry that its snapshot replaces.
+    /// The index of the last entry covered by the snapshot.
     pub snapshot: u64,
 }
 
 impl NodeState {
-    /// What it is, in the system's own word if there is one.
+    /// Returns the name of the node's status, preferring the system's own role name.
     pub fn name(&self) -> &str {
         self.own.as_ref().map_or(self.stand.name(), |own| own.word.as_str())
     }
 
-    /// The term, ballot or view in which it is that: 0 where there are none.
+    /// Returns the node's term, ballot or view, or 0 if the system has none.
     pub fn epoch(&self) -> u64 {
         self.own.map_or(self.term, |own| own.epoch)
     }
 
-    /// Whether it takes itself for the one that leads.
+    /// Returns whether the node believes it is the leader.
     pub fn leads(&self) -> bool {
-        self.own.map_or(self.stand == Stand::Leader, |own| own.primary)
+        self.own.map_or(self.stand == DisplayStatus::Leader, |own| own.primary)
     }
 
-    /// Whether it runs.
+    /// Returns whether the node is running.
     pub fn is_up(&self) -> bool {
-        !matches!(self.stand, Stand::Absent | Stand::Crashed)
+        !matches!(self.stand, DisplayStatus::Absent | DisplayStatus::Crashed)
     }
 
-    /// What it is and in which epoch, if it may be in one: `leader of term 3`, `primary, epoch 3`, `up`.
-    pub fn in_words(&self, tells: Tells) -> String {
+    /// Describes the status and, where applicable, the epoch: `leader of term 3`, `primary, epoch 3`, `up`.
+    pub fn in_words(&self, tells: ReportedState) -> String {
         match self.own {
             Some(own) if tells.epochs => format!("{}, epoch {}", self.name(), own.epoch),
             None if tells.roles => format!("{} of term {}", self.name(), self.term),
@@ -166,23 +165,23 @@ impl NodeState {
     }
 }
 
-/// Which sorts of things the nodes of a trace tell of themselves. A tool says nothing of the others.
+/// The kinds of state that nodes report in a trace. Tools omit the others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct Tells {
+pub struct ReportedState {
     /// Roles, terms and votes.
     pub roles: bool,
-    /// A log: what is appended, committed, applied.
+    /// Log appends, commits and applies.
     pub log: bool,
-    /// Words of the system's own.
+    /// System-specific role names.
     pub words: bool,
-    /// In epochs.
+    /// Epochs for those roles.
     pub epochs: bool,
-    /// Of which one says that a node leads.
+    /// A system-specific role that marks a node as the leader.
     pub primaries: bool,
 }
 
-impl Tells {
-    /// What a trace tells.
+impl ReportedState {
+    /// Detects which kinds of state a trace reports.
     pub fn of(timeline: &Timeline<'_>) -> Self {
         timeline.events.iter().fold(Self::default(), |mut tells, event| {
             match &*event.kind {
@@ -190,7 +189,7 @@ impl Tells {
                 "recovered" => (tells.roles, tells.log) = (true, true),
                 "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => tells.log = true,
                 "stand" => {
-                    if let Some(stood) = Stood::read(event) {
+                    if let Some(stood) = StatusChanged::read(event) {
                         tells.words |= stood.word.is_some();
                         tells.epochs |= stood.epoch > 0;
                         tells.primaries |= stood.primary;
@@ -202,7 +201,7 @@ impl Tells {
         })
     }
 
-    /// What either of two traces tells.
+    /// Returns the union of both sets.
     pub fn or(self, other: Self) -> Self {
         Self {
             roles: self.roles || other.roles,
@@ -213,26 +212,26 @@ impl Tells {
         }
     }
 
-    /// Whether a node may say that it leads.
+    /// Returns whether nodes can report being the leader.
     pub fn leaders(self) -> bool {
         self.roles || self.primaries
     }
 }
 
-/// The members under which a node acts.
+/// A node's active membership configuration.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Members {
-    /// Index of the entry or snapshot that says so.
+pub struct ActiveMembers {
+    /// The index of the entry or snapshot that defines the configuration.
     pub index: u64,
     /// The voters; while joint, the incoming ones.
     pub voters: Vec<u64>,
     /// While joint, the outgoing voters.
     pub outgoing: Vec<u64>,
-    /// Nodes that get the log and do not vote.
+    /// The nodes that receive the log but do not vote.
     pub learners: Vec<u64>,
 }
 
-impl From<Configured> for Members {
+impl From<Configured> for ActiveMembers {
     fn from(configured: Configured) -> Self {
         let Configured {
             index,
@@ -249,36 +248,36 @@ impl From<Configured> for Members {
     }
 }
 
-/// So many terms of a log are told apart.
+/// The maximum number of terms tracked per log.
 const TERMS_MAX: usize = 500;
 
-/// A node as far as the trace has told of it.
+/// A node's state, reconstructed from the events so far.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Node {
-    /// What it is.
+    /// The status, term and indices.
     pub state: NodeState,
-    /// Its log.
-    pub log: LogHeld,
-    /// Its members.
-    pub members: Members,
+    /// The extent and terms of the log.
+    pub log: RetainedLog,
+    /// The active configuration.
+    pub members: ActiveMembers,
 }
 
 impl Node {
-    /// Takes in the next event of this node.
+    /// Applies the node's next event.
     pub fn take(&mut self, event: &TraceEvent) {
         let now = &mut self.state;
         match &*event.kind {
-            // What it has recovered it tells itself.
+            // The node reports its recovered state in a separate event.
             "boot" | "restart" => {
                 *self = Self {
                     state: NodeState {
-                        stand: Stand::Up,
+                        stand: DisplayStatus::Up,
                         ..NodeState::default()
                     },
                     ..Self::default()
                 };
             }
-            "crash" | "exit" => (now.stand, now.own, now.paused) = (Stand::Crashed, None, false),
+            "crash" | "exit" => (now.stand, now.own, now.paused) = (DisplayStatus::Crashed, None, false),
             "pause" => now.paused = true,
             "resume" => now.paused = false,
             _ => self.told(event),
@@ -290,8 +289,8 @@ impl Node {
         let (now, log) = (&mut self.state, &mut self.log);
         if let Some(recovered) = Recovered::read(event) {
             *now = NodeState {
-                // It begins so, whatever it was before.
-                stand: Stand::Follower,
+                // A node always restarts as a follower.
+                stand: DisplayStatus::Follower,
                 term: recovered.term,
                 vote: recovered.vote,
                 commit: recovered.commit,
@@ -300,12 +299,12 @@ impl Node {
                 ..*now
             };
             *log = bounded(recovered.log);
-        } else if let Some(Took { role, term }) = Took::read(event) {
+        } else if let Some(RoleChanged { role, term }) = RoleChanged::read(event) {
             now.vote = now.vote.filter(|_| term == now.term);
             (now.stand, now.term) = (role.into(), term);
-        } else if let Some(Stood { word, epoch, primary }) = Stood::read(event) {
-            let own = |word: String| Own {
-                word: Word::new(&word),
+        } else if let Some(StatusChanged { word, epoch, primary }) = StatusChanged::read(event) {
+            let own = |word: String| CustomRole {
+                word: RoleName::new(&word),
                 epoch,
                 primary,
             };
@@ -334,15 +333,15 @@ impl Node {
     }
 }
 
-/// The life of one node.
+/// The state changes of one node over a run.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLife {
-    /// What it was, from which event on.
+    /// Each state, with the event at which it took effect.
     pub states: Vec<(Row, NodeState)>,
-    /// Its log, from which event on.
-    pub logs: Vec<(Row, LogHeld)>,
-    /// Its members, from which event on.
-    pub members: Vec<(Row, Members)>,
+    /// Each version of the log, with the event at which it took effect.
+    pub logs: Vec<(Row, RetainedLog)>,
+    /// Each configuration, with the event at which it took effect.
+    pub members: Vec<(Row, ActiveMembers)>,
 }
 
 impl NodeLife {
@@ -352,18 +351,18 @@ impl NodeLife {
         note(&mut self.members, row, &node.members);
     }
 
-    /// What it was just after an event.
+    /// Returns the node's state just after an event.
     pub fn state_at(&self, row: Row) -> NodeState {
         at(&self.states, row).copied().unwrap_or_default()
     }
 
-    /// Its log just after an event.
-    pub fn log_at(&self, row: Row) -> Option<&LogHeld> {
+    /// Returns the node's log just after an event.
+    pub fn log_at(&self, row: Row) -> Option<&RetainedLog> {
         at(&self.logs, row)
     }
 
-    /// Its members just after an event.
-    pub fn members_at(&self, row: Row) -> Option<&Members> {
+    /// Returns the node's configuration just after an event.
+    pub fn members_at(&self, row: Row) -> Option<&ActiveMembers> {
         at(&self.members, row)
     }
 }
@@ -381,8 +380,8 @@ fn at<T>(noted: &[(Row, T)], row: Row) -> Option<&T> {
     after.checked_sub(1).map(|at| &noted[at].1)
 }
 
-/// The term of the entry at `index`, if the log has it, be it as the one that it begins behind.
-pub fn term_at(log: &LogHeld, index: u64) -> Option<u64> {
+/// Returns the term of the entry at `index`, if it is in the log or immediately precedes it.
+pub fn term_at(log: &RetainedLog, index: u64) -> Option<u64> {
     if index == log.start.index {
         return Some(log.start.term).filter(|_| index > 0);
     }
@@ -390,8 +389,8 @@ pub fn term_at(log: &LogHeld, index: u64) -> Option<u64> {
     spans.map(|(term, _)| *term).filter(|_| index > log.start.index)
 }
 
-/// Adds entries of these terms behind the one at `was`.
-fn append(log: &mut LogHeld, was: u64, terms: TermSpans) {
+/// Appends entries with these terms after index `was`.
+fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
     truncate(log, was);
     for (term, last) in terms {
         if last <= log.last() {
@@ -405,8 +404,8 @@ fn append(log: &mut LogHeld, was: u64, terms: TermSpans) {
     bound(log);
 }
 
-/// Leaves the entries up to `last`.
-fn truncate(log: &mut LogHeld, last: u64) {
+/// Keeps the entries up to `last`.
+fn truncate(log: &mut RetainedLog, last: u64) {
     if last >= log.last() {
         return;
     }
@@ -420,23 +419,23 @@ fn truncate(log: &mut LogHeld, last: u64) {
     }
 }
 
-/// Leaves the entries behind `start`.
-fn compact(log: &mut LogHeld, start: LogMark) {
+/// Keeps the entries after `start`.
+fn compact(log: &mut RetainedLog, start: LogMark) {
     log.terms.retain(|(_, last)| *last > start.index);
     log.start = start;
 }
 
-/// A log of so many terms is no run of ours; of the oldest nothing is said.
-fn bound(log: &mut LogHeld) {
+/// Drops the oldest terms beyond `TERMS_MAX`. No real run has that many.
+fn bound(log: &mut RetainedLog) {
     while log.terms.len() > TERMS_MAX {
         let (term, index) = log.terms[0];
         compact(log, LogMark { index, term });
     }
 }
 
-/// The same log, if its indices ascend; as far as they do.
-fn bounded(told: LogHeld) -> LogHeld {
-    let mut log = LogHeld {
+/// Sanitizes a reported log, keeping only spans whose indices increase.
+fn bounded(told: RetainedLog) -> RetainedLog {
+    let mut log = RetainedLog {
         start: told.start,
         terms: TermSpans::new(),
     };
@@ -444,7 +443,7 @@ fn bounded(told: LogHeld) -> LogHeld {
     log
 }
 
-/// All nodes' lives, by the number of their lane.
+/// Returns the state changes of all nodes, indexed by lane.
 pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
     let mut lives = vec![NodeLife::default(); timeline.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
@@ -468,13 +467,16 @@ mod tests {
         let (trace, report) = traced("storm", 3, None);
         assert_eq!(report.failure, None);
         let lives = lives(&Timeline::new(&trace));
-        let last: Vec<(NodeState, &LogHeld)> = lives
+        let last: Vec<(NodeState, &RetainedLog)> = lives
             .iter()
             .map(|life| (life.state_at(Row::MAX), life.log_at(Row::MAX).expect("it has a log")))
             .collect();
         let highest = last.iter().map(|(state, _)| state.commit).max();
         assert_eq!(highest, Some(report.committed));
-        assert!(last.iter().any(|(state, _)| state.stand == Stand::Leader), "{last:?}");
+        assert!(
+            last.iter().any(|(state, _)| state.stand == DisplayStatus::Leader),
+            "{last:?}"
+        );
         for (state, log) in &last {
             assert_eq!(log.last(), state.last, "{state:?} {log:?}");
             for index in log.start.index.max(1)..=state.commit {
@@ -486,9 +488,9 @@ mod tests {
         }
     }
 
-    fn log(start: (u64, u64), terms: &[(u64, u64)]) -> LogHeld {
+    fn log(start: (u64, u64), terms: &[(u64, u64)]) -> RetainedLog {
         let (term, index) = start;
-        LogHeld {
+        RetainedLog {
             start: LogMark { index, term },
             terms: terms.to_vec(),
         }
@@ -506,7 +508,7 @@ mod tests {
         ];
         let trace = crate::timeline::tests::written(&lines, "pass");
         let timeline = Timeline::new(&trace);
-        let tells = Tells::of(&timeline);
+        let tells = ReportedState::of(&timeline);
         assert!(
             !tells.roles && !tells.log && tells.words && tells.epochs && tells.primaries,
             "{tells:?}"

@@ -1,6 +1,6 @@
-//! Traces for the tests of what is made of traces: of real runs, and one by hand with everything that a run rarely has.
+//! Fixtures for testing trace consumers: traces of real runs, and a handwritten one with events that runs rarely have.
 
-use super::operations::{self, Outcome, Part};
+use super::operations::{self, OperationStatus, RefusalRole};
 use super::*;
 use crate::run::{RunOptions, RunReport, run};
 use crate::scenario;
@@ -19,7 +19,7 @@ pub fn traced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> (Trace
     (trace, report)
 }
 
-/// The same run without its trace, which costs less.
+/// Performs the same run without a trace, which is cheaper.
 pub fn untraced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> RunReport {
     run_of(name, seed, bug, false)
 }
@@ -37,7 +37,7 @@ fn run_of(name: &str, seed: u64, bug: Option<&'static PlantedBug>, trace: bool) 
     run(&scenario, seed, options)
 }
 
-/// A trace of these event lines; `verdict` is its footer's.
+/// Builds a trace from these event lines, with `verdict` in its footer.
 pub fn written(lines: &[&str], verdict: &str) -> Trace {
     let header = r#"{"schema":"squall-trace/2","tool":"t","scenario":"s","seed":"0x1","nodes":2,"clients":2,"clock":"ns","rng":"r"}"#;
     let footer = format!(
@@ -50,7 +50,7 @@ pub fn written(lines: &[&str], verdict: &str) -> Trace {
     format::read(text.as_bytes()).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Two clients; the second reads what the first had overwritten before.
+/// Two clients; the second reads a value that the first has already overwritten.
 pub const STALE: [&str; 8] = [
     r#"{"seq":1,"t":10,"client":0,"kind":"invoke","process":0,"operation":{"op":"write","key":1,"value":"a"}}"#,
     r#"{"seq":2,"t":20,"client":0,"kind":"return","process":0,"reply":"done"}"#,
@@ -72,7 +72,7 @@ fn the_schema_of_traces_describes_all_that_runs_tell() {
             .find(|one| one["if"]["properties"]["kind"]["const"] == kind)
             .map(|one| &one["then"])
     };
-    // What a fault was asked to do is in its own form.
+    // Fault events carry their action in its own format.
     let of_faults = [
         "crash",
         "pause",
@@ -85,7 +85,7 @@ fn the_schema_of_traces_describes_all_that_runs_tell() {
         "settings",
         "skip",
     ];
-    // What only raft-kv tells, and no tool reads.
+    // Only raft-kv emits these, and no tool reads them.
     let own = ["rewrite"];
     let mut seen = std::collections::BTreeSet::new();
     for (scenario, seed) in [("storm", 3), ("failing-disks", 3)] {
@@ -140,7 +140,8 @@ fn linearization_points_lie_within_their_operations_and_ascend_within_a_key() {
     );
     let time = |row: Row| timeline.events[row].t;
     for operation in &found.list {
-        let answered = operation.outcome == Outcome::Answered && timeline.events[operation.call].kind == "invoke";
+        let answered =
+            operation.outcome == OperationStatus::Answered && timeline.events[operation.call].kind == "invoke";
         assert!(operation.point.is_some() || !answered, "{operation:?}");
         if let Some((_, point)) = operation.point {
             let until = operation.returned.filter(|_| answered).map_or(u64::MAX, time);
@@ -153,8 +154,12 @@ fn linearization_points_lie_within_their_operations_and_ascend_within_a_key() {
 fn the_first_operation_that_cannot_be_placed_is_marked() {
     let trace = written(&STALE, "linearizable/kv");
     let found = operations::operations(&Timeline::new(&trace));
-    let parts: Vec<Part> = found.list.iter().map(|operation| operation.part).collect();
-    assert_eq!(parts, [Part::Context, Part::Core, Part::Stuck], "as the run said");
+    let parts: Vec<RefusalRole> = found.list.iter().map(|operation| operation.part).collect();
+    assert_eq!(
+        parts,
+        [RefusalRole::Context, RefusalRole::Core, RefusalRole::Stuck],
+        "as the run said"
+    );
     assert!(
         found.verdict.ends_with("not linearizable") && found.refusal.is_some(),
         "{found:?}"

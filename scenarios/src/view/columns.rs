@@ -1,28 +1,28 @@
-//! The events as columns of small numbers, which compress well and which a browser reads fast.
+//! Encodes events as columns of small numbers, which compress well and load quickly in a browser.
 //!
-//! Lanes, kinds and types are numbers in tables; times and numbers are differences to the line above; a cause is so
-//! many lines up. What else an event says is its JSON as text, read only when somebody looks; what arrives says what
-//! was sent, so it says nothing.
+//! Lanes, kinds and types are table indices. Times and sequence numbers are deltas from the previous row, and a cause
+//! is a row offset. The remaining fields are JSON text that is parsed on demand. An arrival omits the fields that it
+//! shares with its send.
 
 use crate::timeline::faults::{self, Band};
-use crate::timeline::operations::{self, Operations, Outcome, Part};
-use crate::timeline::state::{self, NodeLife, NodeState, Tells};
+use crate::timeline::operations::{self, OperationStatus, Operations, RefusalRole};
+use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
 use simulator::TraceEvent;
-use simulator::trace::events::{LogHeld, LogMark};
+use simulator::trace::events::{LogMark, RetainedLog};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// Longest detail of one event, in bytes.
+/// The maximum size of an event's detail, in bytes.
 const DETAIL_MAX: usize = 16 << 10;
-/// Longest text of a fault or an operation, in bytes.
+/// The maximum size of a fault or operation label, in bytes.
 const LABEL_MAX: usize = 200;
-/// So many distinct kinds and types have a name of their own.
+/// The maximum number of distinct kind and type names.
 const NAMES_MAX: usize = 1000;
 
-/// The fields of events that are nanoseconds.
+/// The event fields that hold nanoseconds, as (kind, field).
 const TIMES: [(&str, &str); 5] = [
     ("violation", "at"),
     ("timer", "local"),
@@ -31,47 +31,47 @@ const TIMES: [(&str, &str); 5] = [
     ("clock", "by"),
 ];
 
-/// All that a page can show of a trace.
+/// Everything that a page can show about a trace.
 #[derive(Debug)]
 pub struct Contents<'a> {
-    /// The trace.
     pub timeline: &'a Timeline<'a>,
-    /// Each node's life.
+    /// Each node's state changes, indexed by lane.
     pub lives: Vec<NodeLife>,
-    /// What nodes tell of themselves.
-    pub tells: Tells,
-    /// The faults.
+    /// The kinds of state that the nodes report.
+    pub tells: ReportedState,
+    /// The fault intervals.
     pub bands: Vec<Band>,
-    /// The operations of clients.
+    /// The client operations.
     pub operations: Operations,
 }
 
 impl<'a> Contents<'a> {
-    /// Gathers them.
+    /// Derives the contents from a timeline.
     pub fn new(timeline: &'a Timeline<'a>) -> Self {
         Self {
             timeline,
             lives: state::lives(timeline),
-            tells: Tells::of(timeline),
+            tells: ReportedState::of(timeline),
             bands: faults::bands(timeline),
             operations: operations::operations(timeline),
         }
     }
 
-    /// The event that the page opens at: the one that was judged, the operation that cannot be placed, or else the end.
+    /// Returns the event that the page opens at: the violation, the operation that cannot be linearized, or else the
+    /// end.
     pub fn focus(&self) -> Option<Row> {
         let stuck = || {
             let stuck = self
                 .operations
                 .list
                 .iter()
-                .find(|operation| operation.part == Part::Stuck)?;
+                .find(|operation| operation.part == RefusalRole::Stuck)?;
             stuck.returned
         };
         let is_told = |event: &&TraceEvent| !matches!(&*event.kind, "verdict" | "history" | "violation");
         let last = || self.timeline.events.iter().rposition(is_told);
         let failed = || (!self.timeline.passed()).then(last).flatten();
-        // The violation itself, where nothing else came between it and what it is about.
+        // Prefer the violation event itself if it directly follows the violating step.
         let judged = self
             .timeline
             .failing()
@@ -82,7 +82,7 @@ impl<'a> Contents<'a> {
         judged.or_else(stuck).or_else(failed)
     }
 
-    /// The part of the page that depends on the trace, with those events that are flagged.
+    /// Returns the page's trace data, limited to the events flagged in `keep`.
     pub fn data(&self, keep: &[bool]) -> Value {
         let rows = Rows::new(keep);
         json!({
@@ -105,8 +105,8 @@ impl<'a> Contents<'a> {
         })
     }
 
-    fn events(&self, rows: &Rows) -> Events {
-        let (mut names, mut events) = (Names::default(), Events::default());
+    fn events(&self, rows: &Rows) -> EventColumns {
+        let (mut names, mut events) = (Names::default(), EventColumns::default());
         let (mut seq, mut time) = (0, 0);
         let number = |lane: Option<usize>| lane.map_or(-1, |lane| lane as i64);
         for (place, &row) in rows.kept.iter().enumerate() {
@@ -127,7 +127,7 @@ impl<'a> Contents<'a> {
         events
     }
 
-    /// The text that an event has beside its columns; null if its cause says it.
+    /// Returns an event's fields that are in neither its columns nor its send, or `None` if there are none.
     fn detail(&self, row: Row, event: &TraceEvent) -> Option<String> {
         let is_end = matches!(&*event.kind, "deliver" | "request" | "response" | "drop");
         let mut said = event.fields.texts();
@@ -162,9 +162,9 @@ impl<'a> Contents<'a> {
         let time = |row: Row| self.timeline.events[row].t;
         let packed = seen.map(|operation| {
             let outcome = match operation.outcome {
-                Outcome::Answered => 0,
-                Outcome::Unknown => 1,
-                Outcome::Open => 2,
+                OperationStatus::Answered => 0,
+                OperationStatus::Unknown => 1,
+                OperationStatus::Open => 2,
             };
             let (number, point) = operation.point.map_or((0, 0), |point| point);
             json!([
@@ -185,7 +185,7 @@ impl<'a> Contents<'a> {
     }
 }
 
-/// A text of at most so many bytes; what is missing is counted.
+/// Truncates text to `limit` bytes and appends the number of bytes omitted.
 pub fn shortened(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         let more = text.len() - limit;
@@ -195,7 +195,7 @@ pub fn shortened(mut text: String, limit: usize) -> String {
     text
 }
 
-/// Which events are kept, and where they are then.
+/// Maps timeline rows to their positions among the kept events.
 #[derive(Debug)]
 pub struct Rows {
     /// The rows that are kept, ascending.
@@ -203,7 +203,7 @@ pub struct Rows {
 }
 
 impl Rows {
-    /// Those that are flagged.
+    /// Keeps the rows flagged in `keep`.
     pub fn new(keep: &[bool]) -> Self {
         let kept = keep.iter().enumerate().filter(|(_, keep)| **keep);
         Self {
@@ -211,12 +211,12 @@ impl Rows {
         }
     }
 
-    /// The place of an event that is kept.
+    /// Returns an event's position, if it is kept.
     fn exactly(&self, row: Row) -> Option<usize> {
         self.kept.binary_search(&row).ok()
     }
 
-    /// The place of an event, or of the next that is kept.
+    /// Returns the position of an event, or of the next kept one.
     pub fn at(&self, row: Row) -> usize {
         self.kept
             .binary_search(&row)
@@ -226,7 +226,7 @@ impl Rows {
 
 /// The columns, one value for each event.
 #[derive(Debug, Default, Serialize)]
-struct Events {
+struct EventColumns {
     names: Vec<String>,
     seq: Vec<i128>,
     t: Vec<i128>,
@@ -263,7 +263,7 @@ impl Names {
     }
 }
 
-/// A life as columns; of several changes before one kept event the last counts.
+/// Encodes a node's state changes as columns. If several precede the same kept event, the last one wins.
 fn packed(life: &NodeLife, rows: &Rows) -> Value {
     let states = seen(&life.states, rows);
     let logs = seen(&life.logs, rows);
@@ -285,11 +285,11 @@ fn packed(life: &NodeLife, rows: &Rows) -> Value {
     })
 }
 
-/// The logs of a node as `[row, n, spans]`: the first `n` spans of the log before, then these. Most changes touch the
-/// last one only, and a log of many terms would else be written out at each.
-fn changes(logs: &BTreeMap<usize, &LogHeld>) -> Vec<Value> {
+/// Encodes each version of a log as `[row, n, spans]`: the first `n` spans of the previous version, followed by
+/// `spans`. Most changes touch only the last span, so this avoids repeating logs with many terms.
+fn changes(logs: &BTreeMap<usize, &RetainedLog>) -> Vec<Value> {
     let mut before = Vec::new();
-    let change = |(row, log): (&usize, &&LogHeld)| {
+    let change = |(row, log): (&usize, &&RetainedLog)| {
         let now = spans(log);
         let same = now
             .iter()
@@ -303,16 +303,15 @@ fn changes(logs: &BTreeMap<usize, &LogHeld>) -> Vec<Value> {
     logs.iter().map(change).collect()
 }
 
-/// What was noted, by the kept events from which on it shows; what changed after the last of them shows nowhere.
+/// Keys each change by the first kept event at which it is visible. Changes after the last kept event are dropped.
 fn seen<'l, T>(noted: &'l [(Row, T)], rows: &Rows) -> BTreeMap<usize, &'l T> {
     let last = rows.kept.last().copied();
     let shown = noted.iter().filter(|(row, _)| last.is_some_and(|last| *row <= last));
     shown.map(|(row, noted)| (rows.at(*row), noted)).collect()
 }
 
-/// The terms of a log as `[term, last index]`, from entry 1 on: 0 for those that are given up, of whose terms nothing
-/// is known.
-fn spans(log: &LogHeld) -> Vec<(u64, u64)> {
+/// Returns a log's terms as `[term, last index]`, starting at entry 1. Compacted entries of unknown term get term 0.
+fn spans(log: &RetainedLog) -> Vec<(u64, u64)> {
     let LogMark { index, term } = log.start;
     let unknown = (index > 1).then(|| (0, index - 1));
     let start = (index > 0).then_some((term, index));

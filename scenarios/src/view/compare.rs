@@ -1,31 +1,31 @@
-//! Two traces on one page: the lanes of one above those of the other, on one axis of time, from where they part on.
+//! Shows two traces on one page, with stacked lanes and a shared time axis, starting where they diverge.
 //!
-//! Owns how two sets of contents become one. The second trace's lanes and texts have a prime, its events the side 1;
-//! where both have the same event they run beside each other, and the page opens at the first that differs.
+//! This module merges the contents of both. The second trace's lanes and labels get a prime, and its events have
+//! side 1. Identical events run in parallel, and the page opens at the first difference.
 
 use super::columns::{Contents, Rows, shortened};
 use serde_json::{Value, json};
 use simulator::TraceEvent;
 use simulator::trace::format::Trace;
 
-/// What marks the lanes of the second trace.
+/// The suffix for the lanes of the second trace.
 const PRIME: &str = "′";
 
-/// Where two traces part.
+/// The point at which two traces diverge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Parting {
-    /// So many events are equal.
+pub struct DivergencePoint {
+    /// The length of the common prefix, in events.
     pub equal: usize,
-    /// True time of the first that differs, in nanoseconds; that of the end if none does.
+    /// The true time of the first differing event, or of the end if there is none, in nanoseconds.
     pub t: u64,
-    /// Whether there is such an event.
+    /// Whether there is a differing event.
     pub differs: bool,
-    /// Whether one of them is cut short there, so that nobody knows.
+    /// Whether a trace is truncated at this point, which leaves the comparison inconclusive.
     pub is_open: bool,
 }
 
-/// Where two traces part.
-pub fn parting(a: &Trace, b: &Trace) -> Parting {
+/// Finds the point at which two traces diverge.
+pub fn divergence(a: &Trace, b: &Trace) -> DivergencePoint {
     let equal = a.events.iter().zip(&b.events).take_while(|(a, b)| a == b).count();
     let next = |trace: &Trace| trace.events.get(equal).map(|event| event.t);
     let t = match (next(a), next(b)) {
@@ -36,7 +36,7 @@ pub fn parting(a: &Trace, b: &Trace) -> Parting {
     let is_open = [a, b]
         .iter()
         .any(|trace| trace.footer.is_missing() && trace.events.len() == equal);
-    Parting {
+    DivergencePoint {
         equal,
         t: t.unwrap_or(end),
         differs: t.is_some() && !is_open,
@@ -44,11 +44,11 @@ pub fn parting(a: &Trace, b: &Trace) -> Parting {
     }
 }
 
-/// The places of the events of both in one list, by time: those of the first trace before those of the second.
+/// The events of both traces in time order. On ties, the first trace comes first.
 struct Merged {
-    /// Side and number among those that are kept of that side.
+    /// Each event's side, and its index among that side's kept events.
     order: Vec<(usize, usize)>,
-    /// For each side, the place of each kept event.
+    /// For each side, the merged position of each kept event.
     places: [Vec<usize>; 2],
 }
 
@@ -69,7 +69,7 @@ impl Merged {
         Self { order, places }
     }
 
-    /// The place of what is at `at` on a side; of an empty side, the beginning.
+    /// Returns the merged position of event `at` of a side, or null if there is no such event.
     fn place(&self, side: usize, at: &Value) -> Value {
         let at = at.as_u64().and_then(|at| usize::try_from(at).ok());
         at.and_then(|at| self.places[side].get(at))
@@ -77,8 +77,8 @@ impl Merged {
     }
 }
 
-/// The data of a page of both, with those events that are flagged.
-pub fn data(a: &Contents<'_>, b: &Contents<'_>, keep: [&[bool]; 2], parting: Parting) -> Value {
+/// Returns the page data for both traces, limited to the events flagged in `keep`.
+pub fn data(a: &Contents<'_>, b: &Contents<'_>, keep: [&[bool]; 2], divergence: DivergencePoint) -> Value {
     let [one, other] = [a.data(keep[0]), b.data(keep[1])];
     let sides = [(a, Rows::new(keep[0])), (b, Rows::new(keep[1]))];
     let merged = Merged::new(&sides);
@@ -140,9 +140,9 @@ pub fn data(a: &Contents<'_>, b: &Contents<'_>, keep: [&[bool]; 2], parting: Par
         "nodes": nodes[0] + nodes[1],
         "end": a.timeline.end().max(b.timeline.end()),
         "total": keep[0].len() + keep[1].len(),
-        "focus": focus(&sides, &merged, parting),
+        "focus": focus(&sides, &merged, divergence),
         "passed": !a.timeline.failed(),
-        "compared": { "side": merged.order.iter().map(|(side, _)| *side).collect::<Vec<_>>(), "nodes": nodes[0], "parts": parting.t, "differs": parting.differs },
+        "compared": { "side": merged.order.iter().map(|(side, _)| *side).collect::<Vec<_>>(), "nodes": nodes[0], "parts": divergence.t, "differs": divergence.differs },
         "tells": a.tells.or(b.tells),
         "events": events(&sides, &merged, [&one["events"], &other["events"]], &lane),
         "lives": lives,
@@ -168,11 +168,11 @@ fn lanes(a: &Contents<'_>, b: &Contents<'_>) -> Vec<String> {
     [nodes_a, nodes_b, clients_a, clients_b].concat()
 }
 
-/// The first event that differs, of the first trace if it has one; else where the first trace failed.
-fn focus(sides: &[(&Contents<'_>, Rows); 2], merged: &Merged, parting: Parting) -> Option<usize> {
+/// Returns the first differing event, or else the failure. The first trace takes precedence in both cases.
+fn focus(sides: &[(&Contents<'_>, Rows); 2], merged: &Merged, divergence: DivergencePoint) -> Option<usize> {
     let parted = |side: usize| {
         let (contents, rows) = &sides[side];
-        let event: &TraceEvent = contents.timeline.trace.events.get(parting.equal)?;
+        let event: &TraceEvent = contents.timeline.trace.events.get(divergence.equal)?;
         let row = contents.timeline.events.iter().position(|one| one.seq == event.seq)?;
         merged.places[side].get(rows.at(row)).copied()
     };
@@ -186,7 +186,7 @@ fn focus(sides: &[(&Contents<'_>, Rows); 2], merged: &Merged, parting: Parting) 
         .or_else(|| failed(1))
 }
 
-/// The columns of both, in the order of time; names are those of the first trace and then those of the second.
+/// Merges the event columns in time order and concatenates the two name tables.
 fn events(
     sides: &[(&Contents<'_>, Rows); 2],
     merged: &Merged,
@@ -234,8 +234,8 @@ fn events(
     })
 }
 
-/// What the head of the page says of the second trace and of where they part.
-pub fn head(a: &Trace, b: &Trace, parting: Parting) -> Value {
+/// Returns the page header's data about the two traces and their divergence.
+pub fn head(a: &Trace, b: &Trace, divergence: DivergencePoint) -> Value {
     let short = |text: &str| shortened(text.to_owned(), 200);
     let verdict = |trace: &Trace| {
         format!(
@@ -246,10 +246,10 @@ pub fn head(a: &Trace, b: &Trace, parting: Parting) -> Value {
     json!({
         "a": short(&verdict(a)),
         "b": short(&verdict(b)),
-        "equal": parting.equal,
-        "differs": parting.differs,
-        "open": parting.is_open,
-        "t": parting.t,
-        "seq": a.events.get(parting.equal).or_else(|| b.events.get(parting.equal)).map(|event| event.seq),
+        "equal": divergence.equal,
+        "differs": divergence.differs,
+        "open": divergence.is_open,
+        "t": divergence.t,
+        "seq": a.events.get(divergence.equal).or_else(|| b.events.get(divergence.equal)).map(|event| event.seq),
     })
 }

@@ -1,9 +1,7 @@
-//! What a page leaves out when it would be too large: what is far from the failure, and last of all what changed a
-//! node.
+//! Trims a page that would be too large. Events far from the failure go first, and node state changes go last.
 //!
-//! Kept in any case, as long as it fits: what changed stands, roles and votes, faults, operations of clients, and the
-//! events that led to the one that the page opens at. Of the rest a stretch that ends with the run's failure, as long
-//! as fits.
+//! As long as they fit, the page keeps role and vote changes, faults, client operations, and the causes of the event
+//! that it opens at. The remaining space holds the longest possible stretch of events leading up to the failure.
 
 use super::columns::Contents;
 use crate::timeline::Row;
@@ -13,12 +11,12 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::io::Write as _;
 
-/// So many events tell how much room the others take.
+/// The number of events sampled to estimate the total size.
 const SAMPLE: usize = 20_000;
 /// The longest chain of causes that is kept.
 const CHAIN_MAX: usize = 5_000;
 
-/// The data as base64 in at most `room` bytes, and which events are in it.
+/// Encodes the data as base64 in at most `room` bytes. Also returns which events were kept.
 pub fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     let total = contents.timeline.events.len();
     let end = contents.focus().map_or(total, |row| (row + 1 + total / 100).min(total));
@@ -34,7 +32,7 @@ pub fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     let mut important = important(contents);
     let mut stretch = total;
     loop {
-        // A little less than in proportion, so that few attempts are needed.
+        // Aim slightly below the proportional size, so that few attempts are needed.
         stretch = (stretch as u128 * room as u128 / size as u128 * 9 / 10) as usize;
         if stretch < 200 && important.iter().any(|keep| *keep) {
             important = vec![false; total];
@@ -49,7 +47,7 @@ pub fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     }
 }
 
-/// About how many bytes all events would take; 0 for so few that trying is no trouble.
+/// Estimates the encoded size of all events. Returns 0 if there are few enough to simply encode them.
 fn guessed(contents: &Contents<'_>, end: Row) -> usize {
     let total = contents.timeline.events.len();
     if total <= 5 * SAMPLE {
@@ -102,7 +100,7 @@ fn important(contents: &Contents<'_>) -> Vec<bool> {
     keep
 }
 
-/// Compressed, and as base64.
+/// Compresses the data and encodes it as base64.
 pub fn packed(data: &serde_json::Value) -> String {
     let json = serde_json::to_vec(data).expect("numbers and texts are JSON");
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());

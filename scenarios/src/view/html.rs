@@ -1,5 +1,4 @@
-//! The text of the page: a head with its policy, a summary for those without scripts, the data, our style and our
-//! scripts.
+//! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
 
 use super::columns::{Contents, shortened};
 use crate::explain::{self, Question, Sentence};
@@ -12,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
-/// In the order in which they build on each other.
+/// The scripts, in dependency order.
 const SCRIPTS: &[&str] = &[
     include_str!("page/data.js"),
     include_str!("page/theme.js"),
@@ -37,12 +36,12 @@ const SCRIPTS: &[&str] = &[
     include_str!("page/mouse.js"),
     include_str!("page/main.js"),
 ];
-/// Longest sentence of the story, in bytes.
+/// The maximum size of a story sentence, in bytes.
 const STEP_MAX: usize = 1_000;
-/// Longest scenario and longest text that the head of a page shows, in bytes.
+/// The maximum size of the scenario or any other text in the page header, in bytes.
 const TEXT_MAX: usize = 64 << 10;
 
-/// Everything of a page but its data.
+/// A page without its event data.
 #[derive(Debug)]
 pub struct Frame {
     head: Value,
@@ -51,7 +50,7 @@ pub struct Frame {
 }
 
 impl Frame {
-    /// For a trace.
+    /// Builds the frame for one trace.
     pub fn new(contents: &Contents<'_>) -> Self {
         let (header, footer) = (&contents.timeline.trace.header, &contents.timeline.trace.footer);
         let short = |text: &str| shortened(text.to_owned(), 2_000);
@@ -88,19 +87,19 @@ impl Frame {
         Self { head, title, summary }
     }
 
-    /// For two traces: that of the first, and what `compared` says of both.
+    /// Builds the frame for two traces from the first one's frame and the `compared` summary.
     pub fn comparing(contents: &Contents<'_>, compared: Value) -> Self {
         let mut frame = Self::new(contents);
         frame.head["compared"] = compared;
         frame
     }
 
-    /// How large a page is without its data, in bytes.
+    /// Returns the size of the page without its data, in bytes.
     pub fn size(&self) -> usize {
         self.page("", usize::MAX).len()
     }
 
-    /// The text of the file.
+    /// Renders the complete HTML file.
     pub fn page(&self, data: &str, shown: usize) -> String {
         let script = format!("(() => {{\n\"use strict\";\n{}}})();\n", SCRIPTS.concat());
         let policy = format!(
@@ -124,7 +123,7 @@ impl Frame {
     }
 }
 
-/// How a failure came about, as `squall explain` tells it; nothing of a run that passed.
+/// Returns the failure's story as in `squall explain`, or nothing if the run passed.
 fn story(contents: &Contents<'_>) -> Vec<Value> {
     if contents.timeline.passed() {
         return Vec::new();
@@ -138,7 +137,7 @@ fn story(contents: &Contents<'_>) -> Vec<Value> {
     steps.iter().map(step).collect()
 }
 
-/// The template with each `{{name}}` replaced once; what was put in is not looked at again.
+/// Replaces each `{{name}}` in the template. Substituted text is not scanned again.
 fn filled(template: &str, parts: &[(&str, &str)]) -> String {
     let mut page = String::with_capacity(template.len() + parts.iter().map(|(_, text)| text.len()).sum::<usize>());
     let mut rest = template;
@@ -156,12 +155,12 @@ fn filled(template: &str, parts: &[(&str, &str)]) -> String {
     page
 }
 
-/// What names a script or a style in the policy of a page.
+/// Returns the hash that identifies a script or style in a content security policy.
 pub(crate) fn hash_of(text: &str) -> String {
     STANDARD.encode(Sha256::digest(text))
 }
 
-/// A text as text of HTML.
+/// Escapes text for HTML.
 pub(crate) fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -177,7 +176,7 @@ pub(crate) fn escaped(text: &str) -> String {
     out
 }
 
-/// Shows what would turn the texts of a document round, or hide a part of them.
+/// Makes visible any characters that could reverse or hide parts of the document's strings.
 fn make_harmless(value: &mut Value) {
     match value {
         Value::String(text) => *text = plain::block(text).into_owned(),
@@ -187,7 +186,7 @@ fn make_harmless(value: &mut Value) {
     }
 }
 
-/// A document that can stand in a script element: nothing in it can end that, or begin a comment.
+/// Serializes JSON for a script element, escaping anything that could close the element or open a comment.
 fn json_in_html(value: &Value) -> String {
     value
         .to_string()
@@ -197,7 +196,7 @@ fn json_in_html(value: &Value) -> String {
 }
 
 impl Contents<'_> {
-    /// What is wrong, in a sentence or more.
+    /// Returns the failure message.
     fn message(&self) -> Option<String> {
         let events = self.timeline.events.iter().rev();
         let noted = events
@@ -207,7 +206,7 @@ impl Contents<'_> {
         refusal.or(noted)
     }
 
-    /// The line that runs this again, as far as the header says it.
+    /// Returns the command that reproduces the run, if the header has enough information.
     fn replay(&self) -> Option<String> {
         let header = &self.timeline.trace.header;
         let run = header.run.as_ref()?;
@@ -220,7 +219,7 @@ impl Contents<'_> {
             }
         };
         let program = quoted(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
-        // What a capsule does no seed does.
+        // No seed reproduces a capsule's run.
         if run.get("capsule").is_some() {
             let file = run.get("file")?.as_str()?;
             return Some(format!("{program} replay {}", quoted(file)));
@@ -240,7 +239,7 @@ impl Contents<'_> {
         Some(line)
     }
 
-    /// What there is to say without scripts.
+    /// Returns the summary that is shown when scripts are disabled.
     fn summary(&self) -> String {
         let (header, footer) = (&self.timeline.trace.header, &self.timeline.trace.footer);
         let mut lines = vec![
@@ -266,7 +265,7 @@ impl Contents<'_> {
             })
             .collect();
         if !chain.is_empty() {
-            lines.push(format!("\nHow it came to this, latest first:\n{}", chain.join("\n")));
+            lines.push(format!("\nHow it happened, latest first:\n{}", chain.join("\n")));
         }
         shortened(lines.join("\n"), TEXT_MAX)
     }

@@ -1,12 +1,11 @@
-//! The page: one HTML file that shows a trace, with nothing to fetch and nothing to install.
+//! The trace viewer: one self-contained HTML page that needs no network and no installation.
 //!
-//! Owns the way from a [`Timeline`] to the text of the file: `columns` packs the events, `cut` decides what is left out
-//! when it would be too large, `html` puts the parts together. What the page does with them is in `page/`, plain
-//! JavaScript.
+//! This module turns a [`Timeline`] into HTML. `columns` encodes the events, `cut` trims them to the size limit, and
+//! `html` assembles the file. The viewer itself is plain JavaScript in `page/`.
 //!
-//! A trace may come from anywhere, so its texts are never markup: they travel as compressed JSON in base64, the few
-//! that stand in the page itself are escaped, the scripts only ever make text nodes of them, and the page's own policy
-//! allows no script but ours, by its hash.
+//! Traces are untrusted, so their strings are never treated as markup. Most are embedded as compressed JSON in base64,
+//! and the rest are escaped. The scripts put them only into text nodes, and the content security policy allows only our
+//! own script, by hash.
 
 mod columns;
 mod compare;
@@ -18,23 +17,23 @@ pub(crate) use html::{escaped, hash_of};
 use crate::timeline::Timeline;
 use simulator::trace::format::Trace;
 
-/// The size of a page unless somebody wants more, in bytes.
+/// The default size limit of a page, in bytes.
 pub const SIZE_MAX: usize = 5_000_000;
-/// The least that a page can be asked to be, in bytes: its own scripts need some.
+/// The smallest allowed size limit, in bytes. It leaves room for the page's own scripts.
 pub const SIZE_LEAST: usize = 300_000;
 
-/// A page.
+/// A rendered trace viewer page.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// The text of the file.
+    /// The complete HTML file.
     pub html: String,
-    /// How many events the trace has.
+    /// The number of events in the trace.
     pub events: usize,
-    /// How many of them the page shows.
+    /// The number of events that fit on the page.
     pub shown: usize,
 }
 
-/// Makes the page of a trace, of at most `size_max` bytes (but no less than [`SIZE_LEAST`]).
+/// Renders a trace as a page of at most `size_max` bytes. A limit below [`SIZE_LEAST`] is raised to it.
 pub fn page(trace: &Trace, size_max: usize) -> Page {
     let timeline = Timeline::new(trace);
     let contents = columns::Contents::new(&timeline);
@@ -53,19 +52,24 @@ fn kept(keep: &[bool]) -> usize {
     keep.iter().filter(|keep| **keep).count()
 }
 
-/// Makes the page of two traces beside each other, which opens where they part; sizes as for [`page`].
+/// Renders two traces on one page that opens where they diverge. The size limit works as in [`page`].
 pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
     let (one, other) = (Timeline::new(a), Timeline::new(b));
     let contents = [&one, &other].map(columns::Contents::new);
-    let parting = compare::parting(a, b);
-    let around = html::Frame::comparing(&contents[0], compare::head(a, b, parting));
+    let divergence = compare::divergence(a, b);
+    let around = html::Frame::comparing(&contents[0], compare::head(a, b, divergence));
     let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
     let mut each = room / 2;
     loop {
         let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], each).1);
-        let data = cut::packed(&compare::data(&contents[0], &contents[1], [&keep_a, &keep_b], parting));
+        let data = cut::packed(&compare::data(
+            &contents[0],
+            &contents[1],
+            [&keep_a, &keep_b],
+            divergence,
+        ));
         let shown = kept(&keep_a) + kept(&keep_b);
-        // Two halves of the room fit together but for what the merging adds.
+        // Each trace fits in half of the space, but merging adds some overhead.
         if data.len() <= room || shown == 0 || each < 1_000 {
             return Page {
                 html: around.page(&data, shown),

@@ -6,7 +6,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use std::io::Read as _;
 
-/// What stands between two texts, the first time.
+/// Returns the text between the first `before` and the next `after`.
 fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
     let (_, rest) = text.split_once(before).unwrap_or_else(|| panic!("no {before}"));
     rest.split_once(after)
@@ -14,7 +14,7 @@ fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
         .0
 }
 
-/// The data of a page, read as the page reads it.
+/// Decodes a page's data as its script does.
 fn data(html: &str) -> Value {
     let base64: String = serde_json::from_str(between(html, r#"id="data">"#, "</script>")).unwrap();
     let mut text = String::new();
@@ -163,7 +163,7 @@ fn a_hostile_trace_stays_text() {
     assert!(data["events"]["detail"][0].as_str().unwrap().contains("onerror"));
 }
 
-/// Events that do not compress, with a few that matter among them.
+/// Builds a trace of incompressible events with a few important ones among them.
 fn noisy(count: u64) -> Trace {
     let mut state = 1_u64;
     let mut lines = Vec::new();
@@ -291,7 +291,7 @@ fn two_traces_stand_on_one_page_from_where_they_part_on() {
         for (row, event) in rows.iter().zip(&trace.events) {
             let expected = event.node.map(|node| i64::from(node) + 3 * side);
             assert!(expected.is_none_or(|lane_of| lane[*row] == lane_of), "{event:?}");
-            // A cause is of the same trace.
+            // An event's cause belongs to the same trace.
             let up = cause[*row] as usize;
             assert!(
                 up == 0 || sides[row - up] == side && Some(numbers[row - up] as u64) == event.cause,
@@ -332,7 +332,7 @@ fn a_page_has_the_line_that_does_it_again_for_a_seed_and_for_a_capsule() {
         replay(&trace),
         "mine run storm --seed 0x1 --set 'a.b=c d' --bug L2 --system other"
     );
-    // Where it lies is not known: no line is better than a wrong one.
+    // The capsule's path is unknown, and omitting the command is better than showing a wrong one.
     trace.header.run = run(serde_json::json!({"capsule": "{}"}));
     assert_eq!(replay(&trace), Value::Null);
 }
@@ -374,7 +374,7 @@ fn two_traces_of_which_one_is_cut_short_are_not_said_to_be_the_same_or_to_differ
     let end = text.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').unwrap();
     let mut reader = simulator::trace::format::Reader::new(&text[..end])
         .unwrap()
-        .however_cut();
+        .allow_truncated();
     let mut events = Vec::new();
     while let Some(event) = reader.next_event().unwrap() {
         events.push(event);

@@ -1,7 +1,7 @@
-//! Faults of the tool's own output: lets the n-th call to the system fail, so that a test can go through all of them.
+//! Fault injection for the tool's own output. It fails the n-th system call, so that a test can try each in turn.
 //!
-//! Nothing is injected unless [`inject`] was called, once for the process: the binary does so for a hidden option that
-//! only builds with planted bugs have.
+//! Nothing is injected until [`inject`] is called, once per process. The binary calls it for a hidden option that
+//! exists only in builds with planted bugs.
 
 use std::fmt;
 use std::io;
@@ -9,58 +9,58 @@ use std::str::FromStr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What a call wants of the system.
+/// The kind of system call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Call {
-    /// To make or open a file.
+    /// Create or open a file.
     Create,
-    /// To make a folder.
+    /// Create a directory.
     Folder,
-    /// To write bytes to a file.
+    /// Write to a file.
     Write,
-    /// To sync a file.
+    /// Sync a file.
     Sync,
-    /// To rename a file.
+    /// Rename a file.
     Rename,
-    /// To remove a file.
+    /// Remove a file.
     Remove,
-    /// To write bytes to standard output.
+    /// Write to standard output.
     Stdout,
 }
 
 /// How the call fails.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum How {
-    /// With an I/O error, this once.
+pub enum FailureMode {
+    /// The call returns an I/O error, once.
     Fail,
-    /// From this call on there is no room for anything new.
+    /// The disk is full from this call on.
     Full,
-    /// A write takes half of its bytes.
+    /// A write accepts only half of its bytes.
     Short,
-    /// A write takes half of its bytes, and there is no room for the rest.
+    /// A write accepts half of its bytes, and the rest fails because the disk is full.
     Cut,
-    /// With a panic of our own.
+    /// The harness panics.
     Panic,
 }
 
-/// A fault, and the call that it strikes, counted from 1.
+/// A fault to inject into one system call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Injected {
-    /// What happens.
-    pub how: How,
-    /// To which call.
+    /// The way in which the call fails.
+    pub how: FailureMode,
+    /// The number of the call, starting at 1.
     pub at: u64,
 }
 
 static INJECTED: OnceLock<Injected> = OnceLock::new();
 static CALLS: AtomicU64 = AtomicU64::new(0);
 
-/// Injects a fault into this process; only the first counts.
+/// Injects a fault into this process. Later calls have no effect.
 pub fn inject(fault: Injected) {
     let _ = INJECTED.set(fault);
 }
 
-/// Whether the fault has struck.
+/// Returns whether the fault has fired.
 pub fn has_struck() -> bool {
     INJECTED
         .get()
@@ -70,16 +70,16 @@ pub fn has_struck() -> bool {
 impl FromStr for Injected {
     type Err = String;
 
-    /// Reads `HOW:N`, as in `full:3`.
+    /// Parses `HOW:N`, as in `full:3`.
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || "write fail:N, full:N, short:N, cut:N or panic:N".to_owned();
         let (how, at) = text.split_once(':').ok_or_else(wrong)?;
         let how = match how {
-            "fail" => How::Fail,
-            "full" => How::Full,
-            "short" => How::Short,
-            "cut" => How::Cut,
-            "panic" => How::Panic,
+            "fail" => FailureMode::Fail,
+            "full" => FailureMode::Full,
+            "short" => FailureMode::Short,
+            "cut" => FailureMode::Cut,
+            "panic" => FailureMode::Panic,
             _ => return Err(wrong()),
         };
         let at = at.parse().map_err(|_| wrong())?;
@@ -90,46 +90,48 @@ impl FromStr for Injected {
 impl fmt::Display for Injected {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let how = match self.how {
-            How::Fail => "fail",
-            How::Full => "full",
-            How::Short => "short",
-            How::Cut => "cut",
-            How::Panic => "panic",
+            FailureMode::Fail => "fail",
+            FailureMode::Full => "full",
+            FailureMode::Short => "short",
+            FailureMode::Cut => "cut",
+            FailureMode::Panic => "panic",
         };
         write!(f, "{how}:{}", self.at)
     }
 }
 
-/// Lets a call that writes no bytes pass, or fail.
+/// Counts a system call other than a write, and applies any injected fault.
 ///
 /// # Errors
-/// When a fault is injected that strikes this call.
+/// Returns the injected error if the fault fires on this call.
 pub fn gate(call: Call) -> io::Result<()> {
     let Some(fault) = INJECTED.get() else { return Ok(()) };
     let number = CALLS.fetch_add(1, Ordering::Relaxed) + 1;
     let takes_room = matches!(call, Call::Create | Call::Folder);
     match fault.how {
-        How::Panic if number == fault.at => panic!("an injected panic"),
-        How::Fail | How::Short | How::Cut if number == fault.at => Err(io::Error::other("an injected fault")),
-        How::Full if number >= fault.at && takes_room => Err(io::ErrorKind::StorageFull.into()),
+        FailureMode::Panic if number == fault.at => panic!("an injected panic"),
+        FailureMode::Fail | FailureMode::Short | FailureMode::Cut if number == fault.at => {
+            Err(io::Error::other("an injected fault"))
+        }
+        FailureMode::Full if number >= fault.at && takes_room => Err(io::ErrorKind::StorageFull.into()),
         _ => Ok(()),
     }
 }
 
-/// Lets a write pass, whole or in part, or fail.
+/// Counts a write and applies any injected fault. Returns the prefix of `bytes` to write.
 ///
 /// # Errors
-/// When a fault is injected that strikes this call.
+/// Returns the injected error if the fault fires on this call.
 pub fn gate_write(_call: Call, bytes: &[u8]) -> io::Result<&[u8]> {
     let Some(fault) = INJECTED.get() else { return Ok(bytes) };
     let number = CALLS.fetch_add(1, Ordering::Relaxed) + 1;
     let half = &bytes[..bytes.len().div_ceil(2)];
     match fault.how {
-        How::Panic if number == fault.at => panic!("an injected panic"),
-        How::Fail if number == fault.at => Err(io::Error::other("an injected fault")),
-        How::Full if number >= fault.at => Err(io::ErrorKind::StorageFull.into()),
-        How::Short | How::Cut if number == fault.at => Ok(half),
-        How::Cut if number == fault.at + 1 => Err(io::ErrorKind::StorageFull.into()),
+        FailureMode::Panic if number == fault.at => panic!("an injected panic"),
+        FailureMode::Fail if number == fault.at => Err(io::Error::other("an injected fault")),
+        FailureMode::Full if number >= fault.at => Err(io::ErrorKind::StorageFull.into()),
+        FailureMode::Short | FailureMode::Cut if number == fault.at => Ok(half),
+        FailureMode::Cut if number == fault.at + 1 => Err(io::ErrorKind::StorageFull.into()),
         _ => Ok(bytes),
     }
 }

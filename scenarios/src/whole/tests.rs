@@ -16,7 +16,7 @@ fn an_old_file_stays_until_the_new_one_is_whole() {
     let folder = folder();
     let path = folder.path().join("a");
     fs::write(&path, "old").unwrap();
-    let mut new = Whole::create(&path).unwrap();
+    let mut new = AtomicFile::create(&path).unwrap();
     new.write_all(b"half").unwrap();
     assert_eq!(fs::read(&path).unwrap(), b"old");
     drop(new);
@@ -37,7 +37,7 @@ fn what_is_no_place_for_a_file_is_known_before_anything_is_written() {
     let folder = folder();
     fs::write(folder.path().join("file"), "").unwrap();
     for path in ["", "file/below", "no/such", ".."] {
-        assert!(Whole::create(&folder.path().join(path)).is_err(), "{path}");
+        assert!(AtomicFile::create(&folder.path().join(path)).is_err(), "{path}");
     }
 }
 
@@ -63,7 +63,13 @@ fn links_and_modes_stay_and_devices_are_written_to() {
 
 #[test]
 fn a_faults_text_says_how_and_at_which_call() {
-    use fault::{How, Injected};
-    assert_eq!("cut:7".parse(), Ok(Injected { how: How::Cut, at: 7 }));
+    use fault::{FailureMode, Injected};
+    assert_eq!(
+        "cut:7".parse(),
+        Ok(Injected {
+            how: FailureMode::Cut,
+            at: 7
+        })
+    );
     assert!("cut".parse::<Injected>().is_err() && "all:1".parse::<Injected>().is_err());
 }

@@ -1,13 +1,14 @@
-//! A client of the service: it does what its [`Script`] says, and remembers what it was told.
+//! A simulated client. It issues the operations of its [`Script`] and records the replies.
 //!
-//! One operation is under way at a time. It is tried at one node after another, always under the same number of the
-//! client's session, until an answer comes or its time is up; then its outcome is *unknown* for ever, and the client
-//! goes on under a new name, as Jepsen's processes do. No refusal proves that nothing will happen: a copy of the
-//! request may still be on its way.
+//! One operation is in flight at a time. The client tries one node after another with the same sequence number, until
+//! it gets a reply or times out. After a timeout the outcome stays *unknown*, and the client continues with a new
+//! process ID, as in Jepsen. A refusal does not prove that the operation has no effect, because a copy of the request
+//! may still be in flight.
 //!
-//! When the faults are over, each client *serves*: it uses its share of the objects, without giving up.
+//! After the faults end, each client enters the *serve* phase: it exercises its share of the objects and never gives
+//! up.
 
-use super::Line;
+use super::ActorContext;
 use super::script::{Ctx, Script, Unique};
 use super::tasks::Tasks;
 use crate::operation::{Operation, Reply};
@@ -17,10 +18,10 @@ use serde_json::Value;
 use simulator::trace::events::{Invoke, Return};
 use simulator::{Duration, NodeId, Time, Topic};
 
-/// What a client does.
+/// The configuration of a client.
 #[derive(Clone, Debug)]
-pub struct Work {
-    /// What it asks for.
+pub struct ClientConfig {
+    /// The generator of the client's operations.
     pub script: Script,
     /// How many clients share the work.
     pub clients: u16,
@@ -28,92 +29,92 @@ pub struct Work {
     pub think: (Duration, Duration),
     /// How long an operation is tried before its outcome is unknown.
     pub timeout: Duration,
-    /// How long one attempt is waited for.
+    /// The timeout for a single attempt.
     pub attempt: Duration,
-    /// How long an attempt is waited for at most once the faults are over, when all nodes have been tried in vain.
+    /// The cap on the attempt timeout, which backs off during recovery once all nodes have been tried.
     pub attempt_max: Duration,
-    /// Most operations before the faults end.
+    /// The maximum number of operations in the fault phase.
     pub operations: u32,
-    /// Whether the client stays with its node while that answers at all.
+    /// Whether the client stays with its node as long as that node responds.
     pub sticky: bool,
     /// When the faults end: the last moment at which an ordinary operation starts.
     pub faults_end: Time,
-    /// What it does until then, if that is not for the script to draw.
+    /// Explicit operations for the fault phase, used instead of drawing from the script.
     pub given: Option<Tasks>,
 }
 
 /// One operation as the client saw it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Recorded {
-    /// The name under which the client ran then.
+pub struct OperationRecord {
+    /// The client's process ID at the time.
     pub process: u32,
-    /// When it was called.
+    /// The time of the invocation.
     pub call: Time,
-    /// The number of the event of its call.
+    /// The event number of the invocation.
     pub event: u64,
-    /// What was asked.
+    /// The operation that was invoked.
     pub operation: Operation,
-    /// When it was answered, and what; `None` if the outcome is unknown.
+    /// The response time and reply, or `None` if the outcome is unknown.
     pub returned: Option<(Time, Reply)>,
-    /// The number of the event of its return; `None` while it is under way.
+    /// The event number of the return, or `None` while the operation is in flight.
     pub end: Option<u64>,
-    /// The session and the number of the command.
+    /// The command's session and sequence number.
     pub command: (u32, u64),
-    /// Index of the last log entry in the state that answered.
+    /// The last applied log index of the state that produced the reply.
     pub applied: Option<u64>,
 }
 
-/// One client.
+/// A simulated client and its history.
 #[derive(Clone, Debug)]
 pub struct Client {
-    work: Work,
-    /// The node that it asks.
+    work: ClientConfig,
+    /// The node to send requests to.
     node: NodeId,
-    /// The node that it last chose itself.
+    /// The round-robin position, which ignores redirects.
     tour: u16,
     session: u32,
     process: u32,
     sequence: u64,
     current: Option<Current>,
     started: u32,
-    /// What the script wants to do next, because of the answer that it got last.
+    /// The operation that the script requested in response to the last reply.
     follow_up: Option<Operation>,
-    history: Vec<Recorded>,
-    /// The pauses during the faults, the one before the first operation first.
+    history: Vec<OperationRecord>,
+    /// The pauses taken in the fault phase, starting with the one before the first operation.
     pauses: Vec<Duration>,
-    /// Operations that are still to be served, next one last, once the faults are over.
+    /// The remaining operations of the serve phase, in reverse order.
     to_serve: Option<Vec<Operation>>,
-    /// Whether one of those has been served.
+    /// Whether any operation has completed in the serve phase.
     served_fresh: bool,
 }
 
 #[derive(Clone, Debug)]
 struct Current {
-    /// The number of the event of its call.
+    /// The event number of the invocation.
     event: u64,
     operation: Operation,
     call: Time,
-    /// When the outcome becomes unknown; never while serving.
+    /// The time at which the outcome becomes unknown. `None` in the serve phase.
     give_up: Option<Time>,
-    /// Whether nothing was heard since the last attempt.
+    /// Whether the last attempt has had no response.
     unanswered: bool,
-    /// How often the client followed a hint since it last chose a node itself; at most [`HINTS`].
+    /// The number of redirects followed since the client last chose a node itself; at most [`HINTS`].
     redirects: u16,
-    /// How many answers came since the last attempt that did not serve it; at most [`ANSWERS_MAX`].
+    /// The number of refusals since the last attempt; at most [`ANSWERS_MAX`].
     answers: u16,
-    /// How many attempts had no answer.
-    in_vain: u32,
+    /// The number of attempts that got no response.
+    timeouts: u32,
 }
 
-/// So many answers that do not serve it an attempt has at most: of more, old copies among them, none is looked at.
+/// The maximum number of refusals handled per attempt, including stale duplicates. Further ones are ignored.
 const ANSWERS_MAX: u16 = 32;
 
-/// So many hints in a row a client follows: nodes that were removed send it to and fro between leaders of the past.
+/// The maximum number of consecutive redirects to follow. Removed nodes can bounce a client between former leaders.
 const HINTS: u16 = 3;
 
-/// What happens to it.
+/// Event handlers.
 impl Client {
-    pub(super) fn start<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.session = u32::from(ctx.id().0);
         self.process = self.session;
         self.tour = ctx.id().0 % ctx.nodes().len() as u16;
@@ -121,12 +122,12 @@ impl Client {
         self.pause(ctx);
     }
 
-    pub(super) fn answered<S: System>(&mut self, answer: Answer, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn answered<S: System>(&mut self, answer: Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.is_none() || answer.sequence != self.sequence {
             return; // late, or a second copy
         }
         match answer.reply {
-            // A flood of copies says nothing new, and must not put off the next attempt for ever.
+            // A flood of duplicates must not postpone the next attempt forever.
             Reply::NotLeader { .. }
                 if self
                     .current
@@ -134,27 +135,27 @@ impl Client {
                     .is_some_and(|current| current.answers >= ANSWERS_MAX) => {}
             Reply::NotLeader { leader } => {
                 self.redirected(leader, ctx);
-                let soon = ctx.now() + Duration(ctx.range_about(Topic::Manner, 1_000_000, 20_000_000));
+                let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, 1_000_000, 20_000_000));
                 self.wake(soon, ctx);
             }
             Reply::Unknown => self.attempt(ctx),
-            Reply::Refused => unreachable!("only orders are refused"),
+            Reply::Refused => unreachable!("only operator commands are refused"),
             reply => self.returned(reply, answer.applied, ctx),
         }
     }
 
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         match &self.current {
             None => self.next_operation(ctx),
             Some(current) if current.give_up.is_some_and(|give_up| ctx.now() >= give_up) => self.outcome_unknown(ctx),
             Some(current) if current.unanswered && !ctx.may_repeat(&current.operation) => match current.give_up {
-                // Perhaps it is on its way.
+                // The request may still be in flight.
                 Some(give_up) => ctx.set_timer(Some(give_up)),
-                None => self.ask_anew(ctx),
+                None => self.reissue(ctx),
             },
             Some(current) => {
                 if current.unanswered {
-                    self.count_in_vain();
+                    self.count_timeout();
                     self.move_on(ctx);
                 }
                 self.attempt(ctx);
@@ -164,8 +165,8 @@ impl Client {
 }
 
 impl Client {
-    /// A client that has not started.
-    pub fn new(work: Work) -> Self {
+    /// Creates a client that has not started yet.
+    pub fn new(work: ClientConfig) -> Self {
         Self {
             work,
             node: NodeId(0),
@@ -183,53 +184,54 @@ impl Client {
         }
     }
 
-    /// All that it did, in order; the operation under way, if any, as one of unknown outcome.
-    pub fn history(&self) -> impl Iterator<Item = Recorded> + '_ {
+    /// Returns all operations in order. An operation in flight is included with an unknown outcome.
+    pub fn history(&self) -> impl Iterator<Item = OperationRecord> + '_ {
         let current = self.current.iter().map(|current| self.record(current, None));
         self.history.iter().cloned().chain(current)
     }
 
-    /// What is over of it, answered or not, in order.
-    pub fn recorded(&self) -> &[Recorded] {
+    /// Returns the completed and abandoned operations, in order.
+    pub fn recorded(&self) -> &[OperationRecord] {
         &self.history
     }
 
-    /// The operation under way.
-    pub fn under_way(&self) -> Option<Recorded> {
+    /// Returns the operation in flight, if any.
+    pub fn in_flight(&self) -> Option<OperationRecord> {
         self.current.as_ref().map(|current| self.record(current, None))
     }
 
-    /// What it did during the faults.
+    /// Returns the operations and pauses of the fault phase.
     pub fn tasks(&self) -> Tasks {
         let done = self.history().take(self.started as usize);
         Tasks::new(&self.pauses, done.map(|recorded| recorded.operation))
     }
 
-    /// Whether it has served its share since the faults ended.
+    /// Returns whether the client has finished the serve phase.
     pub fn has_served(&self) -> bool {
         self.current.is_none() && self.follow_up.is_none() && self.to_serve.as_ref().is_some_and(Vec::is_empty)
     }
 
-    /// Whether it has been served something since the faults ended, or has nothing left to ask for.
+    /// Returns whether the client has completed an operation in the serve phase, or has none left.
     pub fn is_being_served(&self) -> bool {
         self.served_fresh || self.has_served()
     }
 
-    /// How many operations of its share it has still before it, the one under way included.
+    /// Returns the number of operations left in the serve phase, including the one in flight, or `usize::MAX` before
+    /// that phase.
     pub fn left_to_serve(&self) -> usize {
-        let under_way = usize::from(self.current.is_some()) + usize::from(self.follow_up.is_some());
+        let in_flight = usize::from(self.current.is_some()) + usize::from(self.follow_up.is_some());
         match &self.to_serve {
-            Some(left) => left.len() + under_way,
+            Some(left) => left.len() + in_flight,
             None => usize::MAX,
         }
     }
 
-    /// What it still waits for after the faults.
+    /// Returns the operation that the client is still waiting for.
     pub fn waits_for(&self) -> Option<&Operation> {
         self.current.as_ref().map(|current| &current.operation)
     }
 
-    fn next_operation<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    fn next_operation<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if ctx.now() >= self.work.faults_end {
             return self.serve_next(ctx);
         }
@@ -241,8 +243,8 @@ impl Client {
         self.invoke(operation, Some(give_up), ctx);
     }
 
-    /// What to do next while there are faults, if there is anything.
-    fn draw<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) -> Option<Operation> {
+    /// Returns the next operation of the fault phase, if any.
+    fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         if let Some(given) = &self.work.given {
             let task = given.tasks.get(self.started as usize)?;
             return Some(task.operation.clone());
@@ -258,10 +260,10 @@ impl Client {
         }))
     }
 
-    /// The next operation of this client's share of the objects.
-    fn serve_next<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    /// Starts the next operation of the serve phase.
+    fn serve_next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.to_serve.is_none() {
-            // What the faults left half done stays so.
+            // Drop any follow-up left over from the fault phase.
             self.follow_up = None;
             ctx.stream().topic(Topic::Serve);
             let share = self.work.script.share(ctx.id(), self.work.clients);
@@ -276,7 +278,7 @@ impl Client {
         }
     }
 
-    fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut Line<'_, '_, S>) {
+    fn invoke<S: System>(&mut self, operation: Operation, give_up: Option<Time>, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let process = self.process.into();
         let event = ctx.tell(|| Invoke {
@@ -291,14 +293,14 @@ impl Client {
             unanswered: false,
             redirects: 0,
             answers: 0,
-            in_vain: 0,
+            timeouts: 0,
         });
         self.attempt(ctx);
     }
 
-    /// Sends the operation to the present node and waits for a while.
-    fn attempt<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
-        let current = self.current.as_mut().expect("an operation is under way");
+    /// Sends the operation to the current node and sets the attempt timeout.
+    fn attempt<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+        let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = true;
         current.answers = 0;
         let operation = current.operation.clone();
@@ -307,12 +309,12 @@ impl Client {
             sequence: self.sequence,
         };
         let has = ctx.ask(self.node, operation, attempt);
-        assert!(has, "a system has every operation of the workloads that it serves");
+        assert!(has, "a system must support every operation of its workloads");
         let mut patience = self.work.attempt;
         if self.to_serve.is_some() {
-            // An operation that has come around in vain may only take longer than one attempt, with others before it in
-            // the log: then asking again would add to what it waits for.
-            let more = current.in_vain.saturating_sub(ctx.nodes().len() as u32).min(20);
+            // Back off once every node has been tried. The operation may just be queued behind others in the log, and
+            // retries would lengthen that queue.
+            let more = current.timeouts.saturating_sub(ctx.nodes().len() as u32).min(20);
             let longer = Duration(patience.0.saturating_mul(1 << more));
             patience = longer.min(self.work.attempt_max).max(patience);
         }
@@ -320,14 +322,14 @@ impl Client {
         self.wake(until, ctx);
     }
 
-    /// Wakes at `at`, or when the operation's time is up.
-    fn wake<S: System>(&mut self, at: Time, ctx: &mut Line<'_, '_, S>) {
+    /// Sets the timer to `at` or the operation's deadline, whichever is earlier.
+    fn wake<S: System>(&mut self, at: Time, ctx: &mut ActorContext<'_, '_, S>) {
         let give_up = self.current.as_ref().and_then(|current| current.give_up);
         ctx.set_timer(Some(give_up.map_or(at, |give_up| at.min(give_up))));
     }
 
-    fn returned<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut Line<'_, '_, S>) {
-        let current = self.current.take().expect("an operation is under way");
+    fn returned<S: System>(&mut self, reply: Reply, applied: Option<u64>, ctx: &mut ActorContext<'_, '_, S>) {
+        let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
             process,
@@ -337,7 +339,7 @@ impl Client {
         let now = ctx.now();
         let draws = &mut Ctx::new(now, ctx.stream());
         self.follow_up = self.work.script.answered(&current.operation, &reply, draws);
-        self.history.push(Recorded {
+        self.history.push(OperationRecord {
             applied,
             end: Some(end),
             ..self.record(&current, Some((ctx.now(), reply)))
@@ -345,15 +347,15 @@ impl Client {
         self.pause(ctx);
     }
 
-    /// The operation's time is up. What becomes of it nobody will tell, so the client takes a new name.
-    fn outcome_unknown<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
-        let current = self.current.take().expect("an operation is under way");
+    /// Abandons an operation that timed out. Its outcome will never be known, so the client takes a new process ID.
+    fn outcome_unknown<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+        let current = self.current.take().expect("an operation is in flight");
         let process = self.process.into();
         let end = ctx.tell(|| Return {
             process,
             reply: json(&Reply::Unknown),
         });
-        self.history.push(Recorded {
+        self.history.push(OperationRecord {
             end: Some(end),
             ..self.record(&current, None)
         });
@@ -362,9 +364,9 @@ impl Client {
         self.pause(ctx);
     }
 
-    /// Nobody has answered what is to be served and may not be asked for twice: its outcome is unknown, and another one
-    /// like it takes its place.
-    fn ask_anew<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    /// Handles an unanswered, non-idempotent operation in the serve phase: records its outcome as unknown and queues a
+    /// replacement.
+    fn reissue<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());
         if let Some(left) = &mut self.to_serve {
             left.extend(operation);
@@ -372,11 +374,11 @@ impl Client {
         self.outcome_unknown(ctx);
     }
 
-    fn record(&self, current: &Current, returned: Option<(Time, Reply)>) -> Recorded {
+    fn record(&self, current: &Current, returned: Option<(Time, Reply)>) -> OperationRecord {
         let Current {
             event, operation, call, ..
         } = current.clone();
-        Recorded {
+        OperationRecord {
             process: self.process,
             call,
             event,
@@ -388,15 +390,15 @@ impl Client {
         }
     }
 
-    fn count_in_vain(&mut self) {
+    fn count_timeout(&mut self) {
         if let Some(current) = &mut self.current {
-            current.in_vain = current.in_vain.saturating_add(1);
+            current.timeouts = current.timeouts.saturating_add(1);
         }
     }
 
-    /// A node has named the leader, or said that it knows none. After a few hints the client looks for itself.
-    fn redirected<S: System>(&mut self, leader: Option<u16>, ctx: &mut Line<'_, '_, S>) {
-        let current = self.current.as_mut().expect("an operation is under way");
+    /// Handles a `NotLeader` reply. After a few redirects, the client picks the next node itself.
+    fn redirected<S: System>(&mut self, leader: Option<u16>, ctx: &mut ActorContext<'_, '_, S>) {
+        let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = false;
         current.answers += 1;
         match leader {
@@ -412,21 +414,21 @@ impl Client {
         }
     }
 
-    /// Nothing was heard of the node: asks another one, unless the client stays for better or worse.
-    fn move_on<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
-        let leaves = !self.work.sticky || self.to_serve.is_some() || ctx.range_about(Topic::Manner, 0, 3) == 0;
+    /// Switches away from an unresponsive node, unless a sticky client stays.
+    fn move_on<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
+        let leaves = !self.work.sticky || self.to_serve.is_some() || ctx.range_about(Topic::RetryPolicy, 0, 3) == 0;
         if leaves {
             self.next_node(ctx);
         }
     }
 
-    /// Goes on through all nodes, wherever hints have led meanwhile.
-    fn next_node<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    /// Moves to the next node in round-robin order, regardless of redirects.
+    fn next_node<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.tour = (self.tour + 1) % ctx.nodes().len() as u16;
         self.node = NodeId(self.tour);
     }
 
-    fn pause<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let mut think = Duration::ZERO;
         if ctx.now() < self.work.faults_end {
             think = self.think(ctx);
@@ -436,7 +438,7 @@ impl Client {
         ctx.set_timer(Some(wake));
     }
 
-    fn think<S: System>(&self, ctx: &mut Line<'_, '_, S>) -> Duration {
+    fn think<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Duration {
         let (min, max) = self.work.think;
         match &self.work.given {
             None => Duration(ctx.range(min.0, max.0)),
@@ -448,7 +450,7 @@ impl Client {
     }
 }
 
-/// What is asked or answered, as a trace has it.
+/// Converts an operation or reply to JSON for the trace.
 pub(super) fn json(value: &impl Serialize) -> Value {
-    serde_json::to_value(value).expect("what travels has a JSON form")
+    serde_json::to_value(value).expect("operations and replies serialize to JSON")
 }

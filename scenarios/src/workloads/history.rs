@@ -1,8 +1,8 @@
-//! From what clients remember to a history for the checker, and the judgement of it by the model of the scenario.
+//! Builds a history from the clients' records and checks it against the scenario's model.
 
-use super::client::Recorded;
+use super::client::OperationRecord;
 use crate::operation::objects::{
-    ACCOUNTS, Answer, BankCall, Call, CounterCall, Datum, ListCall, LockCall, LogCall, OPENING_BALANCE, OrderCall,
+    ACCOUNTS, BankCall, Call, CallResult, CounterCall, Datum, ListCall, LockCall, LogCall, OPENING_BALANCE, OrderCall,
     OrderState, PriorityQueueCall, QueueCall, RegistersCall, RegistersStep, SetCall, StackCall,
 };
 use crate::operation::{Key, Operation, Reply};
@@ -10,22 +10,21 @@ use crate::scenario::Model;
 use checker::history::{Clock, History, Op, OperationId, Output, OwnedValue, Value};
 use checker::linearizability::{Guide, Options, Report, check_guided};
 use checker::models::{
-    AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, Misfit, Orders, Set, Transactions,
+    AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, ModelMismatch, Orders, Set, Transactions,
 };
 use checker::properties::Observation;
 
-/// Where in the log each command took effect, as the nodes tell: at the same index on all of them, or it shows
-/// elsewhere.
+/// The log index at which each command took effect, as reported by the nodes. Other checks detect nodes that disagree.
 #[derive(Clone, Debug, Default)]
-pub struct Effects {
+pub struct EffectIndexes {
     /// By session and sequence number; 0 for a command that has not taken effect.
     indexes: Vec<Vec<u64>>,
     /// Index of the entry that was applied last.
     last: u64,
 }
 
-impl Effects {
-    /// Takes in what a node tells.
+impl EffectIndexes {
+    /// Processes an observation from a node.
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
             Observation::Applied { entry, .. } => self.last = entry.index,
@@ -57,38 +56,37 @@ impl Effects {
     }
 }
 
-/// What clients saw, and the order in which the log says that it happened.
+/// The client history, with the order that the log suggests for it.
 #[derive(Clone, Debug)]
-pub struct Seen {
-    /// What clients saw.
+pub struct ClientHistory {
+    /// The invocations and responses of all clients.
     pub history: History,
-    /// Commands by the index at which they took effect, and queries after the last command in the state that answered
-    /// them.
+    /// The candidate linearization: commands in log order, and each query after the last command that it observed.
     pub order: Vec<OperationId>,
-    /// For each operation of the history, the numbers of the events of its call and of its return.
+    /// The event numbers of each operation's invocation and return.
     pub events: Vec<(u64, Option<u64>)>,
 }
 
-impl Seen {
-    /// The number of the event of an operation's call.
+impl ClientHistory {
+    /// Returns the event number of an operation's invocation.
     pub fn call(&self, id: OperationId) -> u64 {
         self.events[id.index()].0
     }
 
-    /// The number of the event of an operation's return, if it is over.
+    /// Returns the event number of an operation's return, if it has ended.
     pub fn end(&self, id: OperationId) -> Option<u64> {
         self.events[id.index()].1
     }
 }
 
-/// The history of these operations, which may be in any order.
-pub fn history(mut recorded: Vec<Recorded>, effects: &Effects) -> Seen {
+/// Builds a history from recorded operations, which may be in any order.
+pub fn history(mut recorded: Vec<OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
     recorded.sort_by_key(|operation| (operation.call, operation.process));
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
     let mut order = Vec::with_capacity(recorded.len());
     for operation in &recorded {
-        let asked = Asked::of(&operation.operation);
+        let asked = CheckerOp::of(&operation.operation);
         let id = history.invoke(operation.process, operation.call.0, asked.op());
         if let Some((time, reply)) = &operation.returned {
             history.complete(id, time.0, output(reply, &owned_value(reply)));
@@ -103,7 +101,7 @@ pub fn history(mut recorded: Vec<Recorded>, effects: &Effects) -> Seen {
     order.sort_unstable();
     let order = order.into_iter().map(|(_, id)| id).collect();
     let events = recorded.iter().map(|operation| (operation.event, operation.end));
-    Seen {
+    ClientHistory {
         history,
         order,
         events: events.collect(),
@@ -118,11 +116,11 @@ pub(super) fn is_query(operation: &Operation) -> bool {
     }
 }
 
-/// Holds a history against the specification of a scenario's model.
+/// Checks a history against the specification of `model`.
 ///
 /// # Errors
-/// When an operation does not fit the model; the scripts draw none that do not.
-pub fn judge(model: Model, seen: &Seen, options: &Options) -> Result<Report, Misfit> {
+/// Returns an error if an operation does not fit the model. The scripts never generate such operations.
+pub fn judge(model: Model, seen: &ClientHistory, options: &Options) -> Result<Report, ModelMismatch> {
     let (history, guide) = (
         &seen.history,
         Guide {
@@ -146,21 +144,21 @@ pub fn judge(model: Model, seen: &Seen, options: &Options) -> Result<Report, Mis
     }
 }
 
-/// The bank of the service, as its specification is told of it.
+/// Returns the bank specification, with the same opening balances as the service.
 pub(super) fn bank() -> Bank {
     let pair = |account| OwnedValue::List(vec![OwnedValue::Integer(account), OwnedValue::Integer(OPENING_BALANCE)]);
     let accounts = OwnedValue::List((0..ACCOUNTS).map(pair).collect());
     Bank::new(&accounts).expect("a list of accounts, each once")
 }
 
-/// An operation with what the checker's form of it borrows.
-pub(super) struct Asked<'a> {
+/// An operation, plus the owned data that its checker representation borrows.
+pub(super) struct CheckerOp<'a> {
     operation: &'a Operation,
     key: String,
     argument: OwnedValue,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> CheckerOp<'a> {
     pub(super) fn of(operation: &'a Operation) -> Self {
         let (key, argument) = match operation {
             Operation::Call { key, call } => (*key, argument(call)),
@@ -168,7 +166,7 @@ impl<'a> Asked<'a> {
             | Operation::Write { key, .. }
             | Operation::Cas { key, .. }
             | Operation::Append { key, .. } => (*key, OwnedValue::Null),
-            _ => unreachable!("orders to the cluster are not part of the clients' history"),
+            _ => unreachable!("operator commands are not part of the clients' history"),
         };
         Self {
             operation,
@@ -193,7 +191,7 @@ fn name(key: Key) -> String {
     format!("k{key}")
 }
 
-/// What a call carries, as one value.
+/// Returns a call's arguments as one value.
 fn argument(call: &Call) -> OwnedValue {
     let integers = |items: &[i64]| OwnedValue::List(items.iter().copied().map(OwnedValue::Integer).collect());
     OwnedValue::Integer(match *call {
@@ -263,11 +261,11 @@ fn owned(datum: &Datum) -> OwnedValue {
     }
 }
 
-/// What an answer carries, for [`output`] to borrow.
+/// Returns a reply's payload, for [`output`] to borrow.
 pub(super) fn owned_value(reply: &Reply) -> OwnedValue {
     match reply {
         Reply::Answer {
-            answer: Answer::Value(datum),
+            answer: CallResult::Value(datum),
         } => owned(datum),
         _ => OwnedValue::Null,
     }
@@ -279,10 +277,12 @@ pub(super) fn output<'a>(reply: &'a Reply, value: &'a OwnedValue) -> Output<Valu
         Reply::Done => Output::Ok,
         Reply::Swapped { swapped } => Output::Done(*swapped),
         Reply::Answer { answer } => match answer {
-            Answer::Ok => Output::Ok,
-            Answer::Done(done) => Output::Done(*done),
-            Answer::Value(_) => Output::Value(value.as_value()),
+            CallResult::Ok => Output::Ok,
+            CallResult::Done(done) => Output::Done(*done),
+            CallResult::Value(_) => Output::Value(value.as_value()),
         },
-        Reply::NotLeader { .. } | Reply::Unknown | Reply::Refused => unreachable!("a client takes these for no answer"),
+        Reply::NotLeader { .. } | Reply::Unknown | Reply::Refused => {
+            unreachable!("these replies never complete an operation")
+        }
     }
 }

@@ -1,7 +1,7 @@
-//! What clients and operators do, and what they remember of it for the checker.
+//! Simulated clients and operators, and the histories that they record for the checker.
 //!
-//! They are the engine's, whatever the system: it says only how an operation becomes its request and what its response
-//! means ([`System::request`], [`System::answer`]), and they ask it through a line to the nodes.
+//! The engine provides them for every system. A system only translates operations into requests ([`System::request`])
+//! and responses into replies ([`System::answer`]).
 
 pub mod client;
 pub mod history;
@@ -14,8 +14,8 @@ pub mod tasks;
 use crate::operation::Operation;
 use crate::scenario::ScriptedOrder;
 use crate::system::{Attempt, RequestOf, ResponseOf, System};
-use client::{Client, Work};
-use operator::{Operator, Orders};
+use client::{Client, ClientConfig};
+use operator::{OperatorConfig, RandomOperator};
 use scripted::Scripted;
 use simulator::{ClientContext, NodeId, Time, World};
 use std::ops::{Deref, DerefMut};
@@ -23,11 +23,11 @@ use std::ops::{Deref, DerefMut};
 /// The world that a system runs in.
 pub type WorldOf<S> = World<<S as System>::Process, Actor<S>>;
 
-/// Who sends requests to a system.
+/// A client or operator that sends requests to a system.
 #[derive(Debug)]
 pub struct Actor<S: System> {
     system: &'static S,
-    part: Part,
+    part: ActorKind,
 }
 
 impl<S: System> Clone for Actor<S> {
@@ -39,24 +39,22 @@ impl<S: System> Clone for Actor<S> {
     }
 }
 
-/// What somebody does who sends requests.
 #[derive(Clone, Debug)]
-enum Part {
-    /// A client.
+enum ActorKind {
     Client(Client),
-    /// An operator who gives orders one after another.
-    Operator(Operator),
-    /// An operator with one order at its time.
+    /// An operator that issues a sequence of commands.
+    Operator(RandomOperator),
+    /// An operator that issues one command at a fixed time.
     Scripted(Scripted),
 }
 
-/// The line of a client or an operator to the nodes.
-pub(crate) struct Line<'a, 'c, S: System> {
+/// The context through which a client or operator talks to the nodes.
+pub(crate) struct ActorContext<'a, 'c, S: System> {
     system: &'static S,
     ctx: &'a mut ClientContext<'c, Actor<S>>,
 }
 
-impl<'c, S: System> Deref for Line<'_, 'c, S> {
+impl<'c, S: System> Deref for ActorContext<'_, 'c, S> {
     type Target = ClientContext<'c, Actor<S>>;
 
     fn deref(&self) -> &Self::Target {
@@ -64,19 +62,19 @@ impl<'c, S: System> Deref for Line<'_, 'c, S> {
     }
 }
 
-impl<S: System> DerefMut for Line<'_, '_, S> {
+impl<S: System> DerefMut for ActorContext<'_, '_, S> {
     fn deref_mut(&mut self) -> &mut Self::Target {
         self.ctx
     }
 }
 
-impl<S: System> Line<'_, '_, S> {
-    /// Whether an operation may be asked for again while its outcome is open.
+impl<S: System> ActorContext<'_, '_, S> {
+    /// Returns whether an operation may be retried while its outcome is unknown.
     fn may_repeat(&self, operation: &Operation) -> bool {
         self.system.is_idempotent(operation)
     }
 
-    /// Asks a node for an operation. Whether the system has it.
+    /// Sends an operation to a node. Returns `false` if the system does not support it.
     fn ask(&mut self, node: NodeId, operation: Operation, attempt: Attempt) -> bool {
         let request = self.system.request(operation, attempt);
         let has = request.is_some();
@@ -92,83 +90,83 @@ impl<S: System> simulator::Client for Actor<S> {
     type Response = ResponseOf<S>;
 
     fn on_start(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        let line = &mut Line {
+        let line = &mut ActorContext {
             system: self.system,
             ctx,
         };
         match &mut self.part {
-            Part::Client(client) => client.start(line),
-            Part::Operator(operator) => operator.start(line),
-            Part::Scripted(operator) => operator.start(line),
+            ActorKind::Client(client) => client.start(line),
+            ActorKind::Operator(operator) => operator.start(line),
+            ActorKind::Scripted(operator) => operator.start(line),
         }
     }
 
     fn on_response(&mut self, from: NodeId, response: ResponseOf<S>, ctx: &mut ClientContext<'_, Self>) {
         let answer = self.system.answer(response);
-        let line = &mut Line {
+        let line = &mut ActorContext {
             system: self.system,
             ctx,
         };
         match &mut self.part {
-            Part::Client(client) => client.answered(answer, line),
-            Part::Operator(operator) => operator.answered(from, &answer, line),
-            Part::Scripted(operator) => operator.answered(from, &answer, line),
+            ActorKind::Client(client) => client.answered(answer, line),
+            ActorKind::Operator(operator) => operator.answered(from, &answer, line),
+            ActorKind::Scripted(operator) => operator.answered(from, &answer, line),
         }
     }
 
     fn on_timer(&mut self, ctx: &mut ClientContext<'_, Self>) {
-        let line = &mut Line {
+        let line = &mut ActorContext {
             system: self.system,
             ctx,
         };
         match &mut self.part {
-            Part::Client(client) => client.woken(line),
-            Part::Operator(operator) => operator.woken(line),
-            Part::Scripted(operator) => operator.woken(line),
+            ActorKind::Client(client) => client.woken(line),
+            ActorKind::Operator(operator) => operator.woken(line),
+            ActorKind::Scripted(operator) => operator.woken(line),
         }
     }
 }
 
 impl<S: System> Actor<S> {
-    /// A client of a system.
-    pub fn client_of(system: &'static S, work: Work) -> Self {
-        let part = Part::Client(Client::new(work));
+    /// Creates a client.
+    pub fn client_of(system: &'static S, work: ClientConfig) -> Self {
+        let part = ActorKind::Client(Client::new(work));
         Self { system, part }
     }
 
-    /// An operator of a system that so many nodes found.
-    pub fn operator_of(system: &'static S, orders: Orders, founders: u16) -> Self {
-        let part = Part::Operator(Operator::new(orders, founders));
+    /// Creates an operator for a cluster with `founders` founding members.
+    pub fn operator_of(system: &'static S, orders: OperatorConfig, founders: u16) -> Self {
+        let part = ActorKind::Operator(RandomOperator::new(orders, founders));
         Self { system, part }
     }
 
-    /// An operator of a system with one order.
+    /// Creates an operator that issues one scripted command.
     pub fn scripted_of(system: &'static S, order: &ScriptedOrder, faults_end: Time) -> Self {
-        let part = Part::Scripted(Scripted::new(order, faults_end));
+        let part = ActorKind::Scripted(Scripted::new(order, faults_end));
         Self { system, part }
     }
 
-    /// The client, if it is one.
+    /// Returns the client, if this actor is one.
     pub fn client(&self) -> Option<&Client> {
         match &self.part {
-            Part::Client(client) => Some(client),
-            Part::Operator(_) | Part::Scripted(_) => None,
+            ActorKind::Client(client) => Some(client),
+            ActorKind::Operator(_) | ActorKind::Scripted(_) => None,
         }
     }
 
-    /// The operator who gives orders one after another, if it is one.
-    pub fn operator(&self) -> Option<&Operator> {
+    /// Returns the operator, if this actor issues a sequence of commands.
+    pub fn operator(&self) -> Option<&RandomOperator> {
         match &self.part {
-            Part::Operator(operator) => Some(operator),
-            Part::Client(_) | Part::Scripted(_) => None,
+            ActorKind::Operator(operator) => Some(operator),
+            ActorKind::Client(_) | ActorKind::Scripted(_) => None,
         }
     }
 
-    /// The operator with one order, if it is one.
+    /// Returns the operator, if this actor issues one scripted command.
     pub fn scripted(&self) -> Option<&Scripted> {
         match &self.part {
-            Part::Scripted(operator) => Some(operator),
-            Part::Client(_) | Part::Operator(_) => None,
+            ActorKind::Scripted(operator) => Some(operator),
+            ActorKind::Client(_) | ActorKind::Operator(_) => None,
         }
     }
 }

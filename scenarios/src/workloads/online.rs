@@ -1,46 +1,46 @@
-//! What clients are told, judged while the run goes on, so that it stops at the first answer that nothing explains.
+//! Checks linearizability during a run, so that the run stops at the first impossible reply.
 //!
-//! The nodes tell at which index each command took effect; as long as that order explains every answer, nothing else
-//! need be asked, and an operation costs a step or two. Once it does not, the run asks the whole check. If that finds
-//! another order, the rest is followed without the log's, as long as that takes few configurations. What is left open
-//! is decided at the end of the run, as ever.
+//! Nodes report the index at which each command took effect. While that order explains every reply, checking costs a
+//! step or two per operation. Otherwise the run falls back to the full check. If that finds a different valid order,
+//! online checking continues without the log order, as long as it needs few configurations. Anything undecided is
+//! checked at the end of the run.
 
-use super::client::{Client as Recorder, Recorded};
-use super::history::{Asked, bank, is_query, output, owned_value};
+use super::client::{Client, OperationRecord};
+use super::history::{CheckerOp, bank, is_query, output, owned_value};
 use crate::scenario;
 use checker::history::{History, Op, Output, Value};
-use checker::linearizability::{CallId, InOrder, Online as Told, OnlineCheck};
+use checker::linearizability::{CallId, InOrder, OnlineCheck, OnlineVerdict};
 use checker::models::{AppendList, Collection, Counter, EventLog, KeyValue, Lock, Model, Orders, Set, Transactions};
 use checker::properties::Observation;
 
-/// Most configurations of one key that are kept without the log's order.
+/// The maximum number of configurations kept per key when checking without the log order.
 const CONFIGURATIONS_MAX: usize = 256;
 
-/// Watches the clients of one run.
+/// The online linearizability check of one run.
 pub struct Online {
     follows: Box<dyn Follow>,
-    clients: Vec<Client>,
+    clients: Vec<ClientTracker>,
     /// Index of the entry that was applied last.
     last: u64,
     is_broken: bool,
 }
 
-/// What is known of one client, whose number is that of its session.
+/// The check's state for one client. The client's number is also its session ID.
 #[derive(Clone, Debug, Default)]
-struct Client {
-    /// Its operations by their numbers in the session, from 1, and whether each has taken effect.
+struct ClientTracker {
+    /// The client's operations in sequence order, starting at 1, and whether each has taken effect.
     operations: Vec<(usize, bool)>,
-    /// How many of them are over.
+    /// The number of operations that have ended.
     recorded: usize,
 }
 
-/// One way to follow a history; operations go by their place in it.
+/// A strategy for checking a history incrementally. Operations are identified by their index in the history.
 trait Follow {
     fn invoke(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> usize;
     fn take_effect(&mut self, operation: usize, index: u64) -> bool;
     fn complete(&mut self, operation: usize, time: u64, output: Output<Value<'_>>, asked_at: Option<u64>) -> bool;
     fn lose(&mut self, operation: usize);
-    /// The same history from now on without an order; `None` when that is what it is.
+    /// Returns a check of the same history that ignores the log order, or `None` if this one already does.
     fn without_order(&self) -> Option<Box<dyn Follow>>;
 }
 
@@ -69,14 +69,14 @@ impl<M: Model + Clone + 'static> Follow for InOrder<M> {
     }
 }
 
-/// Follows by configurations.
+/// Checks a history by tracking all possible configurations.
 struct WithoutOrder<M: Model> {
     check: OnlineCheck<M>,
     calls: Vec<CallId>,
 }
 
 impl<M: Model> WithoutOrder<M> {
-    /// What happened in `history` is told once more.
+    /// Creates the check and replays `history` into it.
     fn new(model: M, history: &History) -> Self {
         let mut follows = Self {
             check: OnlineCheck::with_configurations(model, CONFIGURATIONS_MAX),
@@ -117,8 +117,8 @@ impl<M: Model> Follow for WithoutOrder<M> {
 
     fn complete(&mut self, operation: usize, time: u64, output: Output<Value<'_>>, _: Option<u64>) -> bool {
         self.check.complete(self.calls[operation], time, output);
-        // Nothing is called at the very time at which another client is answered but by that client itself.
-        self.check.settle(time + 1) == Told::Possible
+        // At the instant of a response, only the client that received it can invoke an operation.
+        self.check.settle(time + 1) == OnlineVerdict::Possible
     }
 
     fn lose(&mut self, operation: usize) {
@@ -131,7 +131,7 @@ impl<M: Model> Follow for WithoutOrder<M> {
 }
 
 impl Online {
-    /// Nothing has happened yet; `clients` is how many there are.
+    /// Creates a check for `clients` clients with an empty history.
     pub fn new(model: scenario::Model, clients: u16) -> Self {
         fn follow<M: Model + Clone + 'static>(model: M) -> Box<dyn Follow> {
             Box::new(InOrder::new(model))
@@ -152,13 +152,13 @@ impl Online {
         };
         Self {
             follows,
-            clients: vec![Client::default(); clients.into()],
+            clients: vec![ClientTracker::default(); clients.into()],
             last: 0,
             is_broken: false,
         }
     }
 
-    /// Takes in what a node tells.
+    /// Processes an observation from a node.
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
             Observation::Applied { entry, .. } => self.last = entry.index,
@@ -183,8 +183,8 @@ impl Online {
         }
     }
 
-    /// Takes in what `client` has done since it was looked at last.
-    pub fn look(&mut self, number: u16, client: &Recorder) {
+    /// Processes the invocations and responses of `client` since the previous call.
+    pub fn look(&mut self, number: u16, client: &Client) {
         let Some(known) = self.clients.get_mut(usize::from(number)) else {
             return;
         };
@@ -205,27 +205,28 @@ impl Online {
             }
             known.recorded += 1;
         }
-        if let Some(Recorded {
+        if let Some(OperationRecord {
             process,
             call,
             operation,
             command,
             ..
-        }) = client.under_way()
+        }) = client.in_flight()
             && command.1 as usize > known.operations.len()
         {
-            let asked = Asked::of(&operation);
+            let asked = CheckerOp::of(&operation);
             let operation = self.follows.invoke(process, call.0, asked.op());
             known.operations.push((operation, false));
         }
     }
 
-    /// Whether something was answered that this way of following does not explain.
+    /// Returns whether the current strategy has failed to explain a reply.
     pub fn is_broken(&self) -> bool {
         self.is_broken
     }
 
-    /// All was well, in another order: goes on without the log's. `None`: there is no other way.
+    /// Continues without the log order, after the full check found a different valid order. Returns `None` if the log
+    /// order was already dropped.
     pub fn without_order(self) -> Option<Self> {
         Some(Self {
             follows: self.follows.without_order()?,

@@ -1,8 +1,7 @@
-//! An operator: gives orders to the cluster while clients work, until the faults end. Members are changed, leadership
-//! is handed over, elections are called at bad moments. An order that is refused or gets no answer is dropped; the next
-//! one comes in its time.
+//! A simulated operator that issues commands during the fault phase: membership changes, leadership transfers and badly
+//! timed elections. A refused or unanswered command is dropped, and the next one follows on schedule.
 
-use super::Line;
+use super::ActorContext;
 use super::client::json;
 use super::tasks::{Task, Tasks};
 use crate::operation::{Operation, Reply};
@@ -12,48 +11,48 @@ use simulator::trace::events::{Order, Ordered};
 use simulator::{Duration, NodeId, Time, Topic};
 use std::collections::BTreeSet;
 
-/// What an operator does.
+/// The configuration of an operator.
 #[derive(Clone, Debug)]
-pub struct Orders {
-    /// Shortest and longest pause between two orders.
+pub struct OperatorConfig {
+    /// The shortest and longest pause between two commands.
     pub every: (Duration, Duration),
-    /// Weights of the kinds of orders.
+    /// The relative weight of each kind of command.
     pub mix: OrderMix,
-    /// Fewest voters that an order leaves.
+    /// The minimum number of voters that a command leaves.
     pub min_voters: u16,
-    /// How long an order is waited for.
+    /// The time to wait for a reply to a command.
     pub timeout: Duration,
-    /// The last moment at which an order is given.
+    /// The time at which the operator stops issuing commands.
     pub faults_end: Time,
-    /// From when on which nodes are gone for good, and are to be replaced by nodes that were never members.
+    /// The nodes that are permanently lost, and when. The operator replaces them with nodes that were never members.
     pub replaced: Vec<(Time, NodeId)>,
-    /// The orders, if they are not to be drawn.
+    /// Explicit commands, used instead of random ones.
     pub given: Option<Tasks>,
 }
 
-/// The operator's state.
+/// An operator that issues a sequence of commands.
 #[derive(Clone, Debug)]
-pub struct Operator {
-    orders: Orders,
-    /// The node that is believed to lead.
+pub struct RandomOperator {
+    orders: OperatorConfig,
+    /// The presumed leader.
     node: NodeId,
     sequence: u64,
-    /// The order that waits for an answer, and until when.
+    /// The command in flight and its deadline.
     current: Option<(Operation, Time)>,
-    /// The orders that were given, and the pauses before them.
+    /// The commands issued so far. `pauses` holds the pause before each.
     done: Vec<Operation>,
     pauses: Vec<Duration>,
-    /// The voters that were last asked for; the founders at first.
+    /// The voters of the last acknowledged change; initially the founders.
     voters: Vec<u16>,
-    /// All that were ever asked for as members.
+    /// Every node ever requested as a member.
     known: BTreeSet<u16>,
-    /// Every set of voters that was ever asked for: a late order may be carried out at any time.
+    /// Every voter set ever requested, since a delayed command may take effect at any time.
     asked: BTreeSet<Vec<u16>>,
 }
 
-impl Operator {
-    /// One that has given no order yet, of a cluster of `founders`.
-    pub fn new(orders: Orders, founders: u16) -> Self {
+impl RandomOperator {
+    /// Creates an operator for a cluster with `founders` founding members.
+    pub fn new(orders: OperatorConfig, founders: u16) -> Self {
         Self {
             orders,
             node: NodeId(0),
@@ -67,26 +66,26 @@ impl Operator {
         }
     }
 
-    /// Every set of voters that it ever asked for.
+    /// Returns every voter set that the operator has requested.
     pub fn asked(&self) -> impl Iterator<Item = &Vec<u16>> {
         self.asked.iter()
     }
 
-    /// What it has ordered.
+    /// Returns the commands issued so far, with their pauses.
     pub fn tasks(&self) -> Tasks {
         Tasks::new(&self.pauses, self.done.iter().cloned())
     }
 
-    /// Whether nothing more is to come.
+    /// Returns whether the operator has stopped issuing commands.
     pub fn is_done(&self, now: Time) -> bool {
         now >= self.orders.faults_end
     }
 
-    pub(super) fn start<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn start<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.pause(ctx);
     }
 
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.current.take().is_some() {
             // No answer: perhaps another node leads.
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
@@ -111,7 +110,7 @@ impl Operator {
         }
     }
 
-    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if answer.sequence != self.sequence || self.current.is_none() {
             return;
         }
@@ -132,7 +131,7 @@ impl Operator {
         }
     }
 
-    fn give<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    fn give<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let Some((operation, until)) = self.current.clone() else {
             return;
         };
@@ -140,7 +139,7 @@ impl Operator {
         let to = match operation {
             Operation::Campaign => {
                 let last = ctx.nodes().len() as u64 - 1;
-                NodeId(ctx.range_about(Topic::Manner, 0, last) as u16)
+                NodeId(ctx.range_about(Topic::RetryPolicy, 0, last) as u16)
             }
             _ => self.node,
         };
@@ -148,16 +147,16 @@ impl Operator {
             session: u32::from(ctx.id().0),
             sequence: self.sequence,
         };
-        // An order that the system does not have waits for an answer in vain, as one to a node that is gone.
+        // An unsupported command times out, like one sent to a dead node.
         ctx.ask(to, operation, attempt);
         ctx.set_timer(Some(until));
     }
 
-    fn pause<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    fn pause<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let (min, max) = self.orders.every;
         let pause = match &self.orders.given {
             None => Some(Duration(ctx.range(min.0, max.0))),
-            // Who is through waits once more, as whoever drew the tasks did, and then finds the faults ended.
+            // After the last task, pause once more as the recorded operator did. The faults will have ended by then.
             Some(given) => {
                 let rest = Some(given.rest).filter(|rest| *rest > Duration::ZERO);
                 self.next_task().map(|task| task.pause).or(rest)
@@ -168,20 +167,20 @@ impl Operator {
         ctx.set_timer(pause.map(|pause| now + pause));
     }
 
-    /// What comes next of what is given.
+    /// Returns the next explicit task, if any.
     fn next_task(&self) -> Option<&Task> {
         self.orders.given.as_ref()?.tasks.get(self.done.len())
     }
 
-    /// The next order, if there is one.
-    fn next<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) -> Option<Operation> {
+    /// Returns the next command, if any.
+    fn next<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Option<Operation> {
         match &self.orders.given {
             None => Some(self.replacement(ctx).unwrap_or_else(|| self.draw(ctx))),
             Some(_) => self.next_task().map(|task| task.operation.clone()),
         }
     }
 
-    fn draw<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) -> Operation {
+    fn draw<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let OrderMix {
             change,
             replace,
@@ -204,8 +203,8 @@ impl Operator {
         }
     }
 
-    /// The nodes that there are, without those that are gone for good.
-    fn there<S: System>(&self, ctx: &Line<'_, '_, S>) -> Vec<u16> {
+    /// Returns the nodes that are not permanently lost.
+    fn there<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Vec<u16> {
         let is_gone = |node: &NodeId| {
             let mut gone = self.orders.replaced.iter().filter(|(at, _)| *at <= ctx.now());
             gone.any(|(_, gone)| gone == node)
@@ -213,8 +212,8 @@ impl Operator {
         ctx.nodes().filter(|node| !is_gone(node)).map(|node| node.0).collect()
     }
 
-    /// A change that puts other nodes, first of all such as were never members, in the place of voters that are gone.
-    fn replacement<S: System>(&self, ctx: &Line<'_, '_, S>) -> Option<Operation> {
+    /// Returns a change that replaces lost voters, preferring nodes that were never members.
+    fn replacement<S: System>(&self, ctx: &ActorContext<'_, '_, S>) -> Option<Operation> {
         let there = self.there(ctx);
         let mut voters = self.voters.clone();
         voters.retain(|voter| there.contains(voter));
@@ -228,8 +227,8 @@ impl Operator {
         })
     }
 
-    /// One voter more, or one less where that leaves enough.
-    fn one_more_or_less<S: System>(&self, ctx: &mut Line<'_, '_, S>) -> Operation {
+    /// Returns a change that adds one voter, or removes one if enough remain.
+    fn one_more_or_less<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut voters = self.voters.clone();
         let mut outside = self.there(ctx);
         outside.retain(|id| !voters.contains(id));
@@ -246,8 +245,8 @@ impl Operator {
         }
     }
 
-    /// Each node votes, learns or is left out.
-    fn any_members<S: System>(&self, ctx: &mut Line<'_, '_, S>) -> Operation {
+    /// Returns a change that randomly makes each node a voter, a learner or a non-member.
+    fn any_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.there(ctx);
         ctx.stream().shuffle(&mut nodes);
         let most = nodes.len() as u64;
@@ -264,8 +263,8 @@ impl Operator {
         }
     }
 
-    /// As many voters as now, of those that do not vote now as far as there are any.
-    fn other_members<S: System>(&self, ctx: &mut Line<'_, '_, S>) -> Operation {
+    /// Returns a change that keeps the number of voters but replaces as many of them as possible.
+    fn other_members<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) -> Operation {
         let mut nodes = self.there(ctx);
         ctx.stream().shuffle(&mut nodes);
         nodes.sort_by_key(|id| self.voters.contains(id));

@@ -1,32 +1,32 @@
-//! An operator with one order, given at its time and again until it is carried out.
+//! An operator that issues one command at a fixed time and retries until it succeeds.
 
-use super::Line;
+use super::ActorContext;
 use crate::operation::{Operation, Reply};
 use crate::scenario::{Order, ScriptedOrder};
 use crate::system::{Answer, Attempt, System};
 use serde_json::json;
 use simulator::{Duration, NodeId, Time};
 
-/// From a refusal to the next attempt.
+/// The delay between a refusal and the next attempt.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
-/// The operator's state.
+/// An operator that issues one scripted command.
 #[derive(Clone, Debug)]
 pub struct Scripted {
     operation: Operation,
-    /// Whom the order names, where it goes to that node and no other.
+    /// The recipient, if the command must go to one specific node.
     only: Option<NodeId>,
     at: Time,
     timeout: Duration,
     faults_end: Time,
-    /// The node that is believed to lead.
+    /// The presumed leader.
     node: NodeId,
     sequence: u64,
     is_done: bool,
 }
 
 impl Scripted {
-    /// One that waits for the time of its order.
+    /// Creates an operator that waits until its command is due.
     pub fn new(scripted: &ScriptedOrder, faults_end: Time) -> Self {
         let operation = match &scripted.order {
             Order::Add(node) => Operation::Join {
@@ -61,17 +61,17 @@ impl Scripted {
         }
     }
 
-    /// What it orders.
+    /// Returns the operator's command.
     pub fn operation(&self) -> &Operation {
         &self.operation
     }
 
-    pub(super) fn start<S: System>(&self, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn start<S: System>(&self, ctx: &mut ActorContext<'_, '_, S>) {
         ctx.set_timer(Some(self.at));
     }
 
-    /// Its time has come, or nobody has answered, or it was refused a while ago.
-    pub(super) fn woken<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    /// Handles the timer: the command is due, has timed out, or should be retried after a refusal.
+    pub(super) fn woken<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         if self.is_done || ctx.now() >= self.faults_end {
             return;
         }
@@ -83,7 +83,7 @@ impl Scripted {
         self.give(ctx);
     }
 
-    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut Line<'_, '_, S>) {
+    pub(super) fn answered<S: System>(&mut self, from: NodeId, answer: &Answer, ctx: &mut ActorContext<'_, '_, S>) {
         if answer.sequence != self.sequence || self.is_done {
             return;
         }
@@ -97,7 +97,7 @@ impl Scripted {
                 self.is_done = true;
                 ctx.set_timer(None);
             }
-            // An order that stands for election is given once: whether the node does is up to it.
+            // A campaign command is not retried after a reply: the node decides whether to campaign.
             reply if self.only.is_some() => {
                 ctx.trace("ordered", || json!({ "reply": reply }));
                 self.is_done = true;
@@ -110,7 +110,7 @@ impl Scripted {
         }
     }
 
-    fn give<S: System>(&mut self, ctx: &mut Line<'_, '_, S>) {
+    fn give<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         self.sequence += 1;
         let attempt = Attempt {
             session: u32::from(ctx.id().0),

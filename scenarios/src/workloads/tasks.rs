@@ -1,4 +1,4 @@
-//! What a client or an operator does during the faults, as a list: the explicit form of what its script draws.
+//! An explicit list of a client's or operator's actions in the fault phase, which its script would otherwise draw.
 
 use crate::operation::Operation;
 use serde::{Deserialize, Serialize};
@@ -8,25 +8,25 @@ use simulator::Duration;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Task {
-    /// From the answer to the one before, or from when that was given up; in nanoseconds.
+    /// The delay after the previous operation completed or was abandoned, in nanoseconds.
     pub pause: Duration,
-    /// What is asked for.
+    /// The operation to invoke.
     pub operation: Operation,
 }
 
-/// All that one client or operator does during the faults.
+/// Everything that one client or operator does in the fault phase.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tasks {
-    /// In order.
+    /// The tasks in execution order.
     pub tasks: Vec<Task>,
-    /// The pause after the last of them, in nanoseconds. Whoever is through then waits for the end of the faults.
+    /// The pause after the last task, in nanoseconds. The actor then waits for the faults to end.
     #[serde(default)]
     pub rest: Duration,
 }
 
 impl Tasks {
-    /// Of operations and the pauses before them; a pause more is the rest.
+    /// Pairs each operation with the pause before it. An extra final pause becomes `rest`.
     pub fn new(pauses: &[Duration], operations: impl Iterator<Item = Operation>) -> Self {
         let tasks: Vec<Task> = pauses
             .iter()

@@ -1,4 +1,4 @@
-//! Decisions as data, and the tape between a stream and who draws from it.
+//! Tests of decisions as data, and of the tape between a stream and its callers.
 
 use super::*;
 use crate::random::{Ratio, Stream};
@@ -11,8 +11,12 @@ fn subject(text: &str) -> Subject {
 fn every_subject_reads_back_from_its_text() {
     let parties = ["n0".parse().unwrap(), "c12".parse().unwrap()];
     for (_, topic) in Topic::ALL {
-        let whoms = [Whom::World, Whom::One(parties[0]), Whom::Link(parties[1], parties[0])];
-        for of in whoms.map(|whom| Subject { topic: *topic, whom }) {
+        let whoms = [
+            DecisionScope::World,
+            DecisionScope::One(parties[0]),
+            DecisionScope::Link(parties[1], parties[0]),
+        ];
+        for of in whoms.map(|scope| Subject { topic: *topic, scope }) {
             assert_eq!(subject(&of.to_string()), of);
         }
     }
@@ -27,13 +31,13 @@ fn decisions_are_lists_by_subject_in_json_and_none_is_made_twice() {
     all.insert(subject("delay n0>n1"), 3, 7);
     all.insert(subject("delay n0>n1"), 0, u64::MAX);
     all.insert(subject("replay"), 1, 2);
-    all.insert(subject("replay"), Place { number: 1, index: 4 }, 3);
+    all.insert(subject("replay"), DecisionIndex { number: 1, index: 4 }, 3);
     let json = r#"{"delay n0>n1":[[0,18446744073709551615],[3,7]],"replay":[[1,2],[1,4,3]]}"#;
     assert_eq!(serde_json::to_string(&all).unwrap(), json);
     assert_eq!(serde_json::from_str::<Decisions>(json).unwrap(), all);
     let refusal = |json| serde_json::from_str::<Decisions>(json).unwrap_err().to_string();
     assert!(refusal(r#"{"delay n0>n1":[[0,1],[0,2]]}"#).contains("decides number 0 twice"));
-    assert!(refusal(r#"{"delays":[]}"#).contains("names no kind of decision"));
+    assert!(refusal(r#"{"delays":[]}"#).contains("is not a kind of decision"));
 }
 
 #[test]
@@ -69,7 +73,7 @@ fn draws(stream: &mut Stream) -> Vec<u64> {
         stream.range(5, 50),
         stream.chance(Ratio::ONE).into(),
     ];
-    drawn.push(stream.on(Topic::Manner, |stream| stream.range(1, 3)));
+    drawn.push(stream.on(Topic::RetryPolicy, |stream| stream.range(1, 3)));
     let mut order = [1, 2, 3, 4];
     stream.shuffle(&mut order);
     drawn.extend(order);
@@ -78,22 +82,23 @@ fn draws(stream: &mut Stream) -> Vec<u64> {
 
 #[test]
 fn what_is_recorded_and_given_back_is_the_same_whatever_the_seed() {
-    let taped = |seed, chance: &Chance| Stream::new(seed, "test", 0).taped(chance, Topic::Process, NodeId(1).into());
-    let mut recorded = taped(1, &Chance::Recorded);
+    let taped =
+        |seed, chance: &DecisionSource| Stream::new(seed, "test", 0).taped(chance, Topic::Process, NodeId(1).into());
+    let mut recorded = taped(1, &DecisionSource::Recorded);
     let drawn = draws(&mut recorded);
     assert_eq!(drawn, draws(&mut Stream::new(1, "test", 0)), "a tape changes nothing");
-    let given = Chance::Given(Arc::new(recorded.recorded().unwrap().clone()));
+    let given = DecisionSource::Given(Arc::new(recorded.recorded().unwrap().clone()));
     assert_eq!(draws(&mut taped(2, &given)), drawn);
 }
 
 #[test]
 fn what_is_not_given_is_neutral_and_what_is_out_of_bounds_is_brought_within() {
     let taped = |decisions| {
-        let chance = Chance::Given(Arc::new(decisions));
+        let chance = DecisionSource::Given(Arc::new(decisions));
         Stream::new(1, "test", 0).taped(&chance, Topic::Process, NodeId(1).into())
     };
     assert_eq!(draws(&mut taped(Decisions::default())), [2, 0, 5, 0, 1, 2, 3, 4, 1]);
-    let place = |index| Place { number: 0, index };
+    let place = |index| DecisionIndex { number: 0, index };
     let wild = (0..8)
         .map(|index| (subject("process n1"), place(index), u64::MAX))
         .collect();
@@ -102,9 +107,8 @@ fn what_is_not_given_is_neutral_and_what_is_out_of_bounds_is_brought_within() {
 
 #[test]
 fn a_draw_that_is_new_in_the_code_shifts_no_decision_that_was_made_before() {
-    let taped = |chance: &Chance| Stream::new(1, "test", 0).taped(chance, Topic::Process, NodeId(1).into());
-    // On each of three occasions two decisions; a new draw comes under a topic of its own, or at the end of whatever is
-    // being decided.
+    let taped = |chance: &DecisionSource| Stream::new(1, "test", 0).taped(chance, Topic::Process, NodeId(1).into());
+    // Three occasions with two decisions each. A new draw either has its own topic or ends the current occasion.
     let run = |stream: &mut Stream, new: &mut dyn FnMut(&mut Stream) -> u64| {
         let mut drawn = Vec::new();
         let mut unrelated = Vec::new();
@@ -116,10 +120,10 @@ fn a_draw_that_is_new_in_the_code_shifts_no_decision_that_was_made_before() {
         }
         (drawn, unrelated)
     };
-    let mut before = taped(&Chance::Recorded);
+    let mut before = taped(&DecisionSource::Recorded);
     let (drawn, _) = run(&mut before, &mut |_| 0);
-    let given = Chance::Given(Arc::new(before.recorded().unwrap().clone()));
-    let own = &mut |stream: &mut Stream| stream.on(Topic::Manner, |stream| stream.range(3, 1_000));
+    let given = DecisionSource::Given(Arc::new(before.recorded().unwrap().clone()));
+    let own = &mut |stream: &mut Stream| stream.on(Topic::RetryPolicy, |stream| stream.range(3, 1_000));
     assert_eq!(
         run(&mut taped(&given), own),
         (drawn.clone(), vec![3; 3]),
@@ -131,9 +135,9 @@ fn a_draw_that_is_new_in_the_code_shifts_no_decision_that_was_made_before() {
 
 #[test]
 fn what_interrupts_an_occasion_does_not_end_it() {
-    let mut stream = Stream::new(1, "test", 0).taped(&Chance::Recorded, Topic::Process, NodeId(1).into());
+    let mut stream = Stream::new(1, "test", 0).taped(&DecisionSource::Recorded, Topic::Process, NodeId(1).into());
     stream.range(1, u64::MAX);
-    stream.on(Topic::Manner, |stream| stream.range(1, u64::MAX));
+    stream.on(Topic::RetryPolicy, |stream| stream.range(1, u64::MAX));
     stream.range(1, u64::MAX);
     let places: Vec<_> = stream
         .recorded()
@@ -143,6 +147,10 @@ fn what_interrupts_an_occasion_does_not_end_it() {
         .collect();
     assert_eq!(
         places,
-        [(Topic::Process, 0, 0), (Topic::Process, 0, 1), (Topic::Manner, 0, 0)]
+        [
+            (Topic::Process, 0, 0),
+            (Topic::Process, 0, 1),
+            (Topic::RetryPolicy, 0, 0)
+        ]
     );
 }

@@ -1,4 +1,4 @@
-//! How disks behave: the settings, which hold for all disks of a world and for the whole run.
+//! Disk settings, which apply to all disks of a world for the whole run.
 
 use crate::latency::Latency;
 use crate::random::Ratio;
@@ -11,26 +11,26 @@ use serde::{Deserialize, Serialize};
 pub struct DiskConfig {
     /// How long a sync takes. Its tail counts as a slow sync. Syncs of one file complete in the order of their calls.
     pub sync: Latency,
-    /// How likely a volatile write is lost at a crash, with all later ones. At [`Ratio::ONE`] a crash loses all that
-    /// was not synced, always.
+    /// The probability that a crash loses a volatile write, along with all later ones. At [`Ratio::ONE`] every crash
+    /// loses all unsynced data.
     pub lost: Ratio,
-    /// How likely a volatile write is torn at a crash: some bytes from its start survive, at least one and not all. A
-    /// write of one byte cannot be torn and is lost instead. `lost` and `torn` together are at most one.
+    /// The probability that a crash tears a volatile write, leaving a non-empty proper prefix. A one-byte write cannot
+    /// tear and is lost instead. `lost + torn` must not exceed one.
     pub torn: Ratio,
-    /// How likely a crash finds the disk in the middle of reordering: then each volatile write has a fate of its own,
-    /// and a later one may be kept though an earlier one was lost.
+    /// The probability that the disk is reordering writes at a crash. Each volatile write then has an independent fate,
+    /// so a later write may survive although an earlier one is lost.
     #[serde(default)]
     pub reorder: Ratio,
-    /// How likely a sync fails with [`crate::DiskError::Io`].
+    /// The probability that a sync fails with [`crate::DiskError::Io`].
     #[serde(default)]
     pub error: Ratio,
-    /// Bytes decay only when they have been durable for so long, and when something written after the process knew of
-    /// that is durable too. A process that notes now and then how far its file is durable can so tell what decayed from
-    /// what a crash tore; without the delay no process could.
+    /// Bytes can decay only after they have been durable for this long, and after a write that the process made knowing
+    /// this is durable too. A process that periodically records how much of its file is durable can then distinguish
+    /// decay from a torn write, which would be impossible without the delay.
     #[serde(default = "settle_age")]
     pub settle_age: Duration,
-    /// The greatest size of a file in bytes, what was given up at its start not counted, and the greatest amount of
-    /// volatile bytes. A process that exceeds either halts the world.
+    /// The maximum file size in bytes, excluding the discarded prefix, and the maximum number of volatile bytes. A
+    /// process that exceeds either halts the world.
     pub max_bytes: u64,
 }
 
@@ -39,7 +39,7 @@ const fn settle_age() -> Duration {
 }
 
 impl Default for DiskConfig {
-    /// Syncs take no time and never fail, crashes lose all that was not synced, disks hold 256 MiB.
+    /// Syncs are instant and never fail, crashes lose all unsynced data, and disks hold 256 MiB.
     fn default() -> Self {
         Self {
             sync: Latency::default(),

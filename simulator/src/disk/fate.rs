@@ -1,20 +1,20 @@
-//! What becomes of a write that was never synced, or whose sync failed: kept, lost, or torn.
+//! The fate of a write that was never synced or whose sync failed: kept, lost or torn.
 
 use super::{DiskConfig, SECTOR_BYTES, VolatileWrite};
 use crate::decision::Topic;
 use crate::random::{Ratio, Stream};
 
-/// What a crash, or a failed sync, made of one volatile write.
+/// The effect of a crash or failed sync on one volatile write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
     Kept,
     Lost,
-    /// This many bytes from its start survived.
+    /// A prefix of this many bytes survived.
     Torn(u64),
 }
 
 impl Fate {
-    /// As a decision of [`Topic::Fate`].
+    /// Encodes the fate as a [`Topic::Fate`] decision.
     fn number(self) -> u64 {
         match self {
             Self::Kept => 0,
@@ -23,8 +23,8 @@ impl Fate {
         }
     }
 
-    /// Of a write of `len` bytes. One that would keep all of them or none, because another write was meant, is torn no
-    /// more.
+    /// Decodes the fate of a write of `len` bytes. A tear recorded for a different write may cover all bytes or none,
+    /// and then becomes `Kept` or `Lost`.
     fn numbered(number: u64, len: u64) -> Self {
         match number {
             0 => Self::Kept,
@@ -37,7 +37,7 @@ impl Fate {
 
 /// A volatile write whose fate was decided.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Outcome {
+pub(crate) struct WriteOutcome {
     pub offset: u64,
     pub len: u64,
     pub fate: Fate,
@@ -45,14 +45,14 @@ pub(crate) struct Outcome {
     pub seq: u64,
     /// Whether it was kept, in whole or in part, though an earlier one was not.
     pub overtook: bool,
-    /// Whether a sync had said that it is durable.
+    /// Whether a lying sync had reported the write durable.
     pub promised: bool,
-    /// Whether something was given up, and nothing written.
+    /// Whether this was a discard rather than a write.
     pub discards: bool,
 }
 
-/// Decides on the volatile writes of one disk, oldest first.
-pub(super) struct Judge<'a> {
+/// Decides the fates of one disk's volatile writes, oldest first.
+pub(super) struct FateDecider<'a> {
     config: &'a DiskConfig,
     stream: &'a mut Stream,
     /// No write before this one was lost or torn.
@@ -60,8 +60,8 @@ pub(super) struct Judge<'a> {
     reorders: bool,
 }
 
-impl<'a> Judge<'a> {
-    /// Of `writes` writes. Whether they are reordered is drawn only when they may be.
+impl<'a> FateDecider<'a> {
+    /// Prepares to decide `writes` writes. Draws whether they are reordered only if reordering is possible.
     pub fn new(config: &'a DiskConfig, stream: &'a mut Stream, writes: usize) -> Self {
         stream.topic(Topic::WriteOrder);
         let reorders = !config.reorder.is_zero() && writes > 1 && stream.chance(config.reorder);
@@ -73,8 +73,8 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// The fate of the next write.
-    pub fn decide(&mut self, write: &VolatileWrite) -> Outcome {
+    /// Decides the fate of the next write.
+    pub fn decide(&mut self, write: &VolatileWrite) -> WriteOutcome {
         let fate = if write.refused || self.intact || self.reorders {
             self.decide_fate(write)
         } else {
@@ -82,7 +82,7 @@ impl<'a> Judge<'a> {
         };
         let overtook = !self.intact && fate != Fate::Lost;
         self.intact &= fate == Fate::Kept;
-        Outcome {
+        WriteOutcome {
             offset: write.offset,
             len: write.len as u64,
             fate,
@@ -93,7 +93,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// One decision. Undecided, a write is kept if there was space for it.
+    /// Makes a single decision. The neutral default keeps the write if there was space for it.
     fn decide_fate(&mut self, write: &VolatileWrite) -> Fate {
         let (config, intact) = (self.config, self.intact);
         let neutral = if write.refused { Fate::Lost } else { Fate::Kept };
@@ -110,7 +110,7 @@ impl<'a> Judge<'a> {
     }
 }
 
-/// There was no space for it: at best its beginning was written.
+/// Draws the fate of a write that found no space. At most a prefix survives.
 fn short(intact: bool, write: &VolatileWrite, stream: &mut Stream) -> Fate {
     match stream.below(2) {
         0 if intact => draw_tear(write, stream),
@@ -130,7 +130,7 @@ fn draw(config: &DiskConfig, write: &VolatileWrite, stream: &mut Stream) -> Fate
     }
 }
 
-/// Where a write breaks: at a sector's boundary inside it or at any byte, each half of the time.
+/// Draws the tear point: a sector boundary inside the write or an arbitrary byte, with equal probability.
 fn draw_tear(write: &VolatileWrite, stream: &mut Stream) -> Fate {
     let len = write.len as u64;
     if len < 2 {

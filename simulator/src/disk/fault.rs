@@ -1,46 +1,45 @@
-//! What can be done to one disk, as data.
+//! Disk faults as data.
 
 use crate::digest::Stamp;
 use crate::time::Duration;
 use serde::{Deserialize, Serialize};
 
-/// Something that is done to a disk. In JSON, as part of [`crate::FaultAction::Disk`], a name or an object with one:
-/// `{"stall":{"lasts":5}}`.
+/// A fault injected into a disk. Within [`crate::FaultAction::Disk`], its JSON form is a name or a single-key object
+/// such as `{"stall":{"lasts":5}}`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DiskFault {
     /// Every sync that ends within this time fails with [`crate::DiskError::Io`].
     Error {
-        /// How long.
+        /// How long syncs fail.
         lasts: Duration,
     },
-    /// Writes beyond the end of what is durable find no space: the sync that covers them fails with
-    /// [`crate::DiskError::NoSpace`].
+    /// Writes past the durable end of the file find no space, and their sync fails with [`crate::DiskError::NoSpace`].
     Full {
-        /// Until the space comes back.
+        /// How long the disk stays full.
         lasts: Duration,
     },
-    /// No sync completes; those that are due complete when it is over, in order.
+    /// No sync completes. Overdue syncs complete in order when the stall ends.
     Stall {
-        /// How long.
+        /// How long the disk stalls.
         lasts: Duration,
     },
-    /// Syncs complete, and what they cover stays volatile until an honest one completes. Breaks what a sync promises.
+    /// Syncs report success, but their writes stay volatile until an honest sync completes. Violates durability.
     Lie {
-        /// How long.
+        /// How long syncs lie.
         lasts: Duration,
     },
-    /// A few bits flip in what has settled (see [`crate::DiskConfig::settle_age`]). Breaks what a sync promises.
+    /// A few bits flip in settled data (see [`crate::DiskConfig::settle_age`]). Violates durability.
     Rot,
-    /// A settled sector cannot be read any more until it is written again. Breaks what a sync promises.
+    /// A settled sector becomes unreadable until it is rewritten. Violates durability.
     Unreadable,
-    /// The next write that becomes durable lands on settled bytes elsewhere, and its place keeps what it held. Breaks
-    /// what a sync promises.
+    /// The next write to become durable overwrites settled bytes elsewhere and leaves its intended range unchanged.
+    /// Violates durability.
     Misdirect,
 }
 
 impl DiskFault {
-    /// The name in traces and reports.
+    /// Returns the name used in traces and reports.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Error { .. } => "error",
@@ -53,13 +52,13 @@ impl DiskFault {
         }
     }
 
-    /// Whether it may take away, or change, what a completed sync had made durable. No protocol survives that on a
-    /// majority of its nodes: a plan must say whom it strikes.
+    /// Returns whether the fault can lose or change synced data. No protocol survives that on a majority of its nodes,
+    /// so a plan must name the affected nodes.
     pub const fn destroys(self) -> bool {
         matches!(self, Self::Lie { .. } | Self::Rot | Self::Unreadable | Self::Misdirect)
     }
 
-    /// How long it lasts, if it lasts.
+    /// Returns the duration, or `None` for a one-shot fault.
     pub const fn lasts(self) -> Option<Duration> {
         match self {
             Self::Error { lasts } | Self::Full { lasts } | Self::Stall { lasts } | Self::Lie { lasts } => Some(lasts),

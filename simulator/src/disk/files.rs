@@ -1,14 +1,12 @@
-//! The files of one node beside its main one, and their names.
+//! A node's additional files and their names.
 //!
-//! Owns which name stands for which file, and what becomes of changed names at a crash. Each file is a [`Disk`] of its
-//! own: its writes, syncs and decay are those of the main file, and no order holds between two files but that of their
-//! syncs.
+//! This module maps names to files and decides which renames survive a crash. Each file is a separate [`Disk`] whose
+//! writes, syncs and decay work as for the main file. Only syncs impose an order between files.
 //!
-//! Names are changed at once for the process, and volatile until a sync of any file that was called later has
-//! completed, as in a file system with a journal: a crash keeps the first so many of the changes that are volatile, and
-//! undoes the rest.
+//! As in a journaling file system, a rename is visible immediately but stays volatile until a later sync of any file
+//! completes. A crash keeps a prefix of the volatile renames and undoes the rest.
 
-use super::{Disk, DiskConfig, Troubles};
+use super::{ActiveFaults, Disk, DiskConfig};
 use crate::decision::Topic;
 use crate::random::Stream;
 use serde::{Deserialize, Serialize};
@@ -20,11 +18,11 @@ use std::collections::{BTreeMap, VecDeque};
 pub struct FileId(pub u16);
 
 impl FileId {
-    /// The file that every node has, and from which it boots: the one of [`Context::write`](crate::Context::write).
+    /// The file that every node has and boots from. [`Context::write`](crate::Context::write) writes to it.
     pub const MAIN: Self = Self(0);
 }
 
-/// A file, whatever it is called by now.
+/// The identity of a file, independent of its name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Inode(u32);
 
@@ -32,14 +30,14 @@ impl Inode {
     pub const MAIN: Self = Self(0);
 }
 
-/// A volatile change of names.
+/// A volatile rename or removal.
 #[derive(Clone, Copy, Debug)]
 struct NameChange {
-    /// What the names that it changed stood for before.
+    /// The previous bindings of the affected names.
     before: [(FileId, Option<Inode>); 2],
     /// The trace number of the change.
     seq: u64,
-    /// A sync has said that it is durable.
+    /// Whether a lying sync has reported the change durable.
     promised: bool,
 }
 
@@ -85,8 +83,8 @@ impl Files {
         self.inodes.iter_mut().map(|(inode, disk)| (*inode, disk))
     }
 
-    /// The file of this name; an empty one, on a disk in these troubles, if there is none.
-    pub fn open(&mut self, file: FileId, troubles: Troubles) -> Inode {
+    /// Opens a file. If it does not exist, creates an empty one that inherits the disk's active faults.
+    pub fn open(&mut self, file: FileId, faults: ActiveFaults) -> Inode {
         let Self {
             inodes, names, made, ..
         } = self;
@@ -94,7 +92,7 @@ impl Files {
             *made += 1;
             let inode = Inode(*made);
             let disk = Disk {
-                troubles: troubles.of_another_file(),
+                faults: faults.of_another_file(),
                 ..Disk::default()
             };
             inodes.insert(inode, disk);
@@ -102,15 +100,15 @@ impl Files {
         })
     }
 
-    /// Gives a file another name, in the place of whatever had it; takes its name away if there is none. False if there
-    /// is no such file.
+    /// Renames a file, replacing any file named `to`, or unlinks it if `to` is `None`. Returns false if the file does
+    /// not exist.
     pub fn rename(&mut self, from: FileId, to: Option<FileId>, seq: u64) -> bool {
         let Some(inode) = self.names.remove(&from) else {
             return false;
         };
         let other = to.unwrap_or(from);
         let replaced = to.and_then(|to| self.names.insert(to, inode));
-        // Of a file that is renamed to itself, and of one that is removed, both are the same.
+        // For a removal or a rename to the same name, both entries are equal.
         let before = if other == from { Some(inode) } else { replaced };
         self.changes.push_back(NameChange {
             before: [(from, Some(inode)), (other, before)],
@@ -120,7 +118,7 @@ impl Files {
         true
     }
 
-    /// The changes of names that came before this event are durable; or a sync says so, and lies.
+    /// Makes the name changes before event `before` durable or, if the sync lies, only marks them as promised.
     pub fn synced(&mut self, before: u64, lies: bool) {
         if lies {
             let covered = self.changes.iter_mut().take_while(|change| change.seq < before);
@@ -135,7 +133,7 @@ impl Files {
         }
     }
 
-    /// Cuts the power: decides which changes of names are kept. Gives how many are not, and how many of those had been
+    /// Decides which name changes survive a power loss. Returns the number lost, and how many of those had been
     /// promised.
     pub fn decide_names(&mut self, config: &DiskConfig, stream: &mut Stream) -> (u64, u64) {
         stream.topic(Topic::Rename);
@@ -159,14 +157,14 @@ impl Files {
         (lost, promised)
     }
 
-    /// After a crash: files without a name are gone, and so are those of which nothing was kept.
+    /// After a crash, drops the files that have no name or no surviving data.
     pub fn forget_nameless(&mut self) {
         let Self { inodes, names, .. } = self;
         names.retain(|_, inode| inodes.get(inode).is_some_and(|disk| !disk.image().is_empty()));
         inodes.retain(|inode, _| names.values().any(|named| named == inode));
     }
 
-    /// Takes all files away. Gives whether anything was durable.
+    /// Erases all files, and returns whether any held durable data.
     pub fn erase(&mut self) -> bool {
         let held = self.inodes.values_mut().fold(false, |held, disk| disk.erase() | held);
         let broken_promises = self.broken_promises();

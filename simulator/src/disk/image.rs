@@ -1,21 +1,21 @@
-//! What is durable on a disk: sparse pages that clones share until one of them writes.
+//! The durable contents of a disk, stored as sparse copy-on-write pages.
 //!
-//! Owns the bytes and how a process reads them when it boots. A page that nobody wrote takes no memory, so an idle node
-//! costs the pages of its file and nothing for the size that its disk could have.
+//! A process reads this image when it boots. Unwritten pages take no memory, so an idle node costs only the pages of
+//! its file, regardless of the disk's capacity.
 
 use super::SECTOR_BYTES;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Bytes of one page: the grain of sharing.
+/// The page size, which is the granularity of sharing.
 const PAGE_BYTES: usize = 4096;
 
 /// The durable bytes of one disk.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pages {
     pages: BTreeMap<u64, Arc<[u8; PAGE_BYTES]>>,
-    /// What lies before it was given up.
+    /// The end of the discarded prefix.
     start: u64,
     len: u64,
     /// Sectors that cannot be read until they are written again.
@@ -31,7 +31,7 @@ impl Pages {
         self.start
     }
 
-    /// As long, and begun as late, without a byte in it.
+    /// Returns an image with the same bounds and no data.
     pub fn shell(&self) -> Self {
         Self {
             start: self.start,
@@ -40,7 +40,7 @@ impl Pages {
         }
     }
 
-    /// How many bytes of memory the pages take, whoever shares them.
+    /// Returns the memory use in bytes, including shared pages.
     pub fn resident(&self) -> usize {
         self.pages.len() * PAGE_BYTES
     }
@@ -61,8 +61,7 @@ impl Pages {
         }
     }
 
-    /// Gives up what lies before `end`, or before the end of the file if that comes first. Whole pages of it take no
-    /// memory any more; all of it reads as zero.
+    /// Discards the bytes before `end`, clamped to the file length. They then read as zeros, and whole pages are freed.
     pub fn discard(&mut self, end: u64) {
         let end = end.min(self.len);
         if end <= self.start {
@@ -82,7 +81,7 @@ impl Pages {
         self.each_page(offset, 1, |page, place, _| page[place.start] ^= 1 << (bit % 8));
     }
 
-    /// Makes a sector unreadable: it reads as zeros, and says so, until it is written again.
+    /// Marks a sector unreadable and zeroes it. The mark stays until the sector is rewritten.
     pub fn lose_sector(&mut self, sector: u64) {
         let start = sector * SECTOR_BYTES;
         let end = self.len.min(start + SECTOR_BYTES);
@@ -90,7 +89,7 @@ impl Pages {
         self.unreadable.insert(sector);
     }
 
-    /// Reads into the whole of `out`; what was never written reads as zero.
+    /// Fills `out` from `offset`. Unwritten bytes read as zero.
     pub fn read(&self, offset: u64, out: &mut [u8]) {
         each_part(offset, out.len(), |number, place, target| {
             match self.pages.get(&number) {
@@ -113,7 +112,8 @@ fn sectors(bytes: Range<u64>) -> Range<u64> {
     bytes.start / SECTOR_BYTES..bytes.end.div_ceil(SECTOR_BYTES)
 }
 
-/// Cuts `len` bytes at `offset` at the pages' bounds: page, place in it, place among the bytes.
+/// Splits `len` bytes at `offset` on page boundaries. Calls `act` with the page number, the range within the page and
+/// the range within the bytes.
 fn each_part(offset: u64, len: usize, mut act: impl FnMut(u64, Range<usize>, Range<usize>)) {
     let mut done = 0;
     while done < len {
@@ -125,7 +125,7 @@ fn each_part(offset: u64, len: usize, mut act: impl FnMut(u64, Range<usize>, Ran
     }
 }
 
-/// What a disk really kept: a flat file of bytes, in which what was never written reads as zero.
+/// The durable contents of a disk: a flat file in which unwritten bytes read as zero.
 #[derive(Clone, Copy, Debug)]
 pub struct DiskImage<'a> {
     source: Source<'a>,
@@ -138,17 +138,17 @@ enum Source<'a> {
 }
 
 impl<'a> DiskImage<'a> {
-    /// An image of these bytes, for tests of what boots from it.
+    /// Creates an image from `bytes`, for testing recovery code.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self::starting_at(0, bytes)
     }
 
-    /// An image of which all before `start` was given up (see [`Context::discard`](crate::Context::discard)), and which
-    /// holds these bytes from there on.
+    /// Creates an image that holds `bytes` at `start`, with everything before it discarded (see
+    /// [`Context::discard`](crate::Context::discard)).
     ///
     /// # Panics
     ///
-    /// When the image would end beyond 2⁶⁴ - 1.
+    /// Panics if the image would end beyond 2⁶⁴ - 1.
     pub fn starting_at(start: u64, bytes: &'a [u8]) -> Self {
         assert!(
             start.checked_add(bytes.len() as u64).is_some(),
@@ -165,7 +165,7 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// The first byte that was not given up: 0 until the process discards something.
+    /// Returns the end of the discarded prefix, which is 0 until the process discards something.
     pub fn start(&self) -> u64 {
         match self.source {
             Source::Flat { start, .. } => start,
@@ -173,7 +173,7 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// One past the last byte ever written and kept.
+    /// Returns the offset just past the last durable byte.
     pub fn len(&self) -> u64 {
         match self.source {
             Source::Flat { start, bytes } => start + bytes.len() as u64,
@@ -181,13 +181,13 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// Whether the disk never kept anything.
+    /// Returns whether no byte has ever become durable.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The bytes from `offset` on, at most `len` of them; fewer, or none, at the end of the image. What was given up is
-    /// zero here, and so is what cannot be read, which [`unreadable`](Self::unreadable) names.
+    /// Reads up to `len` bytes at `offset`, stopping at the end of the image. Discarded and
+    /// [`unreadable`](Self::unreadable) bytes read as zero.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let start = offset.min(self.len());
         let end = start.saturating_add(len as u64).min(self.len());
@@ -208,12 +208,12 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// All from [`start`](Self::start) to the end, as [`read`](Self::read) gives it.
+    /// Returns all bytes from [`start`](Self::start) to the end, as [`read`](Self::read) would.
     pub fn to_vec(&self) -> Vec<u8> {
         self.read(self.start(), usize::MAX)
     }
 
-    /// The ranges of bytes that the disk cannot read (a latent sector error), in order, one for each sector.
+    /// Returns the byte range of each unreadable sector (a latent sector error), in order.
     pub fn unreadable(&self) -> impl Iterator<Item = Range<u64>> + 'a {
         let sectors = match self.source {
             Source::Flat { .. } => None,

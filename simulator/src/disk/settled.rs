@@ -1,14 +1,14 @@
-//! Which bytes of a disk have settled: durable for a while, and followed by something durable that was written when the
-//! process knew of it. Only these decay.
+//! Tracks which bytes have settled and may therefore decay. Bytes settle once they have been durable for a while, and a
+//! write that the process made knowing this is durable too. That later write *vouches* for them.
 //!
-//! A process can tell what decayed from what a crash tore only if something intact says that the place was once
-//! durable. So the last thing that it wrote never decays, nor what it was told of too recently.
+//! A process can distinguish decay from a torn write only if intact data shows that the range was once durable. So
+//! neither its last write nor recently acknowledged data ever decays.
 
 use crate::time::{Duration, Time};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// What became durable lately, in a few buckets of time.
+/// The ranges that became durable recently, in a few time buckets.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Settling {
     buckets: VecDeque<Bucket>,
@@ -18,14 +18,14 @@ pub(super) struct Settling {
 struct Bucket {
     first: Time,
     last: Time,
-    /// The hull of what became durable.
+    /// The smallest range that covers all of the bucket's writes.
     bytes: Range<u64>,
-    /// Whether the process was told of all of it, and how many writes it had made then.
-    told_at: Option<u64>,
+    /// The process's write count when it learned that the whole bucket was durable, or `None` until then.
+    notified_at: Option<u64>,
 }
 
 impl Settling {
-    /// These bytes became durable. `durable` is how many writes, since the start of the disk, are.
+    /// Records that `bytes` became durable. `durable` is the total number of durable writes.
     pub fn add(&mut self, bytes: Range<u64>, now: Time, age: Duration, durable: u64) {
         while self
             .buckets
@@ -37,30 +37,32 @@ impl Settling {
         match self.buckets.back_mut() {
             Some(bucket) if now < bucket.first + Duration(age.0 / 8) => {
                 bucket.bytes = bucket.bytes.start.min(bytes.start)..bucket.bytes.end.max(bytes.end);
-                (bucket.last, bucket.told_at) = (now, None);
+                (bucket.last, bucket.notified_at) = (now, None);
             }
             _ => self.buckets.push_back(Bucket {
                 first: now,
                 last: now,
                 bytes,
-                told_at: None,
+                notified_at: None,
             }),
         }
     }
 
-    /// The process has been told of all that became durable so far, and has made so many writes.
-    pub fn told(&mut self, made: u64) {
-        let untold = self
+    /// Records that the process, after `made` writes, has been notified of everything that is durable.
+    pub fn notified(&mut self, made: u64) {
+        let pending = self
             .buckets
             .iter_mut()
             .rev()
-            .take_while(|bucket| bucket.told_at.is_none());
-        untold.for_each(|bucket| bucket.told_at = Some(made));
+            .take_while(|bucket| bucket.notified_at.is_none());
+        pending.for_each(|bucket| bucket.notified_at = Some(made));
     }
 
-    /// Writes were lost: only what is written from now on, after so many, vouches for what is durable.
-    pub fn shaken(&mut self, made: u64) {
-        self.buckets.iter_mut().for_each(|bucket| bucket.told_at = Some(made));
+    /// Records that writes were lost. Only writes after the first `made` can now vouch for durable data.
+    pub fn writes_lost(&mut self, made: u64) {
+        self.buckets
+            .iter_mut()
+            .for_each(|bucket| bucket.notified_at = Some(made));
     }
 
     /// Whether all of these bytes have settled.
@@ -74,7 +76,7 @@ impl Settling {
 
 impl Bucket {
     fn has_settled(&self, now: Time, age: Duration, durable: u64) -> bool {
-        self.last + age <= now && self.told_at.is_some_and(|made| made < durable)
+        self.last + age <= now && self.notified_at.is_some_and(|made| made < durable)
     }
 }
 
@@ -90,12 +92,12 @@ mod tests {
         settling.add(0..10, Time(0), AGE, 1);
         let has = |settling: &Settling, now, durable| settling.has(&(5..6), Time(now), AGE, durable);
         assert!(!has(&settling, 5_000, 9), "the process does not know of it");
-        settling.told(1);
+        settling.notified(1);
         assert!(!has(&settling, 5_000, 1), "nothing was written since");
         assert!(has(&settling, 5_000, 2) && has(&settling, 800, 2));
         assert!(!has(&settling, 799, 2), "it is too young");
         assert!(settling.has(&(10..12), Time(0), AGE, 1), "this was durable long before");
-        settling.shaken(2);
+        settling.writes_lost(2);
         assert!(!has(&settling, 5_000, 2) && has(&settling, 5_000, 3));
     }
 
@@ -104,7 +106,7 @@ mod tests {
         let mut settling = Settling::default();
         for write in 0..10_000 {
             settling.add(write..write + 1, Time(write), AGE, write);
-            settling.told(write);
+            settling.notified(write);
         }
         assert!(settling.buckets.len() <= 10, "{}", settling.buckets.len());
         assert!(settling.has(&(0..9_000), Time(10_000), AGE, 10_000));

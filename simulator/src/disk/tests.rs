@@ -1,4 +1,4 @@
-//! What crashes may leave, as properties over all writes, syncs and draws.
+//! Property tests of the state after a crash, over arbitrary writes, syncs and draws.
 
 use super::*;
 use crate::random::Ratio;
@@ -9,7 +9,7 @@ const LIMIT: u64 = 1 << 20;
 #[derive(Clone, Debug)]
 enum Act {
     Write(u64, Vec<u8>),
-    /// Gives up what lies before this offset.
+    /// Discards the bytes before this offset.
     Discard(u64),
     Sync,
     Complete,
@@ -23,7 +23,7 @@ struct File {
 }
 
 impl File {
-    /// Does what an act does, with a write of which so many bytes survive.
+    /// Applies `act`, keeping only the first `survives` bytes of a write.
     fn act(&mut self, act: &Act, survives: usize) {
         match act {
             Act::Write(offset, bytes) if survives > 0 => {
@@ -67,7 +67,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     )
 }
 
-/// Plays `acts` on a disk; gives the disk, the file that is durable for sure, and what is volatile, oldest first.
+/// Applies `acts` to a disk. Returns the disk, the guaranteed durable contents, and the volatile acts, oldest first.
 fn play(acts: &[Act]) -> (Disk, File, Vec<Act>) {
     let (mut disk, mut durable, mut volatile, mut syncs) = (Disk::default(), File::default(), vec![], VecDeque::new());
     let (mut made, mut synced) = (0, 0);
@@ -133,7 +133,7 @@ proptest! {
         prop_assert!(disk.writes.is_empty() && disk.syncs.is_empty() && disk.bytes.is_empty());
         let broken = outcomes.iter().position(|outcome| outcome.fate != Fate::Kept).unwrap_or(outcomes.len());
         prop_assert!(outcomes.iter().skip(broken + 1).all(|outcome| outcome.fate == Fate::Lost));
-        if let Some(Outcome { len, fate: Fate::Torn(kept), .. }) = outcomes.get(broken) {
+        if let Some(WriteOutcome { len, fate: Fate::Torn(kept), .. }) = outcomes.get(broken) {
             prop_assert!(0 < *kept && kept < len);
         }
     }
@@ -242,7 +242,7 @@ fn a_disk_whose_image_is_lent_knows_where_its_file_begins() {
     assert_eq!((disk.image().start(), disk.image().to_vec()), (9, vec![1; 7]));
 }
 
-/// Nothing intact that a process could read speaks of what was written before it.
+/// A discard leaves no readable evidence of the writes before it.
 #[test]
 fn to_give_something_up_vouches_for_nothing() {
     let config = DiskConfig::default();
@@ -251,7 +251,7 @@ fn to_give_something_up_vouches_for_nothing() {
     let sync = |disk: &mut Disk, stream: &mut Stream, now| {
         disk.sync(SyncToken(0), 0, now, Duration(0));
         disk.complete(&config, stream, now);
-        disk.told();
+        disk.notified();
     };
     disk.write(0, &[1; 1_000], 0, start, LIMIT).unwrap();
     sync(&mut disk, &mut stream, start);
@@ -295,7 +295,7 @@ fn bytes_of_old_writes_are_given_back() {
     assert!(disk.bytes.len() <= 1_000, "{}", disk.bytes.len());
 }
 
-/// Damage to the last thing that was written is beyond any file format, also where it was written in the wrong place.
+/// No file format can cope with damage to the last write, even if that write was misdirected.
 #[test]
 fn what_landed_by_mistake_decays_no_sooner_than_anything_else_that_was_written_last() {
     let config = DiskConfig::default();
@@ -306,13 +306,13 @@ fn what_landed_by_mistake_decays_no_sooner_than_anything_else_that_was_written_l
         disk.write(offset, bytes, 0, now, LIMIT).unwrap();
         disk.sync(SyncToken(made), 0, now, Duration(0));
         let (_, landed) = disk.complete(&config, stream, now);
-        disk.told();
+        disk.notified();
         landed
     };
     let later = Time::ZERO + Duration(2 * config.settle_age.0);
     write(&mut disk, &mut stream, 0, &[1; 1_000], Time::ZERO);
     write(&mut disk, &mut stream, 1_000, &[2], Time::ZERO + config.settle_age);
-    disk.troubles.misdirects = true;
+    disk.faults.misdirects = true;
     let landed =
         write(&mut disk, &mut stream, 5_000, &[7; 100], later).expect("there is something to fall on") as usize;
     for _ in 0..200 {
@@ -326,17 +326,17 @@ fn what_landed_by_mistake_decays_no_sooner_than_anything_else_that_was_written_l
     );
 }
 
-/// Two in a row would leave nothing in its place that tells of the first.
+/// Two misdirected writes in a row would leave no evidence of the first.
 #[test]
 fn a_write_that_vouches_for_one_that_went_astray_does_not_go_astray_itself() {
     let config = DiskConfig::default();
     let (mut disk, mut stream) = (Disk::default(), Stream::new(1, "disk", 0));
     let mut write = |disk: &mut Disk, offset, now| {
-        disk.troubles.misdirects = offset >= 2_000;
+        disk.faults.misdirects = offset >= 2_000;
         disk.write(offset, &[7; 10], 0, now, LIMIT).unwrap();
         disk.sync(SyncToken(offset), 0, now, Duration(0));
         let (_, landed) = disk.complete(&config, &mut stream, now);
-        disk.told();
+        disk.notified();
         landed.is_some()
     };
     let age = config.settle_age;

@@ -1,4 +1,4 @@
-//! Which actions fit a world of a given size, and why the others do not.
+//! Validates actions against the size of a world.
 
 use super::{FaultAction, Target};
 use crate::clock::DRIFT_LIMIT_PPM;
@@ -7,29 +7,29 @@ use crate::id::Endpoint;
 /// Why an action cannot be applied to a world of a given size.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FaultError {
-    /// It names an endpoint that the world does not have.
+    /// The action names an endpoint that does not exist.
     #[error("the fault names {endpoint}, but there are {nodes} nodes (from n0) and {clients} clients (from c0)")]
     NoSuchEndpoint {
-        /// The endpoint.
+        /// The unknown endpoint.
         endpoint: Endpoint,
-        /// How many nodes there are.
+        /// The number of nodes in the world.
         nodes: u16,
-        /// How many clients there are.
+        /// The number of clients in the world.
         clients: u16,
     },
-    /// It asks for more drift than a clock can have.
+    /// The drift exceeds the limit.
     #[error("a clock drift of {ppm} ppm is too much: write a number from -{DRIFT_LIMIT_PPM} to {DRIFT_LIMIT_PPM}")]
     Drift {
-        /// What was asked for.
+        /// The requested drift.
         ppm: i32,
     },
-    /// It cuts more than a whole off an operation.
+    /// The fraction of a disk operation exceeds one.
     #[error("a part of {part} ppm of a disk operation is more than all of it: write at most 1000000")]
     Part {
-        /// What was asked for.
+        /// The requested fraction, in parts per million.
         part: u32,
     },
-    /// It has a latency whose minimum is above its maximum.
+    /// A latency's minimum exceeds its maximum.
     #[error(
         "the fault has a latency whose minimum is above its maximum, or whose maximum is above its tail: swap them"
     )]
@@ -37,11 +37,11 @@ pub enum FaultError {
 }
 
 impl FaultAction {
-    /// Whether this can be applied to a world of so many nodes and clients.
+    /// Validates the action for a world with the given numbers of nodes and clients.
     ///
     /// # Errors
     ///
-    /// [`FaultError`] says what cannot be.
+    /// Returns the first [`FaultError`] found.
     pub fn check(&self, nodes: u16, clients: u16) -> Result<(), FaultError> {
         let known = |endpoint: Endpoint| match endpoint {
             Endpoint::Node(node) if node.0 < nodes => Ok(()),

@@ -1,6 +1,6 @@
 //! How an action is folded into the digest: the number or name of each part, in a fixed order.
 
-use super::{FaultAction, Held};
+use super::{FaultAction, HoldFilter};
 use crate::digest::Stamp;
 use crate::id::Endpoint;
 use crate::latency::Latency;
@@ -8,7 +8,7 @@ use crate::network::{Impairment, LinkConfig, NetworkConfig};
 use crate::time::Duration;
 
 impl FaultAction {
-    /// Folds it into the digest; whom it hit is folded in by the caller.
+    /// Folds the action into the digest. The caller folds in the resolved target.
     pub(crate) fn stamp(&self, stamp: &mut Stamp<'_>) {
         stamp.str(self.kind());
         match self {
@@ -139,7 +139,7 @@ fn stamp_sides(from: &[Endpoint], to: &[Endpoint], stamp: &mut Stamp<'_>) {
     }
 }
 
-fn stamp_held(held: &Held, stamp: &mut Stamp<'_>) {
+fn stamp_held(held: &HoldFilter, stamp: &mut Stamp<'_>) {
     stamp.str(held.kind.as_deref().unwrap_or(""));
     stamp.u32(held.skip);
     stamp.option_u64(held.count.map(u64::from));
@@ -177,7 +177,7 @@ fn stamp_network(config: &NetworkConfig, stamp: &mut Stamp<'_>) {
     stamp_links(&config.links, stamp);
 }
 
-/// Plain links leave no mark, so that digests from before there were others stand.
+/// Plain links add nothing, so that digests that predate link settings stay valid.
 fn stamp_links(links: &LinkConfig, stamp: &mut Stamp<'_>) {
     if *links == LinkConfig::default() {
         return;

@@ -1,6 +1,6 @@
-//! What a fault is aimed at: which node, in which direction, which messages.
+//! Fault targets: the node, the direction and the messages affected.
 //!
-//! Owns the spelling in plans. Which node a target means is decided when the fault fires, in [`crate::world`].
+//! This module defines their syntax in plans. [`crate::world`] resolves a target to a node when the fault fires.
 
 use crate::id::{Endpoint, NodeId};
 use serde::{Deserialize, Serialize};
@@ -14,34 +14,34 @@ pub enum OneWay {
     /// Not one-way: nothing passes either way.
     #[default]
     None,
-    /// Nothing reaches the node; what it sends passes.
+    /// Blocks incoming messages only.
     In,
-    /// Nothing leaves the node; what is sent to it passes.
+    /// Blocks outgoing messages only.
     Out,
 }
 
-/// Which messages are held. The default is all of them, in order.
+/// Selects the messages to hold. The default holds all messages and releases them in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Held {
+pub struct HoldFilter {
     /// Only payloads of this kind, see [`crate::Payload::kind`].
     pub kind: Option<String>,
-    /// So many that would fit pass first.
+    /// The number of matching messages to let through first.
     pub skip: u32,
-    /// At most so many are held.
+    /// The maximum number of messages to hold.
     pub count: Option<u32>,
-    /// Whether they go on in the opposite order.
+    /// Whether the messages are released in reverse order.
     pub reversed: bool,
 }
 
-impl Held {
+impl HoldFilter {
     /// Whether all messages are held.
     pub fn is_all(&self) -> bool {
         self.kind.is_none() && self.skip == 0 && self.count.is_none()
     }
 }
 
-/// The node that a fault is aimed at. In JSON a string: `"n0"`, `"primary"`, `"random"` or `"random-backup"`.
+/// The node that a fault targets. Its JSON form is `"n0"`, `"primary"`, `"random"` or `"random-backup"`.
 ///
 /// A node is *live* when it is up and not paused. A target that finds no node is skipped and counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ pub enum Target {
     RandomBackup,
 }
 
-/// A text that names no target.
+/// An error from parsing a [`Target`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` names no target: write `primary`, `random`, `random-backup`, or a node as in `n0`")]
 pub struct TargetError(pub String);

@@ -1,4 +1,4 @@
-//! Actions as text, and which of them fit a world.
+//! Tests of the serialization and validation of actions.
 
 use super::*;
 use crate::id::ClientId;
@@ -47,14 +47,14 @@ fn samples() -> Vec<FaultAction> {
             from: vec![NodeId(0).into()],
             to: vec![NodeId(1).into()],
             one_way: true,
-            chosen: Held::default(),
+            chosen: HoldFilter::default(),
         },
         FaultAction::HoldAround {
             id,
             target,
             one_way: OneWay::Out,
             with_clients: false,
-            chosen: Held {
+            chosen: HoldFilter {
                 kind: Some("vote".to_owned()),
                 skip: 1,
                 count: Some(2),

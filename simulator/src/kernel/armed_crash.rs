@@ -14,15 +14,15 @@ use crate::time::Duration;
 /// A crash that waits for a disk operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ArmedCrash {
-    /// How many operations pass before.
+    /// The number of operations to let through first.
     pub skip: u32,
-    /// How much of the next one still happens, in parts per million.
+    /// The fraction of the interrupted operation that takes effect, in parts per million.
     pub part: u32,
     pub restart_after: Option<Duration>,
 }
 
 impl ArmedCrash {
-    /// How many bytes of a write still happen.
+    /// Returns how many bytes of an interrupted write take effect.
     pub fn of(self, len: usize) -> usize {
         let kept = len as u64 * u64::from(self.part) / u64::from(Ratio::ONE.ppm());
         usize::try_from(kept).expect("it is at most the length")

@@ -1,10 +1,10 @@
-//! What is written: volatile writes, how their syncs end, and what a crash leaves of them.
+//! The kernel's disk path: volatile writes, sync completion and the effects of a crash.
 
 use super::Kernel;
 use crate::decision::Topic;
 use crate::digest::Entry;
-use crate::disk::{Completion, DiskError, DiskFull, Ending, Fate, FileId, Inode, Outcome, SyncToken};
-use crate::event::{Event, NOBODY};
+use crate::disk::{Completion, DiskError, DiskFull, Fate, FileId, Inode, SyncResult, SyncToken, WriteOutcome};
+use crate::event::{Event, NO_ENDPOINT};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::process::Payload;
@@ -24,7 +24,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.name_file(node, file);
         let mut stamp = self
             .digester
-            .entry(Entry::Write, self.now.0, self.ticket, node.0, NOBODY);
+            .entry(Entry::Write, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.u64(offset);
         stamp.bytes(bytes);
         let (now, max_bytes) = (self.now, self.disk_config.max_bytes);
@@ -40,7 +40,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Gives up what lies before `end`.
+    /// Discards the bytes before `end`.
     pub fn discard(&mut self, node: NodeId, file: FileId, end: u64) {
         if self.is_cut(node) {
             return;
@@ -49,18 +49,18 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.name_file(node, file);
         let mut stamp = self
             .digester
-            .entry(Entry::Discard, self.now.0, self.ticket, node.0, NOBODY);
+            .entry(Entry::Discard, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.u64(end);
         self.nodes[node.index()].open(file).1.discard(end, seq);
     }
 
-    /// Gives a file another name, or takes its name away. False if there is no such file.
+    /// Renames or unlinks a file. Returns false if it does not exist.
     pub fn rename(&mut self, node: NodeId, from: FileId, to: Option<FileId>) -> bool {
         assert!(
             from != FileId::MAIN && to != Some(FileId::MAIN),
             "process: the main file of {node} keeps its name"
         );
-        // Nothing that the process does any more happens, and it must not notice.
+        // After an armed crash fires, the process's calls have no effect, and it must not notice.
         if self.fired_crash.is_some() {
             return true;
         }
@@ -73,30 +73,30 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let seq = self.note(Some(node.into()), "rename", || json!({ "from": from, "to": to }));
         let mut stamp = self
             .digester
-            .entry(Entry::Rename, self.now.0, self.ticket, node.0, NOBODY);
+            .entry(Entry::Rename, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.u16(from.0);
         stamp.option_u64(to.map(|to| to.0.into()));
         self.nodes[node.index()].files.rename(from, to, seq)
     }
 
-    /// What the digest says next is about this file. Nothing is said of the main one.
+    /// Tags the next digest entry with `file`. The main file needs no tag.
     #[inline]
     fn name_file(&mut self, node: NodeId, file: FileId) {
         if file != FileId::MAIN {
             let (now, ticket) = (self.now.0, self.ticket);
             self.digester
-                .entry(Entry::File, now, ticket, node.0, NOBODY)
+                .entry(Entry::File, now, ticket, node.0, NO_ENDPOINT)
                 .u16(file.0);
         }
     }
 
-    /// Whether the power fails at what the node does with its disk now, or has failed before.
+    /// Returns whether the power fails at this disk operation or has already failed.
     fn is_cut(&mut self, node: NodeId) -> bool {
         self.fired_crash.is_some()
             || self.armed_crashes > 0 && self.count_operation(node).is_some_and(|crash| crash.part == 0)
     }
 
-    /// How much of a write is made: all of it, unless the power fails at it or has failed before.
+    /// Returns the part of a write that takes effect: all of it, unless the power fails during or before the write.
     #[inline]
     fn made<'b>(&mut self, node: NodeId, bytes: &'b [u8]) -> Option<&'b [u8]> {
         if self.fired_crash.is_some() {
@@ -140,7 +140,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.schedule(at, done);
     }
 
-    /// Lets a process stop when the event at hand is over.
+    /// Schedules a process to exit after the current event.
     pub fn exit(&mut self, node: NodeId, restart_after: Duration) {
         let state = &mut self.nodes[node.index()];
         state.exiting = true;
@@ -153,8 +153,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.schedule(self.now, exit);
     }
 
-    /// Completes the oldest sync under way of a file, fails it, or lets it lie; nothing to tell if the power fails at
-    /// that.
+    /// Ends a file's oldest in-flight sync, which succeeds, fails or lies. Returns `None` if the power fails at this
+    /// point.
     pub fn end_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {
         let crash = if self.armed_crashes > 0 {
             self.count_operation(node)
@@ -175,9 +175,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let (config, mut stream) = (self.disk_config, self.disk_stream.lend());
         stream.about(Topic::SyncError, node);
         let ending = disk.ending(&config, &mut stream, self.now);
-        let lies = ending == Ending::Lie;
+        let lies = ending == SyncResult::Lie;
         let done = match ending {
-            Ending::Durable => {
+            SyncResult::Durable => {
                 stream.topic(Topic::Damage);
                 let (done, landed) = disk.complete(&config, &mut stream, self.now);
                 if let Some(place) = landed {
@@ -186,12 +186,12 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 }
                 done
             }
-            Ending::Lie => {
+            SyncResult::Lie => {
                 let (done, promised) = disk.lie();
                 self.note_lie(node, done.seq, promised);
                 done
             }
-            Ending::Fail(error) => {
+            SyncResult::Fail(error) => {
                 self.exposure.add(match error {
                     DiskError::Io => FaultClass::SyncError,
                     DiskError::NoSpace => FaultClass::DiskFull,
@@ -231,19 +231,19 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         );
     }
 
-    /// Puts damage to what was durable into digest and trace.
+    /// Records damage to durable data in the digest and the trace.
     pub fn note_damage(&mut self, node: NodeId, kind: &'static str, (file, place): (Option<FileId>, u64)) {
         let file = file.unwrap_or(FileId::MAIN);
         self.name_file(node, file);
         let mut stamp = self
             .digester
-            .entry(Entry::Damage, self.now.0, self.ticket, node.0, NOBODY);
+            .entry(Entry::Damage, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.str(kind);
         stamp.u64(place);
         self.note(Some(node.into()), kind, || of_file(file, json!({ "offset": place })));
     }
 
-    /// Lets a crash decide what is left of a node's volatile writes. `crash` is the trace number of the crash.
+    /// Decides which of a node's volatile writes survive a crash. `crash` is the trace number of the crash.
     pub fn cut_power(&mut self, node: NodeId, crash: u64) {
         let mut disk = std::mem::take(&mut self.nodes[node.index()].disk);
         let (config, mut stream) = (self.disk_config, self.disk_stream.lend());
@@ -258,7 +258,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.disk_stream = stream;
     }
 
-    /// The same for all files but the main one, after what became of their names.
+    /// Decides which name changes survive a crash, and then which writes to the additional files do.
     #[cold]
     fn cut_power_of_others(&mut self, node: NodeId, crash: u64, stream: &mut Stream) {
         let mut files = std::mem::take(&mut self.nodes[node.index()].files);
@@ -267,7 +267,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         if lost > 0 {
             let (now, ticket) = (self.now.0, self.ticket);
             self.digester
-                .entry(Entry::Rename, now, ticket, node.0, NOBODY)
+                .entry(Entry::Rename, now, ticket, node.0, NO_ENDPOINT)
                 .u64(lost);
             self.exposure
                 .add_many(FaultClass::LyingSync, u32::try_from(promised).unwrap_or(u32::MAX));
@@ -287,14 +287,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     }
 
     /// Counts and records the fate of a volatile write. `cause` is the trace number of the crash or of the failure.
-    fn decided(&mut self, (node, file): (NodeId, Option<FileId>), cause: u64, outcome: &Outcome) {
+    fn decided(&mut self, (node, file): (NodeId, Option<FileId>), cause: u64, outcome: &WriteOutcome) {
         let file = file.unwrap_or(FileId::MAIN);
         let (kind, class, survived) = match outcome.fate {
             Fate::Kept => ("kept", FaultClass::KeptWrite, outcome.len),
             Fate::Lost => ("lost", FaultClass::LostWrite, 0),
             Fate::Torn(survived) => ("torn", FaultClass::TornWrite, survived),
         };
-        // That the old part of a file is still there, or not, is no fault.
+        // Neither a kept nor a lost discard counts as a fault.
         if !outcome.discards {
             self.exposure.add(class);
             if outcome.overtook {
@@ -307,7 +307,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.name_file(node, file);
         let mut stamp = self
             .digester
-            .entry(Entry::Surviving, self.now.0, self.ticket, node.0, NOBODY);
+            .entry(Entry::Surviving, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.u64(outcome.offset);
         stamp.u64(outcome.len);
         stamp.u64(survived);
@@ -323,7 +323,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     }
 }
 
-/// Says which file the fields of an event are about, unless it is the main one.
+/// Adds `file` to an event's fields, unless it is the main file.
 fn of_file(file: FileId, mut fields: Value) -> Value {
     if file != FileId::MAIN {
         fields["file"] = json!(file);

@@ -1,13 +1,13 @@
-//! Messages that are held at the end of their links until something is released: clogged links, and chosen messages.
+//! Holds messages just before delivery until they are released. A hold either clogs a link or selects messages.
 //!
-//! Owns who is held by what, in which order they go on, and their count. What is released comes to the end of its link
-//! again, so cuts and other holds apply to it. Where a crowd of holds follow one another on a link, what waits there
-//! stays until the last of the crowd is gone, so that the work for a message does not grow with their number.
+//! A released message arrives at the end of its link again, so cuts and other holds still apply to it. When many holds
+//! overlap on a link, waiting messages pass from one to the next in bulk, so that the cost per message does not grow
+//! with the number of holds.
 
 use super::Kernel;
-use crate::event::{Event, Transit};
+use crate::event::{Event, InFlightMessage};
 use crate::exposure::FaultClass;
-use crate::fault::Held;
+use crate::fault::HoldFilter;
 use crate::id::Endpoint;
 use crate::network::CutId;
 use crate::process::Payload;
@@ -15,39 +15,39 @@ use crate::step::Halt;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// From so many other holds of a link on, a hold that ends leaves what it has to the next one, instead of letting each
-/// message come up and be held again.
+/// With at least this many other holds on a link, an ending hold hands its messages directly to the next one instead of
+/// requeueing each.
 const CROWD: usize = 16;
 
-/// Held messages of one link, each with its place in the order in which all held messages came.
-type Waiting<M, Q, R> = Vec<(u64, Transit<M, Q, R>)>;
+/// The held messages of one link, each with its position in the arrival order of all held messages.
+type HeldMessages<M, Q, R> = Vec<(u64, InFlightMessage<M, Q, R>)>;
 
-/// Something that holds messages.
+/// An active hold.
 #[derive(Clone, Debug)]
 struct Hold<M, Q, R> {
     id: CutId,
-    /// Sorted, each once.
+    /// Sorted and deduplicated.
     links: Vec<u32>,
-    chosen: Held,
-    /// How many messages fitted so far.
+    chosen: HoldFilter,
+    /// The number of matching messages so far.
     fitting: u32,
-    /// What it holds, by link.
-    waiting: BTreeMap<u32, Waiting<M, Q, R>>,
+    /// The held messages, by link.
+    waiting: BTreeMap<u32, HeldMessages<M, Q, R>>,
 }
 
 /// All holds of a world.
 #[derive(Clone, Debug)]
 pub(crate) struct Holds<M, Q, R> {
-    /// By their place in the order in which they began.
+    /// Keyed by creation order.
     holds: BTreeMap<u64, Hold<M, Q, R>>,
     places: BTreeMap<CutId, u64>,
-    /// Of each link, the places of the holds that may still take something of it.
+    /// For each link, the keys of the holds that can still take messages from it.
     on_link: BTreeMap<u32, BTreeSet<u64>>,
     begun: u64,
-    /// How many messages were held so far, and how many are.
+    /// The number of messages ever held, and the number held now.
     taken: u64,
     held: usize,
-    /// The holds that held something.
+    /// The holds that have held at least one message.
     effective: BTreeSet<CutId>,
 }
 
@@ -66,18 +66,18 @@ impl<M, Q, R> Default for Holds<M, Q, R> {
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
-    /// Whether nothing holds anything.
+    /// Returns whether no hold is active.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.holds.is_empty()
     }
 
-    /// The holds that held something so far.
+    /// Returns the holds that have held at least one message.
     pub fn effective(&self) -> &BTreeSet<CutId> {
         &self.effective
     }
 
-    fn begin(&mut self, id: CutId, links: Vec<u32>, chosen: &Held) {
+    fn begin(&mut self, id: CutId, links: Vec<u32>, chosen: &HoldFilter) {
         self.begun += 1;
         let place = self.begun;
         for &link in &links {
@@ -103,7 +103,7 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         }
     }
 
-    /// The hold that takes a message of this link and kind, if one does.
+    /// Returns the hold that takes a message of this kind on this link, if any.
     fn taker(&mut self, link: u32, kind: &str) -> Option<u64> {
         let mut spent = Vec::new();
         let mut taker = None;
@@ -124,8 +124,9 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         taker
     }
 
-    /// Ends a hold and gives what is to go on, in order. What another hold clogs stays.
-    fn end(&mut self, id: CutId) -> Vec<Transit<M, Q, R>> {
+    /// Ends a hold and returns its messages in release order, except for those handed to another hold that clogs their
+    /// link.
+    fn end(&mut self, id: CutId) -> Vec<InFlightMessage<M, Q, R>> {
         let Some(place) = self.places.remove(&id) else {
             return Vec::new();
         };
@@ -135,21 +136,21 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
         for &link in &hold.links {
             self.forget(link, place);
         }
-        let mut released: Vec<(u64, Transit<M, Q, R>)> = Vec::new();
-        for (link, transits) in std::mem::take(&mut hold.waiting) {
+        let mut released: Vec<(u64, InFlightMessage<M, Q, R>)> = Vec::new();
+        for (link, messages) in std::mem::take(&mut hold.waiting) {
             let others = self.on_link.get(&link).filter(|places| places.len() >= CROWD);
             let next = others.and_then(|places| places.first());
             match next.and_then(|place| self.holds.get_mut(place)) {
                 Some(next) if next.chosen.is_all() => {
                     self.effective.insert(next.id);
-                    next.waiting.entry(link).or_default().extend(transits);
+                    next.waiting.entry(link).or_default().extend(messages);
                 }
-                _ => released.extend(transits),
+                _ => released.extend(messages),
             }
         }
         self.held -= released.len();
         released.sort_unstable_by_key(|(number, _)| *number);
-        let mut released: Vec<_> = released.into_iter().map(|(_, transit)| transit).collect();
+        let mut released: Vec<_> = released.into_iter().map(|(_, in_flight)| in_flight).collect();
         if hold.chosen.reversed {
             released.reverse();
         }
@@ -157,16 +158,16 @@ impl<M: Payload, Q: Payload, R: Payload> Holds<M, Q, R> {
     }
 }
 
-/// What a hold makes of a message of its links.
+/// A hold's decision about a message on one of its links.
 enum Takes {
     It,
     NotThis,
-    /// Neither this nor any that comes later.
+    /// The hold takes neither this message nor any later one.
     NothingMore,
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Hold<M, Q, R> {
-    /// Whether it takes a message that fits its links; counts it if it is of the chosen kind.
+    /// Decides whether to take a message on one of this hold's links, and counts it if its kind matches.
     fn takes(&mut self, kind: &str) -> Takes {
         if self.chosen.kind.as_ref().is_some_and(|chosen| chosen != kind) {
             return Takes::NotThis;
@@ -188,24 +189,22 @@ impl<M: Payload, Q: Payload, R: Payload> Hold<M, Q, R> {
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
-    /// From now on holds messages of the links from each of `from` to each of `to`. A hold of the same name is released
-    /// first.
-    pub fn hold(&mut self, id: CutId, from: &[Endpoint], to: &[Endpoint], one_way: bool, chosen: &Held) {
+    /// Starts holding messages from each of `from` to each of `to`. An existing hold with this ID is released first.
+    pub fn hold(&mut self, id: CutId, from: &[Endpoint], to: &[Endpoint], one_way: bool, chosen: &HoldFilter) {
         self.release(id);
         let links = self.network.links_between(from, to, one_way);
         self.holds.begin(id, links, chosen);
     }
 
-    /// Whether there is a hold of this name.
+    /// Returns whether a hold with this ID is active.
     pub fn has_hold(&self, id: CutId) -> bool {
         self.holds.places.contains_key(&id)
     }
 
-    /// Ends a hold: what it holds comes to the end of its links now, in order or the other way round, unless another
-    /// hold clogs its link.
+    /// Ends a hold. Its messages arrive now, in order or reversed, unless another hold clogs their link.
     pub fn release(&mut self, id: CutId) {
-        for transit in self.holds.end(id) {
-            self.schedule(self.now, Event::Arrival(transit));
+        for in_flight in self.holds.end(id) {
+            self.schedule(self.now, Event::Message(in_flight));
         }
     }
 
@@ -217,14 +216,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Gives a message that comes to the end of its link to the first hold that takes it, if any does.
+    /// Passes an arriving message to the first hold that takes it. Returns the message as `Err` if none does.
     #[cold]
-    pub fn try_hold(&mut self, transit: Transit<M, Q, R>) -> Result<(), Transit<M, Q, R>> {
-        let (from, to) = transit.parcel.ends();
+    pub fn try_hold(&mut self, in_flight: InFlightMessage<M, Q, R>) -> Result<(), InFlightMessage<M, Q, R>> {
+        let (from, to) = in_flight.message.ends();
         let link = self.network.link_number(from, to);
-        let kind = transit.parcel.kind();
+        let kind = in_flight.message.kind();
         let Some(place) = self.holds.taker(link, kind) else {
-            return Err(transit);
+            return Err(in_flight);
         };
         let seq = self.next_seq();
         let Self { holds, exposure, .. } = self;
@@ -235,10 +234,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             FaultClass::Hold
         });
         holds.effective.insert(hold.id);
-        let (id, cause) = (hold.id, transit.cause);
+        let (id, cause) = (hold.id, in_flight.cause);
         holds.taken += 1;
         holds.held += 1;
-        hold.waiting.entry(link).or_default().push((holds.taken, transit));
+        hold.waiting.entry(link).or_default().push((holds.taken, in_flight));
         self.trace.record(
             seq,
             self.now,

@@ -1,24 +1,24 @@
-//! Messages that an impaired link made late: each arrives at its time, or as soon as its link is sound again.
+//! Messages delayed by an impaired link. Each arrives after its delay, or earlier if the link is restored.
 
 use super::Kernel;
-use crate::event::{Event, Transit};
+use crate::event::{Event, InFlightMessage};
 use crate::id::Endpoint;
 use crate::network::{CutId, Impairment};
 use crate::process::Payload;
 use crate::time::Time;
 use std::collections::BTreeMap;
 
-/// By link and in the order in which they were sent: when each would have arrived on a sound link, and what it is.
-type Waiting<M, Q, R> = BTreeMap<(u32, u64), (Time, Transit<M, Q, R>)>;
+/// Delayed messages, keyed by link and send order, each with the time it would have arrived on a healthy link.
+type LateQueue<M, Q, R> = BTreeMap<(u32, u64), (Time, InFlightMessage<M, Q, R>)>;
 
-/// Messages that are late.
+/// The messages currently delayed by impairments.
 #[derive(Clone, Debug)]
-pub(crate) struct Late<M, Q, R> {
-    waiting: Waiting<M, Q, R>,
+pub(crate) struct LateMessages<M, Q, R> {
+    waiting: LateQueue<M, Q, R>,
     sent: u64,
 }
 
-impl<M, Q, R> Default for Late<M, Q, R> {
+impl<M, Q, R> Default for LateMessages<M, Q, R> {
     fn default() -> Self {
         Self {
             waiting: BTreeMap::new(),
@@ -27,46 +27,46 @@ impl<M, Q, R> Default for Late<M, Q, R> {
     }
 }
 
-impl<M, Q, R> Late<M, Q, R> {
-    /// The message of this number, unless it has arrived sooner.
-    pub fn take(&mut self, link: u32, number: u64) -> Option<Transit<M, Q, R>> {
-        self.waiting.remove(&(link, number)).map(|(_, transit)| transit)
+impl<M, Q, R> LateMessages<M, Q, R> {
+    /// Removes and returns a message, unless it has already arrived.
+    pub fn take(&mut self, link: u32, number: u64) -> Option<InFlightMessage<M, Q, R>> {
+        self.waiting.remove(&(link, number)).map(|(_, in_flight)| in_flight)
     }
 
-    /// What is on its way.
-    pub fn iter(&self) -> impl Iterator<Item = &Transit<M, Q, R>> {
-        self.waiting.values().map(|(_, transit)| transit)
+    /// Iterates over the delayed messages.
+    pub fn iter(&self) -> impl Iterator<Item = &InFlightMessage<M, Q, R>> {
+        self.waiting.values().map(|(_, in_flight)| in_flight)
     }
 }
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
-    /// Lets a message arrive late that would arrive at `arrival` on a sound link.
+    /// Delays a message until `late`. On a healthy link it would arrive at `arrival`.
     #[cold]
-    pub fn delay(&mut self, transit: Transit<M, Q, R>, arrival: Time, late: Time) {
-        let (from, to) = transit.parcel.ends();
+    pub fn delay(&mut self, in_flight: InFlightMessage<M, Q, R>, arrival: Time, late: Time) {
+        let (from, to) = in_flight.message.ends();
         let link = self.network.link_number(from, to);
         self.late.sent += 1;
         let number = self.late.sent;
-        self.late.waiting.insert((link, number), (arrival, transit));
-        self.schedule(late, Event::Late { link, number });
+        self.late.waiting.insert((link, number), (arrival, in_flight));
+        self.schedule(late, Event::LateMessage { link, number });
     }
 
-    /// Impairs the links from each of the first to each of the second, and back unless one way is meant. What has this
-    /// name already is ended first.
+    /// Impairs the links from each of `from` to each of `to`, and back unless `one_way`. An existing impairment with
+    /// this ID is ended first.
     pub fn impair(&mut self, id: CutId, (from, to, one_way): (&[Endpoint], &[Endpoint], bool), by: Impairment) {
         self.restore(Some(id));
         let links = self.network.links_between(from, to, one_way);
         self.network.impair(id, &links, by);
     }
 
-    /// Ends an impairment, or all of them. What is late on links that are sound again arrives as on any other link, in
-    /// order.
+    /// Ends one impairment, or all if `id` is `None`. Delayed messages on restored links arrive in order, as on a
+    /// healthy link.
     pub fn restore(&mut self, id: Option<CutId>) {
         for link in self.network.restore(id) {
             let numbers = (link, 0)..=(link, u64::MAX);
             let waiting: Vec<_> = self.late.waiting.extract_if(numbers, |_, _| true).collect();
-            for (_, (arrival, transit)) in waiting {
-                self.schedule(arrival.max(self.now), Event::Arrival(transit));
+            for (_, (arrival, in_flight)) in waiting {
+                self.schedule(arrival.max(self.now), Event::Message(in_flight));
             }
         }
     }

@@ -1,12 +1,12 @@
-//! What is sent: from an effect to its arrivals in the queue, or to its drop.
+//! The kernel's send path, which schedules a message's delivery or drops it.
 
 use super::Kernel;
-use crate::decision::{Topic, Whom};
+use crate::decision::{DecisionScope, Topic};
 use crate::digest::Entry;
-use crate::event::{Event, Parcel, Transit, party};
+use crate::event::{Event, InFlightMessage, Message, party};
 use crate::exposure::FaultClass;
 use crate::id::{ClientId, NodeId};
-use crate::network::{DropReason, Mark, Sent};
+use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
 use serde_json::json;
 
@@ -17,7 +17,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.nodes.len(),
             "process: {from} sends to {to}, which does not exist"
         );
-        self.transmit(Parcel::Message { from, to, message });
+        self.transmit(Message::Peer { from, to, message });
     }
 
     #[inline]
@@ -26,7 +26,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.nodes.len(),
             "client: {from} sends to {to}, which does not exist"
         );
-        self.transmit(Parcel::Request { from, to, request });
+        self.transmit(Message::Request { from, to, request });
     }
 
     #[inline]
@@ -35,25 +35,25 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             to.index() < self.clients.len(),
             "process: {from} responds to {to}, which does not exist"
         );
-        self.transmit(Parcel::Response { from, to, response });
+        self.transmit(Message::Response { from, to, response });
     }
 
     #[inline]
-    fn transmit(&mut self, parcel: Parcel<M, Q, R>) {
+    fn transmit(&mut self, message: Message<M, Q, R>) {
         if self.fired_crash.is_some() {
             return;
         }
-        let (from, to) = parcel.ends();
-        let cause = self.note(Some(from), "send", || parcel.fields());
+        let (from, to) = message.ends();
+        let cause = self.note(Some(from), "send", || message.fields());
         let Self {
             network,
             network_stream,
             exposure,
             ..
         } = self;
-        match network.send(self.now, (from, to), || parcel.size(), network_stream, exposure) {
+        match network.send(self.now, (from, to), || message.size(), network_stream, exposure) {
             Sent::Dropped(reason) => {
-                self.drop_parcel(&parcel, cause, reason);
+                self.drop_message(&message, cause, reason);
             }
             Sent::Passes {
                 arrival,
@@ -64,21 +64,25 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             } => {
                 let memory = self.network.config.links.memory;
                 if memory > 0 && !self.network.is_connection(from, to) {
-                    self.memory.offer(&parcel, cause, order, memory);
+                    self.memory.offer(&message, cause, order, memory);
                 }
-                let copy = copy.map(|at| (at, parcel.clone()));
-                let mark = if damaged { Mark::Damaged } else { Mark::Plain };
-                let transit = |parcel, mark| Transit {
-                    parcel,
+                let copy = copy.map(|at| (at, message.clone()));
+                let tag = if damaged {
+                    MessageTag::Damaged
+                } else {
+                    MessageTag::Plain
+                };
+                let in_flight = |message, tag| InFlightMessage {
+                    message,
                     cause,
                     order,
-                    mark,
+                    tag,
                 };
                 match late {
-                    None => self.schedule(arrival, Event::Arrival(transit(parcel, mark))),
-                    Some(late) => self.delay(transit(parcel, mark), arrival, late),
+                    None => self.schedule(arrival, Event::Message(in_flight(message, tag))),
+                    Some(late) => self.delay(in_flight(message, tag), arrival, late),
                 }
-                if let Some((at, parcel)) = copy {
+                if let Some((at, message)) = copy {
                     let seq = self.next_seq();
                     self.trace.record(
                         seq,
@@ -88,44 +92,48 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                         Some(cause),
                         || json!({"from": from, "to": to}),
                     );
-                    self.schedule(at, Event::Arrival(transit(parcel, Mark::Copy)));
+                    self.schedule(at, Event::Message(in_flight(message, MessageTag::Copy)));
                 }
             }
         }
     }
 
-    /// Lets a receiver read a damaged frame: what it makes of it, or back the transit if it notices.
+    /// Decodes a corrupted frame. Returns the decoded message, or the original as `Err` if the receiver detects the
+    /// corruption.
     #[cold]
-    pub fn read_damaged(&mut self, transit: Transit<M, Q, R>) -> Result<Transit<M, Q, R>, Transit<M, Q, R>> {
-        let (from, to) = transit.parcel.ends();
-        self.damage_stream.about(Topic::Frame, Whom::Link(from, to));
-        match transit.parcel.clone().damaged(&mut self.damage_stream) {
+    pub fn read_damaged(
+        &mut self,
+        in_flight: InFlightMessage<M, Q, R>,
+    ) -> Result<InFlightMessage<M, Q, R>, InFlightMessage<M, Q, R>> {
+        let (from, to) = in_flight.message.ends();
+        self.damage_stream.about(Topic::Frame, DecisionScope::Link(from, to));
+        match in_flight.message.clone().damaged(&mut self.damage_stream) {
             None => {
                 self.exposure.add(FaultClass::Corrupt);
-                Err(transit)
+                Err(in_flight)
             }
-            Some(parcel) => {
+            Some(message) => {
                 self.exposure.add_undetected();
-                Ok(Transit {
-                    parcel,
-                    mark: Mark::Plain,
-                    ..transit
+                Ok(InFlightMessage {
+                    message,
+                    tag: MessageTag::Plain,
+                    ..in_flight
                 })
             }
         }
     }
 
-    /// Notes that a parcel does not arrive; gives the trace number.
+    /// Records that a message was dropped, and returns the trace number.
     #[cold]
-    pub fn drop_parcel(&mut self, parcel: &Parcel<M, Q, R>, cause: u64, reason: DropReason) -> u64 {
-        let (from, to) = parcel.ends();
+    pub fn drop_message(&mut self, message: &Message<M, Q, R>, cause: u64, reason: DropReason) -> u64 {
+        let (from, to) = message.ends();
         let mut stamp = self
             .digester
             .entry(Entry::Drop, self.now.0, self.ticket, party(to), party(from));
         stamp.u8(reason as u8);
         let seq = self.next_seq();
         self.trace.record(seq, self.now, Some(to), "drop", Some(cause), || {
-            parcel.drop_fields(reason)
+            message.drop_fields(reason)
         });
         seq
     }

@@ -1,11 +1,10 @@
-//! The streams that a world draws from: the one list of them, from which each gets its key, its decisions are
-//! collected, and another seed is given to all.
+//! The single list of a world's random streams, used to derive their keys, collect their decisions and reseed them.
 //!
-//! A stream that is not in [`StreamName`] cannot be made here, and the match in [`Kernel::stream`] says where each one
-//! is kept; so none can be forgotten where all are meant.
+//! Only streams in [`StreamName`] can be created here, and [`Kernel::stream`] matches on it exhaustively, so an
+//! operation on all streams cannot miss one.
 
 use super::Kernel;
-use crate::decision::{Chance, Topic, Whom};
+use crate::decision::{DecisionScope, DecisionSource, Topic};
 use crate::id::{ClientId, NodeId};
 use crate::process::Payload;
 use crate::random::Stream;
@@ -13,30 +12,30 @@ use crate::random::Stream;
 /// One stream of a world.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum StreamName {
-    /// What links are like, and what becomes of messages on links that are not plain.
+    /// Link profiles, and the fate of messages on non-plain links.
     Links,
-    /// What becomes of messages on links that are impaired for a while.
+    /// The fate of messages on temporarily impaired links.
     ImpairedLinks,
-    /// What becomes of messages.
+    /// Message loss, latency, reordering and duplication.
     Network,
     /// Where frames are damaged.
     Damage,
-    /// What disks do.
+    /// Disk behaviour.
     Disk,
-    /// Whom faults strike that leave it open.
+    /// The targets of faults that do not name a node.
     Faults,
-    /// How long processes' own work takes.
+    /// The duration of background work.
     OwnWork,
-    /// Which old messages the network keeps, and which come again.
+    /// Which old messages are retained and redelivered.
     Replay,
-    /// What a node's process asks for.
+    /// Draws made by a node's process.
     Node(NodeId),
-    /// What a client asks for.
+    /// Draws made by a client.
     Client(ClientId),
 }
 
 impl StreamName {
-    /// Those that are of no node and no client.
+    /// The streams that belong to neither a node nor a client.
     const OF_WORLD: [Self; 8] = [
         Self::Links,
         Self::ImpairedLinks,
@@ -48,7 +47,8 @@ impl StreamName {
         Self::Replay,
     ];
 
-    /// The name and number from which its key is derived. They are the meaning of every seed.
+    /// Returns the name and index from which the stream's key is derived. Changing them changes the meaning of every
+    /// seed.
     fn key(self) -> (&'static str, u64) {
         match self {
             Self::Links => ("links", 0),
@@ -64,32 +64,32 @@ impl StreamName {
         }
     }
 
-    /// What its decisions are about unless something else is said.
-    fn subject(self) -> (Topic, Whom) {
+    /// Returns the default subject of the stream's decisions.
+    fn subject(self) -> (Topic, DecisionScope) {
         match self {
-            Self::Links => (Topic::Link, Whom::World),
-            Self::ImpairedLinks => (Topic::ImpairedLoss, Whom::World),
-            Self::Network => (Topic::Loss, Whom::World),
-            Self::Damage => (Topic::Frame, Whom::World),
-            Self::Disk => (Topic::Sync, Whom::World),
-            Self::Faults => (Topic::Target, Whom::World),
-            Self::OwnWork => (Topic::OwnWork, Whom::World),
-            Self::Replay => (Topic::Replay, Whom::World),
+            Self::Links => (Topic::Link, DecisionScope::World),
+            Self::ImpairedLinks => (Topic::ImpairedLoss, DecisionScope::World),
+            Self::Network => (Topic::Loss, DecisionScope::World),
+            Self::Damage => (Topic::Frame, DecisionScope::World),
+            Self::Disk => (Topic::Sync, DecisionScope::World),
+            Self::Faults => (Topic::Target, DecisionScope::World),
+            Self::OwnWork => (Topic::OwnWork, DecisionScope::World),
+            Self::Replay => (Topic::Replay, DecisionScope::World),
             Self::Node(node) => (Topic::Process, node.into()),
             Self::Client(client) => (Topic::Work, client.into()),
         }
     }
 
-    /// The stream of this name in the run with this seed.
+    /// Creates this stream for `seed`.
     pub fn drawn(self, seed: u64) -> Stream {
         let (name, index) = self.key();
         Stream::new(seed, name, index)
     }
 
-    /// The same, with decisions that come from where `chance` says.
-    pub fn of(self, seed: u64, chance: &Chance) -> Stream {
-        let (topic, whom) = self.subject();
-        self.drawn(seed).taped(chance, topic, whom)
+    /// Creates this stream for `seed`, with the given source of decisions.
+    pub fn of(self, seed: u64, chance: &DecisionSource) -> Stream {
+        let (topic, scope) = self.subject();
+        self.drawn(seed).taped(chance, topic, scope)
     }
 }
 
@@ -101,7 +101,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         StreamName::OF_WORLD.into_iter().chain(nodes).chain(clients)
     }
 
-    /// Where a stream is kept that is drawn from.
+    /// Returns the live stream with this name.
     pub(super) fn stream(&self, name: StreamName) -> &Stream {
         match name {
             StreamName::Links => self.network.link_stream(),
@@ -132,7 +132,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Draws all that is yet to be drawn from the streams of `seed`, which no world begins with.
+    /// Reseeds all streams from `seed`. The new streams differ from those that a new world starts with.
     pub fn reseed(&mut self, seed: u64) {
         let seed = Stream::new(seed, "fork", u64::MAX).next_u64();
         for name in self.stream_names() {
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn every_stream_that_a_world_draws_from_is_on_the_list() {
-        // Each field of the kernel that holds a stream shows it in its debug form.
+        // Every kernel field that holds a stream shows it in its `Debug` output.
         let config = WorldConfig::new(7);
         let mut kernel = Plain::new(&config, 2, 2, crate::trace::Recorder::new(false, 0));
         kernel.reseed(1);

@@ -1,4 +1,4 @@
-//! A process's own work: pieces that take a while, one after another.
+//! Background work: tasks of a process that take simulated time and finish in order.
 
 use super::Kernel;
 use crate::decision::Topic;
@@ -10,7 +10,7 @@ use crate::time::Duration;
 use serde_json::json;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
-    /// Starts a piece of work; it is done after those that were started before it.
+    /// Starts a piece of work, which finishes after all earlier ones.
     pub fn start_work(&mut self, node: NodeId, token: u64) {
         if self.fired_crash.is_some() {
             return;

@@ -1,11 +1,10 @@
-//! Links that are worse than usual for a while: they lose messages, add to their latency, and carry less.
+//! Temporarily degraded links, with extra loss, extra latency or limited bandwidth.
 //!
-//! Owns which links are impaired by what, and what that does to each message. All of it draws from the stream
-//! `impaired-links`, and only on links that are impaired. A message that is late is kept by `kernel`, so that it comes
-//! as on any other link once its link is sound again: nothing of an impairment outlasts it.
+//! All draws come from the `impaired-links` stream, and only for impaired links. `kernel` keeps the delayed messages,
+//! so that they arrive as on a healthy link once the link is restored. No effect outlasts its impairment.
 
 use super::CutId;
-use crate::decision::{Topic, Whom};
+use crate::decision::{DecisionScope, Topic};
 use crate::exposure::{Exposure, FaultClass};
 use crate::id::Endpoint;
 use crate::latency::Latency;
@@ -14,48 +13,48 @@ use crate::time::{Duration, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// By what links are worse than usual. The default is nothing.
+/// The degradation applied to a link. The default has no effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Impairment {
-    /// How likely a message is lost, beside what the network loses. A connection loses nothing.
+    /// The probability of losing a message, on top of the network's own loss. Does not apply to connections.
     pub loss: Ratio,
-    /// What is added to the latency of each message.
+    /// The latency added to each message.
     pub latency: Latency,
-    /// Bytes per second that each direction of a link carries; 0 for no bound. Messages wait for their turn in a queue
-    /// as long as that of [`LinkConfig`](super::LinkConfig); one that finds it full is dropped, except on a connection.
+    /// The bytes per second in each direction, or 0 for no limit. Messages wait in a queue with the capacity set in
+    /// [`LinkConfig`](super::LinkConfig). A message that finds it full is dropped, except on a connection.
     pub bandwidth: u64,
 }
 
-/// What becomes of a message on an impaired link.
+/// The fate of a message on an impaired link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Passage {
-    /// It arrives later by so much.
+pub(super) enum ImpairedDelivery {
+    /// The message is delayed by this much.
     Late(Duration),
     Lost,
     Overflow,
 }
 
-/// What a message is to the link that carries it.
+/// The inputs needed to queue a message on a link.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Load {
     pub size: u64,
     pub is_connection: bool,
-    /// How many messages, and how many bytes, may wait.
+    /// The queue capacity, in messages and in bytes.
     pub room: (u32, u64),
 }
 
-/// Messages that wait for their turn: when each is through, and its size. Oldest first.
+/// A link's send queue: the time at which each message finishes sending, and its size. Oldest first.
 #[derive(Clone, Debug, Default)]
-struct Turns {
+struct SendQueue {
     waiting: VecDeque<(Time, u64)>,
     bytes: u64,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Impaired {
-    by: BTreeMap<CutId, (Impairment, Turns)>,
-    /// When the latest message that holds its place in the link arrives.
+struct ImpairedLink {
+    by: BTreeMap<CutId, (Impairment, SendQueue)>,
+    /// The arrival time of the latest in-order message.
     last_arrival: Time,
 }
 
@@ -63,8 +62,8 @@ struct Impaired {
 #[derive(Clone, Debug)]
 pub(super) struct Impairments {
     pub stream: Stream,
-    /// By the numbers of the links; each is impaired by something.
-    links: BTreeMap<u32, Impaired>,
+    /// Keyed by link number. Each entry has at least one impairment.
+    links: BTreeMap<u32, ImpairedLink>,
     names: BTreeSet<CutId>,
 }
 
@@ -90,15 +89,15 @@ impl Impairments {
         self.names.insert(id);
         for link in links {
             let impaired = self.links.entry(*link).or_default();
-            impaired.by.insert(id, (by, Turns::default()));
+            impaired.by.insert(id, (by, SendQueue::default()));
         }
     }
 
-    /// Ends an impairment. Gives the links that are sound again.
+    /// Ends an impairment, and returns the links that are healthy again.
     pub fn end(&mut self, id: CutId) -> Vec<u32> {
         self.names.remove(&id);
         let ended =
-            |(_, impaired): &mut (&u32, &mut Impaired)| impaired.by.remove(&id).is_some() && impaired.by.is_empty();
+            |(_, impaired): &mut (&u32, &mut ImpairedLink)| impaired.by.remove(&id).is_some() && impaired.by.is_empty();
         let sound: Vec<u32> = self
             .links
             .iter_mut()
@@ -108,14 +107,14 @@ impl Impairments {
         sound
     }
 
-    /// Ends all impairments. Gives the links that are sound again.
+    /// Ends all impairments, and returns the links that are healthy again.
     pub fn end_all(&mut self) -> Vec<u32> {
         self.names.clear();
         std::mem::take(&mut self.links).into_keys().collect()
     }
 
-    /// What becomes of a message that is sent along a link; nothing where the link is sound. Whatever impairs it is
-    /// noted in `effective` if it did something.
+    /// Decides the fate of a message, or returns `None` if the link is healthy. Adds each impairment that had an effect
+    /// to `effective`.
     pub fn pass(
         &mut self,
         link: u32,
@@ -123,17 +122,17 @@ impl Impairments {
         load: Load,
         now: Time,
         (seen, effective): (&mut Exposure, &mut BTreeSet<CutId>),
-    ) -> Option<Passage> {
+    ) -> Option<ImpairedDelivery> {
         let Self { stream, links, .. } = self;
         let impaired = links.get_mut(&link)?;
         let mut late = Duration::ZERO;
-        for (&id, (by, turns)) in &mut impaired.by {
-            stream.about(Topic::ImpairedLoss, Whom::Link(from, to));
+        for (&id, (by, queue)) in &mut impaired.by {
+            stream.about(Topic::ImpairedLoss, DecisionScope::Link(from, to));
             if !by.loss.is_zero() && !load.is_connection && stream.chance(by.loss) {
                 effective.insert(id);
                 seen.add(FaultClass::ImpairedLink);
                 seen.add(FaultClass::Loss);
-                return Some(Passage::Lost);
+                return Some(ImpairedDelivery::Lost);
             }
             stream.topic(Topic::ImpairedDelay);
             let mut adds = if by.latency == Latency::default() {
@@ -142,12 +141,12 @@ impl Impairments {
                 by.latency.draw(stream).0
             };
             if by.bandwidth > 0 {
-                match turns.take(now, load, by.bandwidth, seen) {
+                match queue.take(now, load, by.bandwidth, seen) {
                     Some(waits) => adds = adds + waits,
                     None => {
                         effective.insert(id);
                         seen.add(FaultClass::ImpairedLink);
-                        return Some(Passage::Overflow);
+                        return Some(ImpairedDelivery::Overflow);
                     }
                 }
             }
@@ -159,11 +158,10 @@ impl Impairments {
         if late > Duration::ZERO {
             seen.add(FaultClass::ImpairedLink);
         }
-        Some(Passage::Late(late))
+        Some(ImpairedDelivery::Late(late))
     }
 
-    /// When a message arrives on an impaired link that would arrive at `arrival` if it were `late` by nothing. One that
-    /// keeps its place comes after all that were sent before it.
+    /// Returns the arrival time after adding `late` to `arrival`. An in-order message never overtakes earlier ones.
     pub fn arrival(&mut self, link: u32, arrival: Time, late: Duration, keeps_its_place: bool) -> Time {
         let arrival = arrival + late;
         match self.links.get_mut(&link) {
@@ -176,15 +174,15 @@ impl Impairments {
     }
 }
 
-impl Turns {
-    /// How long a message waits and takes to get onto its link; `None` when there is no room for it.
+impl SendQueue {
+    /// Returns a message's queueing and transmission time, or `None` if the queue is full.
     fn take(&mut self, now: Time, load: Load, bandwidth: u64, seen: &mut Exposure) -> Option<Duration> {
         while let Some((_, bytes)) = self.waiting.pop_front_if(|(through, _)| *through <= now) {
             self.bytes -= bytes;
         }
         let (messages, bytes) = load.room;
         let is_full = self.waiting.len() >= messages as usize || self.bytes.saturating_add(load.size) > bytes;
-        // A message goes onto an idle link whatever its size.
+        // An idle link accepts a message of any size.
         if is_full && !self.waiting.is_empty() && !load.is_connection {
             seen.add(FaultClass::Overflow);
             return None;

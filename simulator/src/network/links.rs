@@ -1,10 +1,10 @@
-//! What makes links unlike each other and unreliable in their capacity: the shape of their latency, slow links, rare
-//! huge delays, bandwidth with a bounded queue, damaged frames.
+//! Per-link variation and limits: latency shapes, slow links, rare huge delays, bandwidth with a bounded queue, and
+//! corrupted frames.
 //!
-//! All of it draws from the stream `links`, and only while it is on. What a message's fate is otherwise is in the
-//! parent; a link's character is drawn once, when the first of these settings comes on.
+//! All draws come from the `links` stream, and only for enabled settings. Each link's profile is drawn once, when the
+//! first of these settings is enabled. The parent module decides the rest of a message's fate.
 
-use crate::decision::{Topic, Whom};
+use crate::decision::{DecisionScope, Topic};
 use crate::exposure::{Exposure, FaultClass};
 use crate::id::Endpoint;
 use crate::latency::Latency;
@@ -17,41 +17,39 @@ use std::collections::{BTreeSet, VecDeque};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shape {
-    /// Every latency between the bounds is as likely.
+    /// All latencies between the bounds are equally likely.
     #[default]
     Uniform,
     /// Most are near the minimum, some anywhere up to the maximum: the distance from the minimum is uniform over
     /// octaves.
     LongTailed,
-    /// Seven of eight are within the lowest eighth between the bounds, the rest within the highest.
+    /// Seven in eight latencies fall in the lowest eighth of the range, and the rest in the highest.
     Bimodal,
     /// Each link has one of the three, drawn once.
     Mixed,
 }
 
-/// Settings by which links differ from plain ones. The default is a plain link: uniform latency, no bound on what it
-/// carries.
+/// Optional link behaviour. The default is a plain link, with uniform latency and unlimited capacity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LinkConfig {
     /// How the usual latency of links is distributed.
     pub shape: Shape,
-    /// The share of links that are slow. Which ones is drawn once, each direction for itself.
+    /// The fraction of links that are slow. They are chosen once, independently for each direction.
     pub slow: Ratio,
-    /// By how much the latency of a slow link is multiplied.
+    /// The latency multiplier for slow links.
     pub slow_factor: u32,
-    /// How likely a message is held up hugely. It falls behind: later ones overtake it.
+    /// The probability of a huge delay, during which later messages overtake the delayed one.
     pub huge: Ratio,
-    /// The longest such delay; the shortest is the longest usual latency. Uniform over octaves.
+    /// The maximum huge delay. Delays are uniform over octaves, starting at the maximum normal latency.
     pub huge_max: Duration,
-    /// Bytes per second that a link carries; 0 for no bound.
+    /// The bytes per second that a link carries, or 0 for no limit.
     pub bandwidth: u64,
-    /// How many messages wait for their turn on a link at most, where there is a bandwidth; what is too much is
-    /// dropped.
+    /// The maximum number of messages queued on a bandwidth-limited link. Excess messages are dropped.
     pub queue_messages: u32,
-    /// How many bytes wait for their turn on a link at most.
+    /// The maximum number of bytes queued on a link.
     pub queue_bytes: u64,
-    /// How likely a frame is damaged on its way, see [`crate::Payload::damaged`].
+    /// The probability that a frame is corrupted in flight. See [`crate::Payload::damaged`].
     pub corrupt: Ratio,
     /// How many old messages the network remembers for [`crate::FaultAction::Replay`].
     pub memory: u32,
@@ -75,7 +73,7 @@ impl Default for LinkConfig {
 }
 
 impl LinkConfig {
-    /// Whether links are plain: nothing here changes what becomes of a message that is sent.
+    /// Returns whether links are plain, meaning that no setting here affects a message being sent.
     pub fn is_plain(&self) -> bool {
         self.shape == Shape::Uniform
             && self.slow.is_zero()
@@ -85,25 +83,25 @@ impl LinkConfig {
     }
 }
 
-/// What a link is like, and what waits on it.
+/// A link's profile and its send queue.
 #[derive(Clone, Debug)]
-struct Character {
+struct LinkProfile {
     shape: Shape,
     slow: bool,
-    /// When the last message that is on its way onto the link is through.
+    /// The time at which the last queued message finishes sending.
     free_at: Time,
-    /// What waits for its turn: when it is through, its size and its number. Oldest first.
+    /// The finish time, size and sequence number of each queued message, oldest first.
     queue: VecDeque<(Time, u64, u32)>,
     queued_bytes: u64,
-    /// Messages that were dropped from the queue after they had been given an arrival.
+    /// Messages evicted from the queue after their arrival was scheduled.
     dropped: BTreeSet<u32>,
 }
 
-/// What the settings make of a message.
+/// The effect of the link settings on a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Passage {
+pub(crate) enum LinkDelivery {
     Passes {
-        /// How long it takes in all.
+        /// The total delay.
         delay: Duration,
         /// Whether later ones may overtake it.
         behind: bool,
@@ -112,22 +110,22 @@ pub(crate) enum Passage {
     Overflow,
 }
 
-/// The characters of all links.
+/// The profiles of all links.
 #[derive(Clone, Debug)]
 pub(crate) struct Links {
     stream: Stream,
-    characters: Vec<Character>,
+    profiles: Vec<LinkProfile>,
     /// Whether any `dropped` is not empty.
     any_dropped: bool,
 }
 
 impl Links {
-    /// Draws what each of `count` links is like, in the order of their numbers.
+    /// Draws the profiles of `count` links, in link order.
     pub fn new(mut stream: Stream, count: usize, config: &LinkConfig) -> Self {
         let shapes = [Shape::Uniform, Shape::LongTailed, Shape::Bimodal];
         let draw = |_| {
             let (shape, slow) = (shapes[stream.below(3) as usize], stream.chance(config.slow));
-            Character {
+            LinkProfile {
                 shape: if config.shape == Shape::Mixed {
                     shape
                 } else {
@@ -140,32 +138,29 @@ impl Links {
                 dropped: BTreeSet::new(),
             }
         };
-        let characters = (0..count).map(draw).collect();
+        let profiles = (0..count).map(draw).collect();
         Self {
             stream,
-            characters,
+            profiles,
             any_dropped: false,
         }
     }
 
-    /// What they draw from.
     pub fn stream(&self) -> &Stream {
         &self.stream
     }
 
-    /// The same, to be replaced.
     pub fn stream_mut(&mut self) -> &mut Stream {
         &mut self.stream
     }
 
-    /// What is decided from now on is about this link.
+    /// Makes this link the subject of subsequent decisions.
     #[inline]
     pub fn about(&mut self, from: Endpoint, to: Endpoint) {
-        self.stream.about(Topic::Link, Whom::Link(from, to));
+        self.stream.about(Topic::Link, DecisionScope::Link(from, to));
     }
 
-    /// Sends message number `order`, of so many bytes, along a link; `usual` is the latency that a plain link would
-    /// have.
+    /// Sends a message, given as its sequence number and size, over a link. `usual` is the latency on a plain link.
     pub fn pass(
         &mut self,
         index: usize,
@@ -173,10 +168,10 @@ impl Links {
         (now, config): (Time, &LinkConfig),
         (latency, usual): (&Latency, Duration),
         seen: &mut Exposure,
-    ) -> Passage {
-        let Self { stream, characters, .. } = self;
-        let character = &mut characters[index];
-        let mut delay = match character.shape {
+    ) -> LinkDelivery {
+        let Self { stream, profiles, .. } = self;
+        let profile = &mut profiles[index];
+        let mut delay = match profile.shape {
             Shape::Uniform | Shape::Mixed => usual,
             shape => {
                 let (delay, far) = draw_shaped(shape, latency, stream);
@@ -186,7 +181,7 @@ impl Links {
                 delay
             }
         };
-        if character.slow {
+        if profile.slow {
             seen.add(FaultClass::SlowLink);
             delay = Duration(delay.0.saturating_mul(config.slow_factor.into()));
         }
@@ -198,18 +193,18 @@ impl Links {
             behind = true;
         }
         if config.bandwidth > 0 {
-            match self.take_turn(index, message, now, config, seen) {
+            match self.enqueue(index, message, now, config, seen) {
                 Some(waits) => delay = Duration(delay.0.saturating_add(waits.0)),
-                None => return Passage::Overflow,
+                None => return LinkDelivery::Overflow,
             }
         }
         let damaged = !config.corrupt.is_zero() && self.stream.chance(config.corrupt);
-        Passage::Passes { delay, behind, damaged }
+        LinkDelivery::Passes { delay, behind, damaged }
     }
 
-    /// How long a message waits and takes to get onto its link; `None` when it is dropped instead. When the queue is
-    /// full, either the new message is dropped or the youngest that waits, whose turn the new one takes.
-    fn take_turn(
+    /// Returns a message's queueing and transmission time, or `None` if it is dropped. A full queue either drops the
+    /// new message or evicts the newest queued one and reuses its slot.
+    fn enqueue(
         &mut self,
         index: usize,
         (order, size): (u32, u64),
@@ -217,7 +212,7 @@ impl Links {
         config: &LinkConfig,
         seen: &mut Exposure,
     ) -> Option<Duration> {
-        let link = &mut self.characters[index];
+        let link = &mut self.profiles[index];
         while let Some((_, bytes, _)) = link.queue.pop_front_if(|(through, ..)| *through <= now) {
             link.queued_bytes -= bytes;
         }
@@ -225,13 +220,13 @@ impl Links {
         let too_much = link.queued_bytes.saturating_add(size) > config.queue_bytes;
         let takes = u64::try_from(u128::from(size) * 1_000_000_000 / u128::from(config.bandwidth)).unwrap_or(u64::MAX);
         let mut through = Time(link.free_at.max(now).0.saturating_add(takes));
-        // A message goes onto an idle link whatever its size.
+        // An idle link accepts a message of any size.
         if (too_many || too_much) && !link.queue.is_empty() {
             seen.add(FaultClass::Overflow);
             if self.stream.below(2) == 0 {
                 return None;
             }
-            // One that is smaller than the new message would make too little room.
+            // Evicting a smaller message would not free enough room.
             let (turn, bytes, youngest) = link.queue.pop_back_if(|(_, bytes, _)| *bytes >= size)?;
             link.queued_bytes -= bytes;
             link.dropped.insert(youngest);
@@ -247,34 +242,34 @@ impl Links {
         Some(through.since(now))
     }
 
-    /// Whether a message that comes to the end of its link was dropped from the link's queue; forgets that it was.
+    /// Returns whether an arriving message was evicted from the link's queue, and clears that record.
     pub fn was_dropped(&mut self, index: usize, order: u32) -> bool {
-        self.any_dropped && self.characters[index].dropped.remove(&order)
+        self.any_dropped && self.profiles[index].dropped.remove(&order)
     }
 
-    /// Forgets what waits, but not what was dropped. The links keep their characters.
+    /// Empties the queues, but keeps the link profiles and the record of evictions.
     pub fn clear(&mut self) {
-        for character in &mut self.characters {
-            character.free_at = Time::ZERO;
-            character.queue.clear();
-            character.queued_bytes = 0;
+        for profile in &mut self.profiles {
+            profile.free_at = Time::ZERO;
+            profile.queue.clear();
+            profile.queued_bytes = 0;
         }
     }
 }
 
-/// A latency of this shape between the bounds, and whether it is a far one. It is one decision; undecided, it is the
-/// shortest.
+/// Draws a latency with this shape, and returns whether it is in the far range. This is one decision, whose neutral
+/// default is the minimum.
 fn draw_shaped(shape: Shape, latency: &Latency, stream: &mut Stream) -> (Duration, bool) {
     let mut is_far = false;
     let delay = stream.decide(latency.min.0, |stream| {
-        let (delay, far) = draw_anew(shape, latency, stream);
+        let (delay, far) = sample(shape, latency, stream);
         is_far = far;
         delay.0
     });
     (Duration(delay), is_far)
 }
 
-fn draw_anew(shape: Shape, latency: &Latency, stream: &mut Stream) -> (Duration, bool) {
+fn sample(shape: Shape, latency: &Latency, stream: &mut Stream) -> (Duration, bool) {
     let width = latency.max.0 - latency.min.0;
     let (part, draw) = (stream.below(8), stream.next_u64());
     let (low, high, far) = if shape == Shape::Bimodal {
@@ -330,9 +325,9 @@ mod tests {
         };
         let links = links(&config, 100);
         for shape in [Shape::Uniform, Shape::LongTailed, Shape::Bimodal] {
-            assert!(links.characters.iter().filter(|link| link.shape == shape).count() > 15);
+            assert!(links.profiles.iter().filter(|link| link.shape == shape).count() > 15);
         }
-        let slow = links.characters.iter().filter(|link| link.slow).count();
+        let slow = links.profiles.iter().filter(|link| link.slow).count();
         assert!((15..45).contains(&slow), "{slow}");
     }
 
@@ -346,7 +341,7 @@ mod tests {
         let (mut links, mut seen) = (links(&config, 1), Exposure::default());
         let (mut passed, mut refused) = (Vec::new(), 0);
         for order in 1..=100 {
-            match links.take_turn(0, (order, 10), Time::ZERO, &config, &mut seen) {
+            match links.enqueue(0, (order, 10), Time::ZERO, &config, &mut seen) {
                 Some(waits) => passed.push((order, waits)),
                 None => refused += 1,
             }
@@ -367,7 +362,7 @@ mod tests {
         assert_eq!(seen.count(FaultClass::Overflow), 96);
         let later = Time::ZERO + Duration::from_secs(60);
         assert_eq!(
-            links.take_turn(0, (101, 10), later, &config, &mut seen),
+            links.enqueue(0, (101, 10), later, &config, &mut seen),
             Some(Duration::from_millis(10))
         );
     }

@@ -1,4 +1,4 @@
-//! Links and cuts by themselves.
+//! Unit tests of links and cuts.
 
 use super::*;
 use crate::id::{ClientId, NodeId};
@@ -61,7 +61,7 @@ fn order_numbers_may_wrap() {
         Exposure::default(),
     );
     for order in [1, 5, 3, u32::MAX / 2, u32::MAX - 5, 2, 4] {
-        network.delivered(from, to, order, Mark::Plain, &mut seen);
+        network.delivered(from, to, order, MessageTag::Plain, &mut seen);
     }
     assert_eq!(seen.count(FaultClass::Reorder), 1, "only 3 after 5");
 }

@@ -1,16 +1,15 @@
-//! The vocabulary of a trace: the events that mean something to the tools, as types.
+//! The trace vocabulary: typed events that the tools understand.
 //!
-//! Owns their kinds, their fields with units and meaning, how they are written ([`Meaning::fields`]) and how they are
-//! read back ([`Meaning::read`]). A system and a harness tell these and nothing of their own in their place; whatever
-//! reads a trace knows what a node held from these alone, event by event, and reconstructs nothing. Events of the world
-//! itself (sends, arrivals, faults, disks) are in the table of [`crate::trace`].
+//! This module defines each event's kind and fields, and how it is written ([`TypedEvent::fields`]) and read
+//! ([`TypedEvent::read`]). Systems and harnesses should emit these rather than custom equivalents. They are enough for
+//! a reader to follow a node's state event by event, without inferring anything. The world's own events (sends,
+//! deliveries, faults, disks) are listed in [`crate::trace`].
 //!
-//! Every event of a node stands behind all that the node told before it, so a reader that takes the events one by one
-//! knows at any of them what the node was when the event under way was over: the state after the last event that was
-//! told before the next step.
+//! A node's events appear in the order it emitted them. Its state at the end of a step is therefore the state after the
+//! last event it emitted before the next step.
 //!
-//! Log indices count from 1; 0 stands for the place before the first entry. Terms count from 0. Times are nanoseconds.
-//! Nodes and clients go by their numbers.
+//! Log indices start at 1, and 0 is the position before the first entry. Terms start at 0. Times are in nanoseconds.
+//! Nodes and clients are identified by number.
 
 use super::TraceEvent;
 pub use super::form::Field;
@@ -19,19 +18,19 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// An event with a meaning that the tools know.
-pub trait Meaning: Serialize + DeserializeOwned {
+/// A typed trace event that the tools understand.
+pub trait TypedEvent: Serialize + DeserializeOwned {
     /// The kind of the event.
     const KIND: &'static str;
-    /// What it says, in one sentence.
+    /// A one-sentence description.
     const ABOUT: &'static str;
 
-    /// The event's fields as they stand in a trace.
+    /// Returns the event's fields as they appear in a trace.
     fn fields(&self) -> Value {
         serde_json::to_value(self).expect("a vocabulary of numbers, texts and lists has a JSON form")
     }
 
-    /// What an event of a trace says, if it is of this kind and says it in full.
+    /// Parses a trace event. Returns `None` if it is of a different kind or incomplete.
     fn read(event: &TraceEvent) -> Option<Self> {
         if event.kind != Self::KIND {
             return None;
@@ -55,13 +54,13 @@ macro_rules! vocabulary {
                 $($(#[doc = $said])+ pub $field: $form,)+
             }
 
-            impl Meaning for $name {
+            impl TypedEvent for $name {
                 const KIND: &'static str = $kind;
                 const ABOUT: &'static str = concat!($($doc),+).trim_ascii();
             }
         )+
 
-        /// Every event of the vocabulary: its kind and what it says.
+        /// The kind and description of every event in the vocabulary.
         pub const VOCABULARY: &[(&str, &str)] = &[$(($name::KIND, $name::ABOUT)),+];
 
         /// The fields of every event of the vocabulary, in the order of [`VOCABULARY`].
@@ -75,17 +74,17 @@ macro_rules! vocabulary {
     };
 }
 
-/// The part that a node plays.
+/// A node's role in leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Part {
-    /// It follows a leader, or waits for one.
+pub enum TracedRole {
+    /// Follows a leader, or waits for one.
     Follower,
-    /// It asks whether it would win, in a term that it has not entered.
+    /// Asks whether it would win a term that it has not yet entered.
     PreCandidate,
-    /// It stands for election in its term.
+    /// Campaigns in its term.
     Candidate,
-    /// It has won its term.
+    /// Has won the election for its term.
     Leader,
 }
 
@@ -94,29 +93,29 @@ pub enum Part {
 pub struct LogMark {
     /// Index of the entry; 0 before the first.
     pub index: u64,
-    /// Its term.
+    /// The term of the entry.
     pub term: u64,
 }
 
-/// The terms of entries that follow each other: `(term, index of the last entry of this term)`, ascending.
+/// The terms of consecutive entries, as ascending pairs of `(term, last index in that term)`.
 pub type TermSpans = Vec<(u64, u64)>;
 
-/// What a node holds of the log: a start, all before which was given up, and the terms of the entries behind it.
+/// The part of the log that a node retains: the compaction point and the terms of the entries after it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogHeld {
-    /// The entry just before the first that is held.
+pub struct RetainedLog {
+    /// The entry just before the first retained one.
     pub start: LogMark,
-    /// The entries behind it.
+    /// The terms of the entries after `start`.
     pub terms: TermSpans,
 }
 
-impl LogHeld {
+impl RetainedLog {
     /// Index of the last entry, or of the start if there is none.
     pub fn last(&self) -> u64 {
         self.terms.last().map_or(self.start.index, |(_, last)| *last)
     }
 
-    /// A log that begins behind `start` with entries of these terms.
+    /// Creates a log whose entries after `start` have the given terms.
     pub fn new(start: LogMark, terms: impl IntoIterator<Item = u64>) -> Self {
         Self {
             start,
@@ -125,7 +124,7 @@ impl LogHeld {
     }
 }
 
-/// The spans of entries of these terms, of which the first has index `first`.
+/// Groups the terms of consecutive entries, starting at index `first`, into spans.
 pub fn spans(first: u64, terms: impl IntoIterator<Item = u64>) -> TermSpans {
     let mut spans = TermSpans::new();
     for (index, term) in (first..).zip(terms) {
@@ -138,114 +137,113 @@ pub fn spans(first: u64, terms: impl IntoIterator<Item = u64>) -> TermSpans {
 }
 
 vocabulary! {
-    /// A node has started from its disk, and this is all that it recovered.
+    /// A node has started and recovered this state from its disk.
     Recovered = "recovered" {
-        /// Its term.
+        /// The recovered term.
         pub term: u64,
-        /// Whom it voted for in that term.
+        /// The node it voted for in that term.
         pub vote: Option<u64>,
-        /// The last entry that its snapshot stands for; index 0 without one.
+        /// The last entry covered by its snapshot; index 0 if it has none.
         pub snapshot: LogMark,
-        /// Its log.
-        pub log: LogHeld,
-        /// Its commit index.
+        /// The recovered log.
+        pub log: RetainedLog,
+        /// The recovered commit index.
         pub commit: u64,
         /// Index of the last entry that its state machine has applied.
         pub applied: u64,
     }
 
-    /// A node takes a part, or enters a term in the part that it has.
-    Stand = "role" {
-        /// The part.
-        pub role: Part,
-        /// The term.
+    /// A node changes its role, or enters a new term in the same role.
+    RoleChanged = "role" {
+        /// The role from now on.
+        pub role: TracedRole,
+        /// The term from now on.
         pub term: u64,
     }
 
-    /// A node of a system that names what its nodes are is something else from here on, or the same in another epoch.
-    Stood = "stand" {
-        /// The system's own word for it; null when it is nothing in particular any more.
+    /// A node changes its system-defined role, or enters a new epoch in the same role.
+    StatusChanged = "stand" {
+        /// The system's name for the role; null if the node no longer has one.
         pub word: Option<String>,
-        /// The term, ballot or view in which it is; 0 where there are none.
+        /// The current term, ballot or view; 0 if the system has none.
         pub epoch: u64,
-        /// Whether it takes itself for the one that leads.
+        /// Whether the node believes it is the leader.
         pub primary: bool,
     }
 
-    /// A node gives its vote, or forgets the one that it gave in its term. In a term that it enters it has none until
-    /// then.
+    /// A node casts a vote, or forgets its vote in the current term. A node enters each term without a vote.
     Vote = "vote" {
-        /// The term.
+        /// The term of the vote.
         pub term: u64,
-        /// The candidate, as a node's number; null for none any more.
+        /// The candidate's node number; null if the vote is forgotten.
         pub candidate: Option<u64>,
     }
 
-    /// A node adds entries at the end of its log in memory.
+    /// A node appends entries to its in-memory log.
     Append = "append" {
-        /// Index of the last of them.
+        /// Index of the last appended entry.
         pub last: u64,
-        /// Where the log ended before.
+        /// The previous last index.
         pub was: u64,
-        /// The terms of the entries behind `was`.
+        /// The terms of the entries after `was`.
         pub terms: TermSpans,
     }
 
-    /// A node removes the entries at the end of its log in memory, because a leader's conflict with them.
+    /// A node truncates its in-memory log, because the entries conflict with the leader's.
     Truncate = "truncate" {
         /// Index of the last entry that is left.
         pub last: u64,
-        /// Where the log ended before.
+        /// The previous last index.
         pub was: u64,
     }
 
-    /// A node gives up the beginning of its log in memory, for which its snapshot stands.
+    /// A node discards a prefix of its in-memory log that its snapshot covers.
     Compact = "compact" {
-        /// Index of the last entry that is gone.
+        /// Index of the last discarded entry.
         pub index: u64,
-        /// Its term.
+        /// The term of that entry.
         pub term: u64,
     }
 
     /// A node has made a snapshot of its own state.
     Snapshot = "snapshot" {
-        /// Index of the last entry that it stands for.
+        /// Index of the last entry that the snapshot covers.
         pub index: u64,
-        /// Its term.
+        /// The term of that entry.
         pub term: u64,
-        /// Its size.
+        /// The snapshot's size in bytes.
         pub bytes: u64,
     }
 
-    /// A node puts a leader's snapshot in the place of its state and of its log, of which what follows may stay.
+    /// A node replaces its state and log with a leader's snapshot. It may keep the entries after the snapshot.
     Install = "install" {
-        /// Index of the last entry that the snapshot stands for: all up to it is committed and applied.
+        /// Index of the last entry that the snapshot covers. All entries up to it are committed and applied.
         pub index: u64,
-        /// Its term.
+        /// The term of that entry.
         pub term: u64,
-        /// The log as it is then.
-        pub log: LogHeld,
+        /// The log after the installation.
+        pub log: RetainedLog,
     }
 
     /// A node moves its commit index.
     Commit = "commit" {
-        /// To here.
+        /// The new commit index.
         pub index: u64,
-        /// From here.
+        /// The previous commit index.
         pub was: u64,
     }
 
     /// A node's state machine applies an entry.
     Apply = "apply" {
-        /// Its index.
+        /// Index of the applied entry.
         pub index: u64,
-        /// Its term.
+        /// The term of that entry.
         pub term: u64,
     }
 
-    /// A node acts under another configuration from here on.
+    /// A node switches to a different configuration.
     Configured = "configuration" {
-        /// Index of the entry or of the snapshot that holds it; 0 for the one that the node began with.
+        /// Index of the entry or snapshot that holds the configuration; 0 for the initial one.
         pub index: u64,
         /// The voters; while joint, the incoming ones.
         pub voters: Vec<u64>,
@@ -255,83 +253,82 @@ vocabulary! {
         pub learners: Vec<u64>,
     }
 
-    /// A leader may answer reads alone until a time, or no longer.
+    /// A leader gains or loses the right to serve reads locally.
     Lease = "lease" {
-        /// The end of the lease on the node's own clock, in nanoseconds; null when it is given up.
+        /// The lease's expiry on the node's clock, in nanoseconds; null if the lease is released.
         pub until: Option<u64>,
     }
 
-    /// A client calls an operation.
+    /// A client invokes an operation.
     Invoke = "invoke" {
-        /// The client's name in the history; a new one after each unknown outcome.
+        /// The client's process ID in the history, which changes after each unknown outcome.
         pub process: u64,
-        /// What it asks for: `op`, mostly `key`, and what the operation takes.
+        /// The operation: `op`, usually `key`, and any arguments.
         pub operation: Value,
     }
 
-    /// An operation of a client is over.
+    /// A client's operation ends.
     Return = "return" {
-        /// The client's name in the history.
+        /// The client's process ID in the history.
         pub process: u64,
-        /// The answer; `unknown` when the client gave up waiting for one.
+        /// The reply; `unknown` if the client timed out.
         pub reply: Value,
     }
 
-    /// An operator gives an order to the cluster.
+    /// An operator issues a command to the cluster.
     Order = "order" {
-        /// What it orders.
+        /// The command and its arguments.
         pub operation: Value,
     }
 
-    /// An operator's order is answered.
+    /// An operator's command receives a reply.
     Ordered = "ordered" {
-        /// The answer.
+        /// The cluster's reply.
         pub reply: Value,
     }
 
-    /// A property does not hold: which, where, and who and what it is about.
+    /// A property is violated.
     Violated = "violation" {
-        /// Its name.
+        /// The name of the property.
         pub property: String,
         /// Which of its rules was broken.
         pub rule: String,
-        /// In a sentence or two.
+        /// A short description of the violation.
         pub message: String,
-        /// Number of the event that was judged, which may be earlier than the one at which it was noted.
+        /// Number of the offending event, which may precede the event at which the violation was detected.
         pub event: u64,
         /// True time of that event.
         pub at: u64,
-        /// The nodes that it is about, the one that was judged first; empty for what clients saw.
+        /// The nodes involved, starting with the one being checked; empty for a violation in the client history.
         pub nodes: Vec<u64>,
-        /// Indices of the log entries that it is about.
+        /// Indices of the log entries involved.
         pub entries: Vec<u64>,
-        /// The operations of clients that it is about, by the numbers of the events of their calls.
+        /// The client operations involved, identified by the event numbers of their invocations.
         pub operations: Vec<u64>,
     }
 
-    /// The run as a whole did not pass, for a reason that is no event's.
+    /// The run failed for a reason that is not tied to a single event.
     Verdict = "verdict" {
         /// The property that does not hold.
         pub property: String,
-        /// In a sentence or two.
+        /// A short description of the failure.
         pub message: String,
-        /// More lines, for a person.
+        /// A longer, human-readable explanation.
         pub details: String,
     }
 
-    /// What clients saw was held against a model, and this came of it.
-    EnabledProperties = "history" {
-        /// The model.
+    /// The client history was checked against a model.
+    HistoryChecked = "history" {
+        /// The name of the model.
         pub model: String,
-        /// What came of it.
+        /// The result of the check.
         pub verdict: HistoryVerdict,
-        /// How many operations were judged.
+        /// The number of operations checked.
         pub operations: u64,
-        /// How many objects they were on.
+        /// The number of objects they accessed.
         pub objects: u64,
-        /// For each object an order in which its operations can have taken effect, by the numbers of the events of
-        /// their calls: of all that must have, or, where there is no such order, of those up to the one that cannot be
-        /// placed.
+        /// A linearization for each object, as event numbers of invocations. It covers all operations that must have
+        /// taken effect or, if there is no such order, those up to the one that cannot be placed.
         pub orders: Vec<Vec<u64>>,
         /// The operation that cannot be placed.
         pub stuck: Option<u64>,
@@ -339,22 +336,22 @@ vocabulary! {
         pub core: Vec<u64>,
         /// The operations that show why.
         pub context: Vec<u64>,
-        /// Why, in a sentence or two; empty where there is nothing to explain.
+        /// A short explanation; empty if there is nothing to explain.
         pub sentence: String,
-        /// Why, with the operations.
+        /// The full explanation, including the operations.
         pub details: String,
     }
 }
 
-/// What came of holding a history against a model.
+/// The result of checking a history against a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HistoryVerdict {
-    /// There is an order that explains it.
+    /// The history has a linearization.
     Linearizable,
-    /// There is none.
+    /// The history has no linearization.
     NotLinearizable,
-    /// The budget was spent before either was known.
+    /// The budget ran out before the check finished.
     Undecided,
 }
 
@@ -365,7 +362,7 @@ mod tests {
     use crate::time::Time;
     use crate::trace::Recorder;
 
-    fn told<M: Meaning>(event: &M) -> TraceEvent {
+    fn told<M: TypedEvent>(event: &M) -> TraceEvent {
         let mut recorder = Recorder::new(true, 1);
         let at = Some(NodeId(2).into());
         recorder.record(7, Time(5), at, M::KIND, None, || event);
@@ -388,7 +385,7 @@ mod tests {
             term: 3,
             vote: None,
             snapshot: LogMark { index: 9, term: 1 },
-            log: LogHeld::new(LogMark { index: 5, term: 1 }, [1, 1, 1, 1, 3]),
+            log: RetainedLog::new(LogMark { index: 5, term: 1 }, [1, 1, 1, 1, 3]),
             commit: 9,
             applied: 9,
         };

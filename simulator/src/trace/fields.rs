@@ -1,8 +1,8 @@
-//! What an event says beside its own keys.
+//! The kind-specific fields of a trace event.
 //!
-//! An event that was read keeps its line, which is a tenth of what a tree of its values takes; the tree is made when
-//! somebody asks for it. A trace of a hundred thousand events is held so in the memory of its text, and whoever looks
-//! at a field of each of them asks for the field ([`Fields::text`], [`Fields::number`]), which makes no tree.
+//! A parsed event keeps its line, which takes a tenth of the memory of a value tree, and builds the tree only on
+//! demand. A trace of a hundred thousand events thus needs about as much memory as its text. To read one field of many
+//! events, use [`Fields::text`] or [`Fields::number`], which build no tree.
 
 use super::{RESERVED, scan};
 use serde::de::DeserializeOwned;
@@ -12,17 +12,17 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::OnceLock;
 
-/// The fields of an event: a map by name, kept as text until it is wanted.
+/// The fields of an event: a map by name, parsed lazily from text.
 #[derive(Default)]
 pub struct Fields {
-    /// The line of the event; none if the fields were made or changed here.
+    /// The event's line, or `None` if the fields were built or modified in memory.
     line: Option<Box<str>>,
-    /// The same as a tree. It is there if there is no line.
+    /// The parsed fields. Authoritative when there is no line.
     map: OnceLock<Box<Map<String, Value>>>,
 }
 
 impl Fields {
-    /// Of the event in this line, which is an object.
+    /// Wraps an event's line, which must be a JSON object.
     pub(super) fn of_line(line: &str) -> Self {
         Self {
             line: Some(line.into()),
@@ -30,7 +30,7 @@ impl Fields {
         }
     }
 
-    /// All fields as a map of its own. Nothing is kept of it here.
+    /// Returns all fields as an owned map, without caching it.
     pub fn to_map(&self) -> Map<String, Value> {
         match (&self.line, self.map.get()) {
             (_, Some(map)) => (**map).clone(),
@@ -39,7 +39,7 @@ impl Fields {
         }
     }
 
-    /// The text in a field; `None` if there is no such field or no text in it. Cheap: no tree is made.
+    /// Returns a string field, or `None` if it is missing or not a string. Does not build the tree.
     pub fn text(&self, name: &str) -> Option<Cow<'_, str>> {
         let Some(Ok(raw)) = self.line.as_deref().map(|line| scan::field(line, name)) else {
             return self.get(name)?.as_str().map(Cow::Borrowed);
@@ -52,7 +52,7 @@ impl Fields {
         Some(Cow::Borrowed(inner))
     }
 
-    /// The number in a field; `None` if there is no such field or no number from 0 on in it. Cheap: no tree is made.
+    /// Returns a numeric field, or `None` if it is missing or not an unsigned integer. Does not build the tree.
     pub fn number(&self, name: &str) -> Option<u64> {
         match self.line.as_deref().map(|line| scan::field(line, name)) {
             Some(Ok(raw)) => raw?.parse().ok(),
@@ -60,7 +60,7 @@ impl Fields {
         }
     }
 
-    /// What a field holds. No tree is made of the others.
+    /// Returns a field's value without parsing the other fields.
     pub fn value(&self, name: &str) -> Option<Value> {
         match self.line.as_deref().map(|line| scan::field(line, name)) {
             Some(Ok(raw)) => serde_json::from_str(raw?).ok(),
@@ -68,7 +68,7 @@ impl Fields {
         }
     }
 
-    /// Each field as JSON writes it: the name without its quotes, and the value. Cheap: no tree is made.
+    /// Returns each field's unquoted name and value as JSON text. Does not build the tree.
     pub fn texts(&self) -> Vec<(Cow<'_, str>, Cow<'_, str>)> {
         let mut texts = Vec::new();
         let take = |name, value| {
@@ -88,7 +88,7 @@ impl Fields {
         }
     }
 
-    /// The fields as a type that can be read from them, if they are it. Others than its own do not matter.
+    /// Deserializes the fields as `T`, ignoring unknown ones. Returns `None` if they do not match.
     pub fn read<T: DeserializeOwned>(&self) -> Option<T> {
         match &self.line {
             Some(line) => serde_json::from_str(line).ok(),
@@ -96,14 +96,14 @@ impl Fields {
         }
     }
 
-    /// The line of the event, if it is as it was read.
+    /// Returns the event's original line, unless the fields were modified.
     pub fn line(&self) -> Option<&str> {
         self.line.as_deref()
     }
 }
 
-/// The fields in a line. A line that looks like an event may still hold what no tree can: numbers without end, a
-/// million brackets.
+/// Parses the fields of a line. This can fail even for a well-formed event, for example on huge numbers or extreme
+/// nesting.
 fn parsed(line: &str) -> Map<String, Value> {
     match serde_json::from_str::<Map<String, Value>>(line) {
         Ok(mut fields) => {

@@ -1,16 +1,15 @@
-//! What values of the vocabulary look like in JSON, as JSON Schemas: said of each type once, beside nothing but the
-//! type.
+//! JSON Schemas for the types used in vocabulary events, defined once per type.
 
-use super::events::{HistoryVerdict, LogHeld, LogMark, Part};
+use super::events::{HistoryVerdict, LogMark, RetainedLog, TracedRole};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 /// One field of an event of the vocabulary.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Field {
-    /// Its name.
+    /// The field's key in JSON.
     pub name: &'static str,
-    /// What it says.
+    /// A description of the field.
     pub about: &'static str,
     /// The JSON Schema of its values.
     pub form: Value,
@@ -40,7 +39,7 @@ impl Form for String {
     }
 }
 
-/// Anything.
+/// Accepts any JSON value.
 impl Form for Value {
     fn form() -> Value {
         json!({})
@@ -71,13 +70,13 @@ impl Form for LogMark {
     }
 }
 
-impl Form for LogHeld {
+impl Form for RetainedLog {
     fn form() -> Value {
         object(&[("start", LogMark::form()), ("terms", <Vec<(u64, u64)>>::form())])
     }
 }
 
-impl Form for Part {
+impl Form for TracedRole {
     fn form() -> Value {
         one_of(&[Self::Follower, Self::PreCandidate, Self::Candidate, Self::Leader])
     }

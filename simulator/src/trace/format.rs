@@ -1,7 +1,7 @@
-//! A trace as a file: JSON Lines, a header first, a footer last, one event on each line between.
+//! The trace file format: JSON Lines, with a header, one line per event, and a footer.
 //!
-//! Owns the header, the footer, and reading a whole file back with errors that say where and what to do. A file of
-//! another version of the schema is refused by name, before anything else in it is looked at.
+//! Read errors give a position and a remedy. A file with a different schema version is rejected, naming that version,
+//! before anything else is parsed.
 
 use super::{Outline, TraceEvent};
 use crate::random::RNG;
@@ -13,8 +13,8 @@ use std::io::{self, BufRead, Read, Write};
 /// The schema that this version reads and writes.
 pub const SCHEMA: &str = "squall-trace/2";
 
-/// The longest line that a reader takes, in bytes. A longer one is not written: of its message only the beginnings of
-/// long texts and lists are.
+/// The maximum line length in bytes that a reader accepts. When a line would be longer, the writer truncates the long
+/// strings and lists in its message.
 pub const LINE_LIMIT: usize = 16 << 20;
 
 /// The first line: what was run.
@@ -22,27 +22,27 @@ pub const LINE_LIMIT: usize = 16 << 20;
 pub struct TraceHeader {
     /// Always [`SCHEMA`].
     pub schema: String,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote the trace.
     pub tool: String,
     /// The name of the scenario.
     pub scenario: String,
-    /// The seed as `0x` and 16 hexadecimal digits: JSON's numbers do not hold 64 bits everywhere.
+    /// The seed as `0x` and 16 hexadecimal digits, because not all JSON parsers preserve 64-bit integers.
     pub seed: String,
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: u16,
-    /// How many clients there are.
+    /// The number of clients.
     pub clients: u16,
     /// The unit of time, always `ns`.
     pub clock: String,
     /// The random generator and the derivation of its streams.
     pub rng: String,
-    /// What it takes to run this again, in the form of whoever ran it; nothing here looks into it.
+    /// The data needed to repeat the run. Its format belongs to the harness and is opaque to this crate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<Value>,
 }
 
 impl TraceHeader {
-    /// The header for a run of this version.
+    /// Creates a header with the current schema version.
     pub fn new(tool: &str, scenario: &str, seed: u64, nodes: u16, clients: u16) -> Self {
         Self {
             schema: SCHEMA.to_owned(),
@@ -57,20 +57,20 @@ impl TraceHeader {
         }
     }
 
-    /// The seed as a number, if its text is one.
+    /// Parses the seed, or returns `None` if it is malformed.
     pub fn seed(&self) -> Option<u64> {
         u64::from_str_radix(self.seed.strip_prefix("0x")?, 16).ok()
     }
 }
 
-/// The last line: how it ended. Told from an event by its `verdict` and its lack of a `seq`.
+/// The last line of a trace, with the run's result. Unlike an event, it has a `verdict` and no `seq`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TraceFooter {
-    /// The verdict on the run, in the words of whoever judged it.
+    /// The harness's verdict on the run.
     pub verdict: String,
     /// The digest of the world, in hexadecimal.
     pub digest: String,
-    /// How many event lines there are.
+    /// The number of event lines.
     pub events: u64,
     /// The true time at the end, in nanoseconds.
     pub end: u64,
@@ -79,11 +79,11 @@ pub struct TraceFooter {
     pub counts: BTreeMap<String, u64>,
 }
 
-/// What stands for the verdict of a trace that is cut short, of which no footer is left.
+/// The placeholder verdict for a truncated trace, which has no footer.
 pub const CUT_SHORT: &str = "cut-short";
 
 impl TraceFooter {
-    /// In place of the footer that is missing: of so many events, the last of which was at `end`.
+    /// Creates a placeholder footer for `events` events, the last of them at `end`.
     fn missing(events: u64, end: u64) -> Self {
         Self {
             verdict: CUT_SHORT.to_owned(),
@@ -94,21 +94,21 @@ impl TraceFooter {
         }
     }
 
-    /// Whether it only stands for the one that is missing ([`Reader::however_cut`]): verdict and digest are not known
-    /// then.
+    /// Returns whether this is a placeholder for a missing footer (see [`Reader::allow_truncated`]), in which case the
+    /// verdict and digest are unknown.
     pub fn is_missing(&self) -> bool {
         self.verdict == CUT_SHORT && self.digest.is_empty()
     }
 }
 
-/// A trace.
+/// A whole trace in memory.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Trace {
-    /// What was run.
+    /// The description of the run.
     pub header: TraceHeader,
-    /// What happened.
+    /// The events, in order.
     pub events: Vec<TraceEvent>,
-    /// How it ended, if that is known ([`TraceFooter::is_missing`]).
+    /// The run's result, which may be a placeholder ([`TraceFooter::is_missing`]).
     pub footer: TraceFooter,
 }
 
@@ -117,51 +117,51 @@ pub struct Trace {
 pub enum TraceError {
     /// The file could not be read, or is not text.
     #[error(
-        "line {line}: {error}; a trace is UTF-8 text, one JSON object on each line, as it is or compressed by zstd or gzip"
+        "line {line}: {error}; a trace is UTF-8 text, one JSON object on each line, plain or compressed with zstd or gzip"
     )]
     Io {
-        /// 1-based.
+        /// The 1-based line number.
         line: u64,
-        /// What the system said.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// There is nothing in it.
+    /// The file is empty.
     #[error("the trace is empty; its first line must be a header with \"schema\":\"{SCHEMA}\"")]
     Empty,
-    /// The first line is no header.
+    /// The first line is not a header.
     #[error(
-        "line 1, column {column}: this is no trace header: {what}; the first line must have \"schema\":\"{SCHEMA}\""
+        "line 1, column {column}: this is not a trace header: {what}; the first line must have \"schema\":\"{SCHEMA}\""
     )]
     Header {
-        /// 1-based.
+        /// The 1-based column.
         column: usize,
-        /// What is wrong.
+        /// The parser's message.
         what: String,
     },
-    /// It is of another version.
+    /// The trace has a different schema version.
     #[error(
         "line 1: the trace has the schema `{found}`, and this version reads `{SCHEMA}` only; record it again from its seed"
     )]
     Version {
-        /// What the file says.
+        /// The schema named in the file.
         found: String,
     },
-    /// A line is no event and no footer.
+    /// A line is neither an event nor a footer.
     #[error(
-        "line {line}, column {column}: this is no trace event: {what}; the file is damaged: record it again from its seed"
+        "line {line}, column {column}: this is not a trace event: {what}; the file is damaged: record it again from its seed"
     )]
     Event {
-        /// 1-based.
+        /// The 1-based line number.
         line: u64,
-        /// 1-based.
+        /// The 1-based column.
         column: usize,
-        /// What is wrong.
+        /// The parser's message.
         what: String,
     },
     /// A line is longer than [`LINE_LIMIT`].
     #[error("line {line} is longer than {LINE_LIMIT} bytes; no trace has such lines: is this the right file?")]
     LongLine {
-        /// 1-based.
+        /// The 1-based line number.
         line: u64,
     },
     /// There is no footer.
@@ -175,17 +175,17 @@ pub enum TraceError {
         "line {line}: there is more after the footer; delete what follows it, or record the trace again from its seed"
     )]
     AfterFooter {
-        /// 1-based.
+        /// The 1-based line number.
         line: u64,
     },
-    /// The footer counts other events than there are.
+    /// The footer's event count does not match the file.
     #[error(
         "the footer counts {counted} events but there are {found}; lines are missing or added: record the trace again from its seed"
     )]
     Count {
-        /// What the footer says.
+        /// The count in the footer.
         counted: u64,
-        /// What the file has.
+        /// The number of events in the file.
         found: u64,
     },
 }
@@ -194,7 +194,7 @@ pub enum TraceError {
 ///
 /// # Errors
 ///
-/// What `out` reports.
+/// Returns any error from `out`.
 pub fn write(mut out: impl Write, header: &TraceHeader, events: &[TraceEvent], footer: &TraceFooter) -> io::Result<()> {
     write_line(&mut out, header)?;
     for event in events {
@@ -207,17 +207,17 @@ pub fn write(mut out: impl Write, header: &TraceHeader, events: &[TraceEvent], f
 ///
 /// # Errors
 ///
-/// What `out` reports.
+/// Returns any error from `out`.
 pub fn write_line(out: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     out.write_all(b"\n")
 }
 
-/// Reads a whole trace into memory: [`Reader`] is for those of any length.
+/// Reads a whole trace into memory. Use [`Reader`] to stream a large one.
 ///
 /// # Errors
 ///
-/// [`TraceError`], with the line, for what is not a complete trace of this version.
+/// Returns a [`TraceError`] with the line number if the input is not a complete trace of this version.
 pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
     let mut reader = Reader::new(input)?;
     let mut events = Vec::new();
@@ -228,7 +228,7 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
     Ok(Trace { header, events, footer })
 }
 
-/// Reads a trace event by event, in the memory of one line.
+/// Reads a trace event by event, holding only one line in memory.
 ///
 /// ```
 /// use simulator::trace::format::{Reader, TraceHeader};
@@ -249,7 +249,7 @@ pub struct Reader<R> {
     events: u64,
     footer: Option<TraceFooter>,
     abbreviates: bool,
-    /// Whether an end that is missing is no error.
+    /// Whether a truncated trace is accepted.
     is_lenient: bool,
     /// Number and time of the last event.
     last: Option<(u64, u64)>,
@@ -260,7 +260,7 @@ impl<R: BufRead> Reader<R> {
     ///
     /// # Errors
     ///
-    /// [`TraceError`] for what does not begin as a trace of this version does.
+    /// Returns a [`TraceError`] if the input does not start with a header of this version.
     pub fn new(input: R) -> Result<Self, TraceError> {
         let mut lines = Lines {
             input,
@@ -280,51 +280,50 @@ impl<R: BufRead> Reader<R> {
         })
     }
 
-    /// Has a trace that was cut short, by a kill or a full disk, end with its last whole event, and not with an error;
-    /// its footer is then [missing](TraceFooter::is_missing). What is damaged before its end is refused as ever.
-    pub fn however_cut(mut self) -> Self {
+    /// Accepts a trace that was truncated, for example by a kill or a full disk. Reading ends at the last complete
+    /// event, and the footer is then [missing](TraceFooter::is_missing). Corruption before the end is still an error.
+    pub fn allow_truncated(mut self) -> Self {
         self.is_lenient = true;
         self
     }
 
-    /// Has [`Reader::next_event`] abbreviate long messages: of long texts and of long lists of numbers in them the
-    /// beginnings are kept, and how much more there was. So a trace is held in a memory that goes by the number of its
-    /// events.
+    /// Makes [`Reader::next_event`] abbreviate long messages, keeping only a prefix and a count for long strings and
+    /// lists of numbers. Memory use is then proportional to the number of events.
     pub fn abbreviating(mut self) -> Self {
         self.abbreviates = true;
         self
     }
 
-    /// What was run.
+    /// Returns the header.
     pub fn header(&self) -> &TraceHeader {
         &self.header
     }
 
-    /// How it ended; known once there is no event left.
+    /// Returns the footer, which is available once all events have been read.
     pub fn footer(&self) -> Option<&TraceFooter> {
         self.footer.as_ref()
     }
 
-    /// The number of the last event that was read.
+    /// Returns the number of the last event read.
     pub fn last_seq(&self) -> Option<u64> {
         self.last.map(|(seq, _)| seq)
     }
 
-    /// The header and the footer of a trace that was read to its end.
+    /// Returns the header and footer of a fully read trace.
     ///
     /// # Panics
     ///
-    /// When it was not: neither [`Reader::next_event`] nor [`Reader::next_line`] has given `None`.
+    /// Panics if neither [`Reader::next_event`] nor [`Reader::next_line`] has returned `None` yet.
     pub fn ends(self) -> (TraceHeader, TraceFooter) {
         let footer = self.footer.expect("trace: it was read to its end");
         (self.header, footer)
     }
 
-    /// The next event; `None` after the last.
+    /// Returns the next event, or `None` after the last.
     ///
     /// # Errors
     ///
-    /// [`TraceError`], with the line, for what is no event and no end of a trace.
+    /// Returns a [`TraceError`] with the line number if the input is neither an event nor a valid end of the trace.
     pub fn next_event(&mut self) -> Result<Option<TraceEvent>, TraceError> {
         let Some(line) = self.advance()? else { return Ok(None) };
         match TraceEvent::of_line(self.text()) {
@@ -339,11 +338,11 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    /// The line of the next event as it stands in the trace, which is known to be one; `None` after the last.
+    /// Returns the raw line of the next event after validating it, or `None` after the last.
     ///
     /// # Errors
     ///
-    /// As [`Reader::next_event`].
+    /// The same as for [`Reader::next_event`].
     pub fn next_line(&mut self) -> Result<Option<&str>, TraceError> {
         let Some(line) = self.advance()? else { return Ok(None) };
         match serde_json::from_str::<Outline<'_>>(self.text()).map(|outline| (outline.seq, outline.t)) {
@@ -359,7 +358,7 @@ impl<R: BufRead> Reader<R> {
         &self.lines.text
     }
 
-    /// Takes a line that is no event for the torn end of the trace, if it may be that.
+    /// Treats an unparsable line as the torn end of the trace, if that is allowed and possible.
     fn torn(&mut self, line: u64, error: &serde_json::Error) -> Result<(), TraceError> {
         if !(self.is_lenient && self.lines.is_torn) {
             return Err(TraceError::event(line, error));
@@ -369,7 +368,7 @@ impl<R: BufRead> Reader<R> {
         Ok(())
     }
 
-    /// Reads on to the next line that is no footer, and gives its number; at the end holds the footer against what was
+    /// Advances to the next non-footer line and returns its number. At the end, checks the footer against the events
     /// read.
     fn advance(&mut self) -> Result<Option<u64>, TraceError> {
         loop {
@@ -379,7 +378,7 @@ impl<R: BufRead> Reader<R> {
             match self.lines.next() {
                 Ok(Some(_)) => {}
                 Ok(None) => return self.end(),
-                // What was compressed and is cut gives what it has, and then this.
+                // A truncated compressed stream yields its data and then this error.
                 Err(TraceError::Io { error, .. })
                     if self.is_lenient && error.kind() == io::ErrorKind::UnexpectedEof =>
                 {
@@ -426,12 +425,12 @@ struct Lines<R> {
     input: R,
     line: u64,
     text: String,
-    /// Whether the last line had no end of its own.
+    /// Whether the last line lacked a terminator.
     is_torn: bool,
 }
 
 impl<R: BufRead> Lines<R> {
-    /// The next line, without its end.
+    /// Returns the next line, without its terminator.
     fn next(&mut self) -> Result<Option<&str>, TraceError> {
         let line = self.line + 1;
         self.text.clear();
@@ -440,7 +439,7 @@ impl<R: BufRead> Lines<R> {
         let read = (&mut self.input).take(limit).read_line(&mut self.text);
         let length = match read {
             Ok(length) => length,
-            // A character that the end cuts in two is no other text.
+            // A character split by the end of the file is truncation, not invalid UTF-8.
             Err(error) if error.kind() == io::ErrorKind::InvalidData && self.is_at_end() => {
                 let error = io::Error::new(io::ErrorKind::UnexpectedEof, error);
                 return Err(TraceError::Io { line, error });
@@ -477,7 +476,7 @@ fn parse_header(text: &str) -> Result<TraceHeader, TraceError> {
     match value.get("schema").and_then(Value::as_str) {
         None => Err(TraceError::Header {
             column: 1,
-            what: "it has no text under `schema`".to_owned(),
+            what: "`schema` is missing or not a string".to_owned(),
         }),
         Some(SCHEMA) => serde_json::from_value(value).map_err(refuse),
         Some(found) => Err(TraceError::Version {
@@ -486,9 +485,9 @@ fn parse_header(text: &str) -> Result<TraceHeader, TraceError> {
     }
 }
 
-/// The footer in a line, if it is one.
+/// Parses a line as the footer, or returns `None` if it is not one.
 fn footer_of(text: &str) -> Result<Option<TraceFooter>, serde_json::Error> {
-    // As every event begins that was written here.
+    // Every event that this crate writes starts this way.
     if text.starts_with("{\"seq\":") {
         return Ok(None);
     }
@@ -509,7 +508,7 @@ impl TraceError {
     }
 }
 
-/// The message without the position that the error of a one-line document carries.
+/// Returns the error message without its position, which refers to a one-line document.
 fn plain(error: &serde_json::Error) -> String {
     let text = error.to_string();
     text.split(" at line ").next().unwrap_or(&text).to_owned()
@@ -563,10 +562,11 @@ mod tests {
             "line 1: the trace has the schema `squall-trace/3`, and this version reads `squall-trace/2` only; record it \
              again from its seed"
         );
-        assert!(error("[]").contains("no text under `schema`"));
-        assert!(error("{").starts_with("line 1, column 1: this is no trace header: EOF while parsing an object"));
+        assert!(error("[]").contains("`schema` is missing"));
+        assert!(error("{").starts_with("line 1, column 1: this is not a trace header: EOF while parsing an object"));
         assert!(
-            error(&sample.replace("\"seq\"", "seq")).starts_with("line 2, column 2: this is no trace event: key must")
+            error(&sample.replace("\"seq\"", "seq"))
+                .starts_with("line 2, column 2: this is not a trace event: key must")
         );
         assert!(error(&sample.replace("\"events\":1", "\"events\":2")).contains("counts 2 events but there are 1"));
         let cut = sample.lines().take(2).collect::<Vec<_>>().join("\n");
@@ -574,16 +574,16 @@ mod tests {
         assert!(error(&format!("{sample}{{}}")).starts_with("line 4: there is more after the footer"));
     }
 
-    /// How many events are read of a text, and its footer.
+    /// Returns the number of events read from `text`, and its footer.
     fn leniently(text: &[u8]) -> Result<(u64, TraceFooter), TraceError> {
-        let mut reader = Reader::new(text)?.however_cut();
+        let mut reader = Reader::new(text)?.allow_truncated();
         let mut events = 0;
         while let Some(event) = reader.next_event()? {
             events += 1;
             assert_eq!(event.seq, events);
         }
         assert!(matches!(reader.next_event(), Ok(None)), "the end stays the end");
-        let mut lines = Reader::new(text)?.however_cut();
+        let mut lines = Reader::new(text)?.allow_truncated();
         while lines.next_line()?.is_some() {}
         assert_eq!((lines.last_seq(), lines.footer()), (reader.last_seq(), reader.footer()));
         Ok((events, reader.ends().1))
@@ -613,7 +613,7 @@ mod tests {
             let (events, footer) = leniently(&whole.as_bytes()[..length]).unwrap();
             assert!(events == 2 && !footer.is_missing() && footer.verdict == "pass");
         }
-        // Damage is no cut, and neither is a line that is missing.
+        // Neither corruption nor a missing line counts as truncation.
         for bad in [
             whole.replacen("{\"seq\":1", "{\"seq:1", 1),
             whole.replacen(second, "", 1),

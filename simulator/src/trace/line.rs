@@ -1,9 +1,8 @@
-//! An event as its line of JSON, written straight from what it tells.
+//! Serializes an event directly to a line of JSON.
 //!
-//! Owns the serialiser: compact JSON whose objects have their names in order, as a [`serde_json::Value`] would write
-//! them, but without the tree in between, which for a message with a snapshot in it takes fifty times the text. Numbers
-//! and texts are written by `serde_json`. What cannot be written stands as `{"unserialisable": why}` in its place and
-//! stops nothing.
+//! The output is compact JSON with sorted keys, identical to that of a [`serde_json::Value`]. It skips the intermediate
+//! tree, which for a message carrying a snapshot is fifty times the size of the text. `serde_json` formats numbers and
+//! strings. A value that fails to serialize is replaced by `{"unserialisable": why}` rather than causing an error.
 
 use super::format::LINE_LIMIT;
 use super::{RESERVED, scan};
@@ -11,7 +10,7 @@ use serde::ser::{self, Serialize};
 use std::fmt::{self, Display};
 use std::ops::Range;
 
-/// What an event says beside its fields.
+/// The keys common to all events.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
     pub seq: u64,
@@ -22,30 +21,30 @@ pub(super) struct Head {
     pub cause: Option<u64>,
 }
 
-/// Writes lines, one after the other, into the same memory.
+/// Writes successive lines into a reused buffer.
 #[derive(Debug, Default)]
 pub(super) struct LineWriter {
     out: Vec<u8>,
-    /// The names of the objects under way, outer ones first.
+    /// The field names of the open objects, outermost first.
     names: Vec<u8>,
-    entries: Vec<Entry>,
+    entries: Vec<FieldSpan>,
     spare: Vec<u8>,
     /// Where in `out` the fields of the event begin.
     fields_at: usize,
 }
 
-/// One field of an object under way: where its name is in `names`, and where `"name":value` is in `out`.
+/// A field of an open object: the range of its name in `names`, and of `"name":value` in `out`.
 #[derive(Clone, Debug)]
-struct Entry {
+struct FieldSpan {
     name: Range<usize>,
     text: Range<usize>,
 }
 
-/// Memory beyond this is given back after a line that took it.
+/// The buffer capacity retained between lines, in bytes.
 const KEPT: usize = 1 << 20;
 
 impl LineWriter {
-    /// The line of an event, without its end.
+    /// Returns the event's line, without a terminator.
     pub fn line(&mut self, head: &Head, fields: &impl Serialize) -> &str {
         self.reset();
         self.out.extend_from_slice(b"{\"seq\":");
@@ -74,8 +73,7 @@ impl LineWriter {
         std::str::from_utf8(&self.out).expect("JSON is text")
     }
 
-    /// No reader takes a line beyond [`LINE_LIMIT`]; of a message that makes one, the beginnings of its texts and lists
-    /// are written.
+    /// Truncates the strings and lists in the message, because readers reject lines over [`LINE_LIMIT`].
     #[cold]
     fn abbreviate(&mut self) {
         let line = std::str::from_utf8(&self.out).expect("JSON is text");
@@ -92,7 +90,8 @@ impl LineWriter {
         self.entries.clear();
     }
 
-    /// Makes of the value behind `start` fields of the event: of an object its own, of null none, of anything else one.
+    /// Merges the value at `start` into the event. An object is flattened, null is dropped, and anything else becomes
+    /// the field `value`.
     fn join(&mut self, start: usize) {
         match &self.out[start..] {
             b"null" | b"{}" => self.out.truncate(start),
@@ -106,12 +105,12 @@ impl LineWriter {
         }
     }
 
-    /// A number or a text, as `serde_json` writes it.
+    /// Writes a number or string using `serde_json`.
     fn plain<T: Serialize + ?Sized>(&mut self, value: &T) {
         serde_json::to_writer(&mut self.out, value).expect("a number or a text is written into memory");
     }
 
-    /// A text with its quotes. Few need more than that.
+    /// Writes a quoted string, with a fast path for strings that need no escaping.
     fn text(&mut self, text: &str) {
         if text.bytes().any(|byte| byte < b' ' || byte == b'"' || byte == b'\\') {
             return self.plain(text);
@@ -121,7 +120,7 @@ impl LineWriter {
         self.out.push(b'"');
     }
 
-    /// A small number: what a long line mostly consists of.
+    /// Writes a byte as a number. Long lines consist mostly of these.
     fn byte(&mut self, byte: u8) {
         if byte >= 100 {
             self.out.push(b'0' + byte / 100);
@@ -132,7 +131,7 @@ impl LineWriter {
         self.out.push(b'0' + byte % 10);
     }
 
-    /// A value, or why it cannot be written.
+    /// Writes a value, or the reason it cannot be serialized.
     fn value<T: Serialize + ?Sized>(&mut self, value: &T) {
         let (start, names, entries) = (self.out.len(), self.names.len(), self.entries.len());
         if let Err(error) = value.serialize(&mut *self) {
@@ -173,7 +172,7 @@ impl LineWriter {
     }
 }
 
-/// Why something cannot be written.
+/// A serialization error.
 #[derive(Debug)]
 pub(super) struct Unwritable(String);
 
@@ -326,7 +325,7 @@ impl<'a> ser::Serializer for &'a mut LineWriter {
     }
 }
 
-/// An array under way.
+/// An array being written.
 pub(super) struct Array<'a> {
     writer: &'a mut LineWriter,
     is_first: bool,
@@ -373,10 +372,10 @@ array!(
     SerializeTupleVariant::serialize_field
 );
 
-/// An object under way. Its fields are put into order when it ends.
+/// An object being written. Its fields are sorted when it ends.
 pub(super) struct Object<'a> {
     writer: &'a mut LineWriter,
-    /// Where it begins in the text, and its names and fields among those under way.
+    /// The object's starting offsets in the writer's `out`, `names` and `entries`.
     start: usize,
     names: usize,
     entries: usize,
@@ -391,12 +390,12 @@ impl Object<'_> {
         }
         let (names, text) = (writer.names.len(), writer.out.len());
         writer.names.extend_from_slice(name.as_bytes());
-        writer.entries.push(Entry {
+        writer.entries.push(FieldSpan {
             name: names..writer.names.len(),
             text: text..text,
         });
         writer.text(name);
-        // The fields of the event itself stand beside its own keys.
+        // Top-level fields share an object with the reserved keys.
         let is_outermost = self.start == writer.fields_at;
         if is_outermost && RESERVED.contains(&name) {
             writer.out.pop();
@@ -414,7 +413,7 @@ impl Object<'_> {
     fn finish(self) -> Written {
         let writer = self.writer;
         let names = &writer.names;
-        let is_before = |one: &Entry, other: &Entry| names[one.name.clone()] < names[other.name.clone()];
+        let is_before = |one: &FieldSpan, other: &FieldSpan| names[one.name.clone()] < names[other.name.clone()];
         let entries = &mut writer.entries[self.entries..];
         let is_sorted = entries.is_sorted_by(is_before);
         if !is_sorted {
@@ -423,7 +422,7 @@ impl Object<'_> {
             writer.spare.extend_from_slice(&writer.out[self.start..]);
             writer.out.truncate(self.start + 1);
             for (index, entry) in entries.iter().enumerate() {
-                // Of fields of one name the last one counts.
+                // If a name is repeated, the last field wins.
                 let is_last = entries.get(index + 1).is_none_or(|next| is_before(entry, next));
                 if is_last {
                     if writer.out.len() > self.start + 1 {
@@ -487,7 +486,7 @@ impl ser::SerializeMap for Object<'_> {
             [b'"', inner @ .., b'"'] if is_plain(inner) => {
                 self.name(std::str::from_utf8(inner).expect("JSON is text"));
             }
-            // What JSON has no text for is refused as `serde_json` refuses it; numbers become texts.
+            // Defer to `serde_json`, which turns numeric keys into strings and rejects keys that have no string form.
             _ => {
                 let map = serde_json::to_value(Key(key)).map_err(ser::Error::custom)?;
                 let name = map.as_object().and_then(|one| one.keys().next());
@@ -513,7 +512,7 @@ impl ser::SerializeMap for Object<'_> {
     }
 }
 
-/// A map of one key, to see what becomes of the key.
+/// A single-entry map, used to find out how `serde_json` serializes a key.
 struct Key<'a, T: ?Sized>(&'a T);
 
 impl<T: Serialize + ?Sized> Serialize for Key<'_, T> {
@@ -544,7 +543,7 @@ mod tests {
         LineWriter::default().line(&HEAD, fields).to_owned()
     }
 
-    /// The line by way of a tree, which is what a trace has to look like.
+    /// Builds the line through a value tree, as the reference output.
     fn by_tree(fields: &impl Serialize) -> String {
         let fields = match serde_json::to_value(fields).unwrap() {
             Value::Object(fields) => fields,

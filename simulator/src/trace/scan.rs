@@ -1,24 +1,23 @@
-//! Looks into the text of JSON that is known to be JSON, without making anything of it.
+//! Scans text that is known to be valid JSON, without parsing it into values.
 //!
-//! Owns finding one field of an object, and abbreviating a line. Where a text turns out not to be what it was taken
-//! for, it says so.
+//! The scanner finds fields of an object and abbreviates lines. It returns an error on unexpected input.
 
-/// Longest text in a message that an abbreviated line has whole, in bytes.
+/// The maximum length in bytes of a string that abbreviation leaves intact.
 const TEXT_MAX: usize = 256;
-/// Characters that are left of a longer one.
+/// The number of characters kept from a longer string.
 const TEXT_LEFT: usize = 48;
-/// Most numbers, texts and so on in a list in a message that an abbreviated line has.
+/// The maximum number of scalars that abbreviation keeps in a list.
 const LIST_MAX: usize = 32;
 /// Nesting beyond this is left out of an abbreviated line.
 const DEPTH_MAX: u32 = 100;
 
-/// It cannot be said by looking only.
+/// The error for input that needs a full parser.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Unclear;
 
 type At = Result<usize, Unclear>;
 
-/// The value of a field of the object in `line`, as text; of several of one name the last.
+/// Returns the raw value of a field of the object in `line`. If the name is repeated, the last field wins.
 pub(super) fn field<'a>(line: &'a str, name: &str) -> Result<Option<&'a str>, Unclear> {
     let mut found = None;
     each_field(line, |key, value| {
@@ -29,7 +28,7 @@ pub(super) fn field<'a>(line: &'a str, name: &str) -> Result<Option<&'a str>, Un
     Ok(found)
 }
 
-/// Calls `take` with the name, as it is written, and the value of each field of an object.
+/// Calls `take` with the raw name and value of each field of an object.
 pub(super) fn each_field<'a>(object: &'a str, mut take: impl FnMut(&'a str, &'a str)) -> Result<(), Unclear> {
     let bytes = object.as_bytes();
     let mut at = space_end(bytes, 0);
@@ -69,7 +68,7 @@ fn space_end(bytes: &[u8], at: usize) -> usize {
     at + bytes[at.min(bytes.len())..].iter().take_while(is_space).count()
 }
 
-/// Behind the text whose quote is at `at`.
+/// Returns the offset just past the string whose opening quote is at `at`.
 fn string_end(bytes: &[u8], at: usize) -> At {
     let mut next = at + 1;
     loop {
@@ -81,7 +80,7 @@ fn string_end(bytes: &[u8], at: usize) -> At {
     }
 }
 
-/// Behind the value that begins at `at`.
+/// Returns the offset just past the value that begins at `at`.
 fn value_end(bytes: &[u8], at: usize) -> At {
     let mut depth = 0_usize;
     let mut next = at;
@@ -117,8 +116,8 @@ fn value_end(bytes: &[u8], at: usize) -> At {
     }
 }
 
-/// The line of an event with its `message` abbreviated: of long texts and of long lists of numbers or texts in it the
-/// beginnings, and how much more there was. Everything else is as it was.
+/// Returns `line` with its `message` abbreviated: long strings and long lists of scalars are reduced to a prefix and a
+/// count. Other fields are unchanged.
 pub(super) fn abbreviated(line: &str) -> Result<String, Unclear> {
     let mut out = String::from("{");
     let mut is_clear = Ok(());
@@ -140,7 +139,7 @@ pub(super) fn abbreviated(line: &str) -> Result<String, Unclear> {
     Ok(out)
 }
 
-/// Copies the value that begins at `at`, abbreviated; gives where it ends.
+/// Copies and abbreviates the value that begins at `at`, and returns its end.
 fn copy_at(text: &str, at: usize, depth: u32, out: &mut String) -> At {
     let bytes = text.as_bytes();
     match bytes.get(at).ok_or(Unclear)? {
@@ -204,7 +203,7 @@ fn copy_items(text: &str, at: usize, is_object: bool, depth: u32, out: &mut Stri
     Ok(next + 1)
 }
 
-/// Copies a text with its quotes; of a long one the beginning and its length in characters.
+/// Copies a quoted string. A long string is reduced to a prefix and its length in characters.
 fn copy_text(quoted: &str, out: &mut String) {
     if quoted.len() <= TEXT_MAX {
         out.push_str(quoted);
@@ -216,7 +215,7 @@ fn copy_text(quoted: &str, out: &mut String) {
     {
         out.push(c);
         left -= 1;
-        // An escape is not torn: `\u` has four digits.
+        // Never split an escape: `\u` has four digits.
         if c == '\\' {
             let escape = chars.next();
             out.extend(escape);

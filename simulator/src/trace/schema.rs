@@ -1,64 +1,62 @@
-//! The form of a trace as a JSON Schema of its lines.
+//! The JSON Schema for the lines of a trace.
 //!
-//! Owns what the world's own events say, as a table; the vocabulary's is beside its declaration in [`super::events`].
+//! The world's own events are described in a table here. Vocabulary events are described where they are declared, in
+//! [`super::events`].
 
 use super::events::{self, VOCABULARY};
 use super::format::SCHEMA;
 use serde_json::{Map, Value, json};
 
-/// One sort of event of the world: its kinds, what it says, and its fields with what each says.
-struct OfWorld {
+/// Describes a group of world events that share the same fields.
+struct WorldEvent {
     kinds: &'static [&'static str],
     about: &'static str,
-    fields: &'static [(&'static str, Is, &'static str)],
+    fields: &'static [(&'static str, FieldType, &'static str)],
 }
 
-/// What the values of a field are.
+/// The type of a field.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Is {
-    /// A number from 0 on.
+enum FieldType {
+    /// An unsigned integer.
     Number,
-    /// A number of either sign.
+    /// A signed integer.
     Signed,
-    /// A text.
     Text,
-    /// A name of a node or a client, as in `n0` and `c0`.
+    /// A node or client name, such as `n0` or `c0`.
     Place,
-    /// Such names.
+    /// A list of node or client names.
     Places,
-    /// Yes or no.
     Flag,
-    /// Whatever it is.
     Anything,
 }
 
-use Is::{Anything, Flag, Number, Place, Places, Signed, Text};
+use FieldType::{Anything, Flag, Number, Place, Places, Signed, Text};
 
-const FROM: (&str, Is, &str) = ("from", Place, "Who sent it.");
-const TO: (&str, Is, &str) = ("to", Place, "Who was to get it.");
-const SORT: (&str, Is, &str) = ("type", Text, "Which sort of message it is.");
-const MESSAGE: (&str, Is, &str) = ("message", Anything, "What it says.");
-const TARGET: (&str, Is, &str) = ("target", Text, "Whom the fault was aimed at.");
-const ACTION: (&str, Is, &str) = ("action", Anything, "The fault.");
-const FILE: (&str, Is, &str) = ("file", Number, "The name of the file; the main one is not named.");
-const TOKEN: (&str, Is, &str) = ("token", Number, "The number of the sync on this node.");
-const ERROR: (&str, Is, &str) = ("error", Text, "What the disk says.");
+const FROM: (&str, FieldType, &str) = ("from", Place, "The sender.");
+const TO: (&str, FieldType, &str) = ("to", Place, "The intended receiver.");
+const SORT: (&str, FieldType, &str) = ("type", Text, "The kind of message.");
+const MESSAGE: (&str, FieldType, &str) = ("message", Anything, "The message's content.");
+const TARGET: (&str, FieldType, &str) = ("target", Text, "The fault's target.");
+const ACTION: (&str, FieldType, &str) = ("action", Anything, "The fault.");
+const FILE: (&str, FieldType, &str) = ("file", Number, "The name of the file; omitted for the main file.");
+const TOKEN: (&str, FieldType, &str) = ("token", Number, "The number of the sync on this node.");
+const ERROR: (&str, FieldType, &str) = ("error", Text, "The disk error.");
 
-/// The events of the world. A field may be missing where there is nothing to say.
-const WORLD: &[OfWorld] = &[
-    OfWorld {
+/// The world's own events. A field is omitted when it does not apply.
+const WORLD: &[WorldEvent] = &[
+    WorldEvent {
         kinds: &["boot", "restart"],
-        about: "A node starts, for the first time or again; the cause of a restart is what ended it before.",
-        fields: &[("bytes", Number, "How much is on its disk.")],
+        about: "A node boots or restarts; the cause of a restart is the event that stopped the node.",
+        fields: &[("bytes", Number, "The number of bytes on its disk.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["send"],
-        about: "A node or a client sends something; the cause is the event that it was handling.",
+        about: "A node or a client sends a message; the cause is the event that it was handling.",
         fields: &[FROM, TO, SORT, MESSAGE],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["deliver", "request", "response"],
-        about: "A message of a node, a client's request or an answer to it arrives; the cause is the send.",
+        about: "A peer message, a client request or a response arrives; the cause is the send.",
         fields: &[
             FROM,
             TO,
@@ -67,175 +65,175 @@ const WORLD: &[OfWorld] = &[
             ("copy", Flag, "Whether it is a copy that the network made."),
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["duplicate"],
-        about: "The network makes a copy of what was sent; the cause is the send.",
+        about: "The network duplicates a message; the cause is the send.",
         fields: &[FROM, TO],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["drop"],
-        about: "What was sent gets lost; the cause is the send.",
-        fields: &[FROM, TO, SORT, MESSAGE, ("reason", Text, "Why.")],
+        about: "A message is dropped; the cause is the send.",
+        fields: &[FROM, TO, SORT, MESSAGE, ("reason", Text, "Why it was dropped.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["timer"],
         about: "A timer of a node or a client expires; the cause is the event that set it.",
         fields: &[("local", Number, "The time on the node's own clock, in nanoseconds.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["write"],
         about: "A node writes to a file.",
         fields: &[
-            ("offset", Number, "Where in the file, in bytes."),
-            ("len", Number, "How many bytes."),
+            ("offset", Number, "The file offset in bytes."),
+            ("len", Number, "The length in bytes."),
             FILE,
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["discard"],
-        about: "A node gives up the oldest part of a file.",
-        fields: &[("before", Number, "Up to here, in bytes."), FILE],
+        about: "A node discards a prefix of a file.",
+        fields: &[("before", Number, "The end of the prefix, in bytes."), FILE],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["rename"],
-        about: "A node gives one of its files another name, in the place of the file that had it; or removes it.",
+        about: "A node renames a file, replacing any file with that name, or removes it.",
         fields: &[
-            ("from", Number, "The name before."),
-            ("to", Anything, "The name from now on; null if it has none."),
+            ("from", Number, "The old name."),
+            ("to", Anything, "The new name; null for a removal."),
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["renames-lost"],
         about: "A crash has undone changes of names that were not synced; the cause is the crash.",
-        fields: &[("count", Number, "How many.")],
+        fields: &[("count", Number, "The number of changes undone.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["sync-start", "sync"],
-        about: "A node asks its disk to make durable what it wrote; the disk has done so, and the cause is that asking.",
+        about: "A sync starts or completes; the cause of the completion is the start.",
         fields: &[TOKEN, FILE],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["sync-fails", "sync-failed"],
-        about: "A sync will fail; the node is told so.",
+        about: "A sync fails, or the node is notified of the failure.",
         fields: &[TOKEN, ERROR],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["kept", "lost", "torn"],
-        about: "A crash has left an unsynced write whole, has left nothing of it, or a part; the cause is the crash.",
+        about: "A crash keeps, loses or tears an unsynced write; the cause is the crash.",
         fields: &[
             ("write", Number, "The number of the event that wrote it."),
-            ("offset", Number, "Where in the file, in bytes."),
+            ("offset", Number, "The file offset in bytes."),
             ("len", Number, "How many bytes were written."),
             ("survived", Number, "How many of them are left."),
             FILE,
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["crash"],
         about: "A fault kills a node.",
         fields: &[
             ACTION,
             TARGET,
-            ("restart_after", Number, "After how many nanoseconds it starts again."),
+            ("restart_after", Number, "The downtime in nanoseconds."),
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["exit"],
-        about: "A node stops of its own accord.",
-        fields: &[("restart_after", Number, "After how many nanoseconds it starts again.")],
+        about: "A node exits voluntarily.",
+        fields: &[("restart_after", Number, "The downtime in nanoseconds.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["pause"],
-        about: "A fault holds a node.",
-        fields: &[ACTION, TARGET, ("resume_after", Number, "For how many nanoseconds.")],
+        about: "A fault pauses a node.",
+        fields: &[ACTION, TARGET, ("resume_after", Number, "The pause in nanoseconds.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["resume"],
-        about: "A node that was held goes on.",
+        about: "A paused node resumes.",
         fields: &[],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["clock"],
-        about: "A fault steps a node's clock, or lets it drift otherwise.",
+        about: "A fault steps a node's clock, or changes its drift.",
         fields: &[
             ACTION,
             TARGET,
-            ("by", Signed, "By how many nanoseconds it is stepped."),
+            ("by", Signed, "The step in nanoseconds."),
             (
                 "ppm",
                 Signed,
-                "How much faster than true time it goes from here on, in millionths.",
+                "The new drift relative to true time, in parts per million.",
             ),
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["cut", "hold-links", "impair-links"],
-        about: "A fault cuts links, holds what is sent over them, or makes them lose, delay and queue more than usual.",
+        about: "A fault cuts links, holds their messages, or makes them lose, delay and queue more than usual.",
         fields: &[
-            ("id", Number, "Its number, by which its end is told."),
+            ("id", Number, "The ID, repeated by the event that ends it."),
             ACTION,
-            ("from", Places, "One side."),
-            ("to", Places, "The other."),
+            ("from", Places, "The sending side."),
+            ("to", Places, "The receiving side."),
             (
                 "one_way",
                 Flag,
-                "Whether only what goes from the one side to the other is struck.",
+                "Whether only the direction from `from` to `to` is affected.",
             ),
             (
                 "by",
                 Anything,
-                "What is lost, added to the latency, and carried by impaired links.",
+                "The loss, added latency and bandwidth of impaired links.",
             ),
         ],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["mend", "release", "restore"],
         about: "A cut, a hold or an impairment ends.",
-        fields: &[("id", Number, "Its number.")],
+        fields: &[("id", Number, "The ID given when it began.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["network"],
-        about: "The network loses, delays and duplicates otherwise from here on.",
+        about: "The network's loss, delay and duplication settings change.",
         fields: &[ACTION],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["replay-old"],
         about: "The network delivers old messages once more.",
-        fields: &[ACTION, ("count", Number, "How many.")],
+        fields: &[ACTION, ("count", Number, "The number of messages.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["disk"],
-        about: "A fault strikes a node's disk.",
-        fields: &[ACTION, TARGET, ("fault", Anything, "How.")],
+        about: "A fault is injected into a node's disk.",
+        fields: &[ACTION, TARGET, ("fault", Anything, "The disk fault.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["disk-mended"],
-        about: "Nothing is wrong with a node's disk any more; what was damaged stays so.",
+        about: "A disk's temporary faults end; existing damage remains.",
         fields: &[],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["settings"],
-        about: "A node that is down has other settings from its next start on.",
+        about: "A node that is down gets new settings for its next start.",
         fields: &[ACTION, TARGET],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["work", "worked"],
-        about: "A node begins a piece of its own work; it is done, and the cause is its beginning.",
+        about: "Background work starts or completes; the cause of the completion is the start.",
         fields: &[("token", Number, "Its number on this node.")],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["heal"],
         about: "All faults end.",
         fields: &[],
     },
-    OfWorld {
+    WorldEvent {
         kinds: &["skip"],
-        about: "A planned fault finds nobody to strike.",
-        fields: &[ACTION, ("reason", Text, "Why.")],
+        about: "A planned fault is skipped.",
+        fields: &[ACTION, ("reason", Text, "Why it was skipped.")],
     },
 ];
 
-impl Is {
+impl FieldType {
     fn form(self) -> Value {
         match self {
             Number => json!({ "type": "integer", "minimum": 0 }),
@@ -249,8 +247,8 @@ impl Is {
     }
 }
 
-/// The JSON Schema of each line of a trace: a header first, a footer last, one event on each line between. Kinds that
-/// it does not name are a system's own, and mean nothing to the tools.
+/// Returns the JSON Schema for a trace line: the header, an event or the footer. Kinds that it does not list are
+/// system-specific, and the tools do not interpret them.
 pub fn json_schema() -> Value {
     let world = WORLD.iter().flat_map(|sort| {
         let fields = sort
@@ -287,14 +285,14 @@ pub fn json_schema() -> Value {
                 "required": ["schema", "tool", "scenario", "seed", "nodes", "clients", "clock", "rng"],
                 "properties": {
                     "schema": { "const": SCHEMA },
-                    "tool": described(text(), "What wrote it, with its version."),
+                    "tool": described(text(), "The tool that wrote it, with its version."),
                     "scenario": described(text(), "The name of the scenario."),
                     "seed": { "type": "string", "pattern": "^0x[0-9a-f]{16}$" },
                     "nodes": number(),
                     "clients": number(),
                     "clock": { "const": "ns" },
                     "rng": described(text(), "The random generator and the derivation of its streams."),
-                    "run": described(json!({}), "What it takes to run this again, in the form of whoever ran it."),
+                    "run": described(json!({}), "The data needed to repeat the run, in the harness's format."),
                 },
             },
             "footer": {
@@ -315,11 +313,11 @@ pub fn json_schema() -> Value {
                 "required": ["seq", "t", "kind"],
                 "properties": {
                     "seq": described(number(), "Its number, ascending."),
-                    "t": described(number(), "When."),
-                    "node": described(number(), "The node where it happened, if it happened at one."),
-                    "client": described(number(), "The client where it happened, if it happened at one."),
+                    "t": described(number(), "The true time."),
+                    "node": described(number(), "The node at which it occurred, if any."),
+                    "client": described(number(), "The client at which it occurred, if any."),
                     "kind": text(),
-                    "cause": described(number(), "The event that made it happen, if that was an event."),
+                    "cause": described(number(), "The event that caused it, if any."),
                 },
                 "allOf": kinds,
             },
@@ -334,7 +332,7 @@ fn described(mut form: Value, about: &str) -> Value {
     form
 }
 
-/// What an event of this kind says, with all of its fields if `whole`.
+/// Returns the schema for one kind of event. If `whole` is set, all fields are required.
 fn of_kind(kind: &str, about: &str, fields: &[(&str, Value)], whole: bool) -> Value {
     let properties: Map<String, Value> = fields
         .iter()
@@ -350,7 +348,7 @@ fn of_kind(kind: &str, about: &str, fields: &[(&str, Value)], whole: bool) -> Va
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::events::{Meaning, Stood};
+    use crate::trace::events::{StatusChanged, TypedEvent};
 
     fn kinds() -> Vec<Value> {
         let schema = json_schema();
@@ -372,12 +370,12 @@ mod tests {
 
     #[test]
     fn what_is_declared_is_what_is_written() {
-        let stood = Stood {
+        let stood = StatusChanged {
             word: Some("primary".to_owned()),
             epoch: 3,
             primary: true,
         };
-        let is_stand = |kind: &&Value| kind["if"]["properties"]["kind"]["const"] == Stood::KIND;
+        let is_stand = |kind: &&Value| kind["if"]["properties"]["kind"]["const"] == StatusChanged::KIND;
         let kinds = kinds();
         let said = &kinds.iter().find(is_stand).expect("it is declared")["then"];
         let mut declared: Vec<&str> = said["required"]

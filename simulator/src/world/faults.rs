@@ -1,6 +1,6 @@
-//! Applying faults: the one path of planned faults, of faults that the harness applies, and of their ends.
+//! Fault injection. Planned faults, faults applied by the harness, and the actions that end them all take this path.
 //!
-//! Owns who is meant, what stands in the way, and the dispatch; what each domain's faults do is in the modules below.
+//! This module resolves targets, decides whether to skip a fault, and dispatches it to the submodule for its domain.
 
 mod clock;
 mod disk;
@@ -12,7 +12,7 @@ use super::World;
 use crate::client::ClientOf;
 use crate::decision::Topic;
 use crate::digest::Entry;
-use crate::event::{Event, NOBODY};
+use crate::event::{Event, NO_ENDPOINT};
 use crate::fault::{Applied, FaultAction, OneWay, PlannedFault, Target};
 use crate::id::{Endpoint, NodeId};
 use crate::latency::Latency;
@@ -22,11 +22,11 @@ use crate::step::{SkipReason, Step, StepKind};
 use serde_json::{Value, json};
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// Applies a fault now, on the same path that planned faults take, and says what came of it.
+    /// Applies a fault immediately, in the same way as a planned one, and returns the resulting step.
     ///
     /// # Panics
     ///
-    /// When [`FaultAction::check`] refuses the action for this world.
+    /// Panics if [`FaultAction::check`] rejects the action for this world.
     #[expect(
         clippy::needless_pass_by_value,
         reason = "an action is spent on the world that it is applied to"
@@ -37,23 +37,26 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         step
     }
 
-    /// Ends all faults: cuts are mended; what was held is delivered; links are plain and sound; loss, duplication,
-    /// reordering, long tails and failures end, in the network and on the disks; paused nodes go on; clocks go, and
-    /// stop drifting (what they are off by stays); work takes no time; planned faults, and those that wait for a disk
-    /// operation, are dropped. Crashed nodes restart at this same instant: each as an event of its own, so that each
-    /// makes a step. Those whose disks were taken away for ever stay down, and settings stay those of the latest
-    /// version.
+    /// Ends all faults.
+    ///
+    /// Cuts are healed, held messages are delivered, and links become plain and unimpaired. Loss, duplication,
+    /// reordering, long tails and failures stop, both in the network and on disks. Paused nodes resume. Clocks thaw and
+    /// stop drifting, but keep their offsets. Background work becomes instant. Planned faults and armed crashes are
+    /// dropped.
+    ///
+    /// Crashed nodes restart at the same instant, each in its own step. Retired nodes stay down, and upgraded nodes
+    /// keep their latest settings.
     pub fn heal(&mut self) {
         self.apply(FaultAction::Heal);
     }
 
     pub(super) fn take_planned(&mut self, index: u32) -> Option<Step> {
-        if !self.plan_stands {
+        if !self.plan_active {
             return None;
         }
         let action = self.plan[index as usize].action.clone();
         let step = self.apply_action(&action, 0);
-        self.struck[index as usize] = !matches!(step.kind, StepKind::Skipped { .. });
+        self.fired[index as usize] = !matches!(step.kind, StepKind::Skipped { .. });
         Some(step)
     }
 
@@ -66,7 +69,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             Some(Some(node)) => Some(node),
             None => None,
         };
-        if let Some(reason) = self.hindrance(action, node) {
+        if let Some(reason) = self.skip_reason(action, node) {
             return self.skip(action, node, reason);
         }
         if !matches!(action, FaultAction::Isolate { keeps: 1.., .. }) {
@@ -74,8 +77,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             self.log(node.map_or_else(|| action.clone(), done), after);
         }
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
-        let to = node.map_or(NOBODY, |node| node.0);
-        action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NOBODY));
+        let to = node.map_or(NO_ENDPOINT, |node| node.0);
+        action.stamp(&mut self.kernel.digester.entry(Entry::Fault, now, ticket, to, NO_ENDPOINT));
         match (action, node) {
             (FaultAction::Cut { id, from, to, one_way }, _) => {
                 let kind = CutKind {
@@ -207,13 +210,13 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.mend_disk(*node);
                 self.record(Some(*node), "disk-mended", StepKind::DiskMended, || Value::Null)
             }
-            (FaultAction::Disk { fault, .. }, Some(node)) => self.strike_disk(node, *fault, action),
+            (FaultAction::Disk { fault, .. }, Some(node)) => self.inject_disk_fault(node, *fault, action),
             (FaultAction::Heal, _) => self.end_faults(),
             (_, None) => unreachable!("world: an aimed fault was applied without its target"),
         }
     }
 
-    /// Writes down what is done now, where that is asked for.
+    /// Records an applied action, if recording is on.
     fn log(&mut self, action: FaultAction, after: u64) {
         let at = self.kernel.now;
         if let Some(applied) = &mut self.kernel.applied {
@@ -222,7 +225,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    /// The node that a target means now.
+    /// Resolves a target to a node.
     fn resolve(&mut self, target: Target) -> Option<NodeId> {
         if let Target::Node(node) = target {
             return Some(node);
@@ -240,8 +243,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.fault_stream.pick(candidates).copied()
     }
 
-    /// Why an action can do nothing now, if it cannot.
-    fn hindrance(&self, action: &FaultAction, node: Option<NodeId>) -> Option<SkipReason> {
+    /// Returns the reason to skip an action, if any.
+    fn skip_reason(&self, action: &FaultAction, node: Option<NodeId>) -> Option<SkipReason> {
         let pointless = match (action, node) {
             (FaultAction::Crash { .. } | FaultAction::CrashLoop { .. }, Some(node)) if !self.is_up(node) => true,
             (FaultAction::Wipe { .. }, Some(node)) if self.is_retired(node) => true,
@@ -262,8 +265,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             (FaultAction::Resume { node }, _) => !self.is_paused(*node),
             (FaultAction::ClockThaw { node, .. }, _) => !self.clock(*node).is_frozen(),
             (FaultAction::MendDisk { node }, _) => {
-                let troubles = &self.kernel.nodes[node.index()].disk.troubles;
-                !troubles.last(self.kernel.now)
+                let faults = &self.kernel.nodes[node.index()].disk.faults;
+                !faults.last(self.kernel.now)
             }
             (FaultAction::Mend { id }, _) => !self.kernel.network.has_cut(*id),
             (FaultAction::Release { id }, _) => !self.kernel.has_hold(*id),
@@ -274,7 +277,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         pointless.then_some(SkipReason::AlreadySo)
     }
 
-    /// How many nodes are down and may come back.
+    /// Returns the number of nodes that are down but not retired.
     fn down(&self) -> usize {
         self.nodes()
             .filter(|node| !self.is_up(*node) && !self.is_retired(*node))
@@ -284,8 +287,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     fn skip(&mut self, action: &FaultAction, node: Option<NodeId>, reason: SkipReason) -> Step {
         self.kernel.exposure.add_skipped();
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
-        let to = node.map_or(NOBODY, |node| node.0);
-        let mut stamp = self.kernel.digester.entry(Entry::Skip, now, ticket, to, NOBODY);
+        let to = node.map_or(NO_ENDPOINT, |node| node.0);
+        let mut stamp = self.kernel.digester.entry(Entry::Skip, now, ticket, to, NO_ENDPOINT);
         stamp.u8(reason as u8);
         action.stamp(&mut stamp);
         self.record(
@@ -298,7 +301,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     fn end_faults(&mut self) -> Step {
         let step = self.record(None, "heal", StepKind::Healed, || Value::Null);
-        self.plan_stands = false;
+        self.plan_active = false;
         self.kernel.network.heal();
         self.kernel.release_all();
         self.kernel.restore(None);
@@ -328,10 +331,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
         self.kernel
             .digester
-            .entry(entry, now, ticket, node.map_or(NOBODY, |node| node.0), NOBODY);
+            .entry(entry, now, ticket, node.map_or(NO_ENDPOINT, |node| node.0), NO_ENDPOINT);
     }
 
-    /// Numbers and records what came of a fault.
+    /// Numbers and records the result of a fault.
     fn record(
         &mut self,
         node: Option<NodeId>,
@@ -344,7 +347,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 }
 
-/// What cutting a node off from those that were drawn comes to.
+/// Returns the explicit cut that isolates `node` from the randomly chosen `others`.
 fn drawn_cut(id: CutId, node: NodeId, others: &[Endpoint], one_way: OneWay) -> FaultAction {
     let (node, others) = (vec![Endpoint::Node(node)], others.to_vec());
     let (from, to) = match one_way {
@@ -355,7 +358,7 @@ fn drawn_cut(id: CutId, node: NodeId, others: &[Endpoint], one_way: OneWay) -> F
     FaultAction::Cut { id, from, to, one_way }
 }
 
-/// What was asked for, as fields of a trace event; `kind` becomes `action`.
+/// Converts an action to trace fields, renaming `kind` to `action`.
 pub(super) fn describe(action: &FaultAction) -> Value {
     let mut value = serde_json::to_value(action).unwrap_or(Value::Null);
     if let Some(kind) = value.as_object_mut().and_then(|fields| fields.remove("kind")) {

@@ -1,4 +1,4 @@
-//! Another future for a world: a clone of it whose chance is another from here on.
+//! Forking: cloning a world and reseeding it to explore a different future.
 
 use super::{Host, World};
 use crate::client::ClientOf;
@@ -6,8 +6,8 @@ use crate::process::Process;
 use crate::random::Stream;
 
 impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
-    /// A clone of this world, whose processes are copied by `copy`; `None` if it copies one of them to nothing. For
-    /// processes that cannot be cloned, or some of which cannot.
+    /// Clones this world, using `copy` for processes that do not implement `Clone`. Returns `None` if `copy` does for
+    /// any process.
     pub fn copied(&self, copy: &dyn Fn(&P) -> Option<P>) -> Option<Self> {
         let host = |host: &Host<P>| {
             Some(Host {
@@ -23,17 +23,17 @@ impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
             hosts: self.hosts.iter().map(host).collect::<Option<_>>()?,
             clients: self.clients.clone(),
             plan: self.plan.clone(),
-            struck: self.struck.clone(),
+            fired: self.fired.clone(),
             ..*self
         })
     }
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// From here on chance is that of another seed: in the network, at the disks, for processes and for clients. What
-    /// has happened stays, and so do the plan of faults and all that is on its way.
+    /// Reseeds the network, disks, processes and clients. Past events, the fault plan and everything in flight are
+    /// unaffected.
     ///
-    /// With a clone of a world at some moment, this gives as many futures of that moment as there are seeds.
+    /// Reseeding clones of a world yields one future of that moment per seed.
     pub fn reseed(&mut self, seed: u64) {
         self.kernel.reseed(seed);
         for (index, host) in (0..).zip(&mut self.hosts) {

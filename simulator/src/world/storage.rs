@@ -1,10 +1,10 @@
-//! Syncs that end, and processes that stop because of one.
+//! Sync completions, and the process exits they can cause.
 
 use super::World;
 use crate::client::ClientOf;
 use crate::digest::Entry;
 use crate::disk::{Disk, DiskError, Inode, SyncToken};
-use crate::event::{Event, Job, NOBODY};
+use crate::event::{Event, NO_ENDPOINT, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
 use crate::process::Process;
@@ -13,38 +13,38 @@ use crate::time::Duration;
 use serde_json::json;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// A sync is due. The disk does not wait for a paused process, but a disk that stands still makes the sync wait.
+    /// Handles a sync that is due. A stalled disk delays it, but a paused process does not.
     pub(super) fn take_sync_done(&mut self, node: NodeId, file: Inode) -> Option<Step> {
-        let troubles = &mut self.kernel.nodes[node.index()].file_mut(file)?.troubles;
-        if troubles.stalled {
-            troubles.held += 1;
+        let faults = &mut self.kernel.nodes[node.index()].file_mut(file)?.faults;
+        if faults.stalled {
+            faults.held += 1;
             self.kernel.exposure.add(FaultClass::DiskStall);
             return None;
         }
         let done = self.kernel.end_sync(node, file)?;
-        let job = Job::Synced {
+        let event = NodeEvent::Synced {
             token: done.token,
             error: done.error,
             cause: done.seq,
         };
-        self.admit(node, job)
+        self.admit(node, event)
     }
 
-    /// A disk goes on: the syncs that were held up are due now, in order.
+    /// Ends a disk stall. The stalled syncs become due now, in order.
     pub(super) fn take_disk_freed(&mut self, node: NodeId, stalls: u32) -> Option<Step> {
         let state = &mut self.kernel.nodes[node.index()];
-        if state.disk.troubles.stalls == stalls {
-            let go_on = |disk: &mut Disk| {
-                disk.troubles.stalled = false;
-                std::mem::take(&mut disk.troubles.held)
+        if state.disk.faults.stalls == stalls {
+            let resume = |disk: &mut Disk| {
+                disk.faults.stalled = false;
+                std::mem::take(&mut disk.faults.held)
             };
-            let held = state.each_file(go_on);
+            let held = state.each_file(resume);
             self.release(node, &held);
         }
         None
     }
 
-    /// Lets syncs go on that were held up: so many of each file.
+    /// Reschedules the given number of stalled syncs for each file.
     pub(super) fn release(&mut self, node: NodeId, held: &[(Inode, u32)]) {
         let incarnation = self.kernel.nodes[node.index()].incarnation;
         for &(file, held) in held {
@@ -68,15 +68,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let entry = error.map_or(Entry::Sync, |_| Entry::SyncFailed);
         let mut stamp = kernel
             .digester
-            .entry(entry, kernel.now.0, kernel.ticket, node.0, NOBODY);
+            .entry(entry, kernel.now.0, kernel.ticket, node.0, NO_ENDPOINT);
         stamp.u64(token.0);
         if let Some(error) = error {
             stamp.u8(error as u8);
         }
         let state = &mut kernel.nodes[node.index()];
         if state.waiting.is_empty() {
-            state.disk.told();
-            state.files.all_mut().for_each(|(_, disk)| disk.told());
+            state.disk.notified();
+            state.files.all_mut().for_each(|(_, disk)| disk.notified());
         }
         let Some(error) = error else {
             let seq = self.begin(Some(node.into()), "sync", Some(cause), || json!({ "token": token }));
@@ -89,7 +89,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.step_at(seq, Some(node), StepKind::SyncFailed { token, error })
     }
 
-    /// A process stops of its own accord.
+    /// Handles a process's voluntary exit.
     pub(super) fn take_exit(&mut self, node: NodeId, incarnation: u32, restart_after: Duration) -> Option<Step> {
         let state = &self.kernel.nodes[node.index()];
         (state.incarnation == incarnation && state.up).then(|| {

@@ -1,4 +1,4 @@
-//! A process and a client that do what a test tells them, and the tests of the world by subject.
+//! A scripted process and client, shared by the world tests in the submodules.
 
 mod determinism;
 mod disks;
@@ -15,7 +15,7 @@ use crate::client::Client;
 use crate::digest::Stamp;
 use crate::disk::{DiskError, DiskFault, FileId, SyncToken};
 use crate::exposure::Exposure;
-use crate::fault::{FaultAction, Held, OneWay, Target};
+use crate::fault::{FaultAction, HoldFilter, OneWay, Target};
 use crate::network::{CutId, Impairment};
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, LocalTime};
@@ -29,7 +29,7 @@ const fn at(millis: u64) -> Time {
     Time(millis * 1_000_000)
 }
 
-/// Something that a process does when it is told.
+/// A scripted action of a process.
 #[derive(Clone, Debug, serde::Serialize)]
 enum Op {
     Say(NodeId, u64),
@@ -38,7 +38,7 @@ enum Op {
     Sync(u64),
     WriteTo(FileId, u64, Vec<u8>),
     SyncOf(FileId, u64),
-    /// Or its removal.
+    /// `None` removes the file.
     Rename(FileId, Option<FileId>),
     Restart(Duration),
     /// On the local clock.
@@ -80,7 +80,7 @@ impl Payload for Word {
 }
 
 impl Word {
-    /// The one word whose damage nobody notices.
+    /// The only word whose corruption goes undetected.
     const UNGUARDED: u64 = 1 << 63;
 }
 
@@ -94,21 +94,21 @@ enum Seen {
     Worked(u64),
 }
 
-/// What a probe is told at each boot.
+/// A probe's boot configuration.
 #[derive(Clone, Default)]
 struct Setup {
     ops: Vec<Op>,
     primary: bool,
 }
 
-/// Keeps a list of all that happens to it.
+/// A process that logs every event it receives.
 #[derive(Clone)]
 struct Probe {
     seen: Vec<(LocalTime, Seen)>,
     booted_from: Vec<u8>,
-    /// The other files, each as it is read while the process boots.
+    /// The contents of the additional files at boot.
     found: Vec<(FileId, Vec<u8>)>,
-    /// The version and whether the disk was ever taken away.
+    /// The version, and whether the disk was ever wiped.
     booted_as: (u32, bool),
     primary: bool,
     babbles: bool,
@@ -234,16 +234,16 @@ impl Process for Probe {
     }
 }
 
-/// Tells nodes what to do, at given times.
+/// A client that sends scripted actions to nodes at given times.
 #[derive(Clone)]
-struct Teller {
-    /// Ascending.
+struct ScriptedClient {
+    /// Sorted by time.
     script: Vec<(Time, NodeId, Vec<Op>)>,
     told: usize,
     heard: Vec<(Time, u64)>,
 }
 
-impl Teller {
+impl ScriptedClient {
     fn new(script: &[(u64, u16, &[Op])]) -> Self {
         let script = script
             .iter()
@@ -257,7 +257,7 @@ impl Teller {
     }
 }
 
-impl Client for Teller {
+impl Client for ScriptedClient {
     type Request = Told;
     type Response = Word;
 
@@ -281,15 +281,15 @@ impl Client for Teller {
     }
 }
 
-/// Requests take no time, so that what a script tells is done at once.
+/// Requests have no latency, so scripted actions run immediately.
 fn config(seed: u64) -> WorldConfig {
     let mut config = WorldConfig::new(seed);
     config.network.client_latency = crate::latency::Latency::default();
     config
 }
 
-fn world(config: WorldConfig, nodes: usize, script: &[(u64, u16, &[Op])]) -> World<Probe, Teller> {
-    World::new(config, vec![Setup::default(); nodes], vec![Teller::new(script)])
+fn world(config: WorldConfig, nodes: usize, script: &[(u64, u16, &[Op])]) -> World<Probe, ScriptedClient> {
+    World::new(config, vec![Setup::default(); nodes], vec![ScriptedClient::new(script)])
 }
 
 fn plan(config: &mut WorldConfig, millis: u64, action: FaultAction) {
@@ -303,16 +303,15 @@ fn crash(node: u16, restart_after: Option<Duration>) -> FaultAction {
     }
 }
 
-fn seen(world: &World<Probe, Teller>, node: u16) -> &[(LocalTime, Seen)] {
+fn seen(world: &World<Probe, ScriptedClient>, node: u16) -> &[(LocalTime, Seen)] {
     &world.process(NodeId(node)).expect("the node is up").seen
 }
 
-fn words(world: &World<Probe, Teller>, node: u16) -> Vec<u64> {
+fn words(world: &World<Probe, ScriptedClient>, node: u16) -> Vec<u64> {
     world.process(NodeId(node)).expect("the node is up").words()
 }
 
-/// Three nodes that do random things, and everything that can go wrong.
-/// What is done to the lives of processes, and to clocks that stand still, in each round of a storm.
+/// Returns the process lifecycle faults and clock freezes for one round of a storm.
 fn lives(round: u32, target: Target) -> [(u64, FaultAction); 5] {
     let down = ms(5);
     [
@@ -361,6 +360,7 @@ fn lives(round: u32, target: Target) -> [(u64, FaultAction); 5] {
     ]
 }
 
+/// Configures a storm: every kind of fault, for three nodes that act at random.
 fn stormy(seed: u64) -> WorldConfig {
     use crate::latency::Latency;
     let mut config = WorldConfig::new(seed);
@@ -452,11 +452,11 @@ fn stormy(seed: u64) -> WorldConfig {
             with_clients: true,
             chosen,
         };
-        let word = Held {
+        let word = HoldFilter {
             kind: Some("word".to_owned()),
-            ..Held::default()
+            ..HoldFilter::default()
         };
-        plan(&mut config, start + 5, hold(Held::default(), OneWay::None));
+        plan(&mut config, start + 5, hold(HoldFilter::default(), OneWay::None));
         plan(&mut config, start + 25, hold(word, OneWay::None));
         plan(&mut config, start + 55, FaultAction::Release { id });
         plan(&mut config, start + 70, FaultAction::Replay { count: 3 });
@@ -491,7 +491,7 @@ fn stormy(seed: u64) -> WorldConfig {
     config
 }
 
-fn storm(config: WorldConfig) -> World<Probe, Teller> {
+fn storm(config: WorldConfig) -> World<Probe, ScriptedClient> {
     let setup = |primary| Setup {
         ops: vec![Op::Babble],
         primary,
@@ -502,6 +502,6 @@ fn storm(config: WorldConfig) -> World<Probe, Teller> {
     World::new(
         config,
         vec![setup(true), setup(false), setup(false)],
-        vec![Teller::new(&script)],
+        vec![ScriptedClient::new(&script)],
     )
 }

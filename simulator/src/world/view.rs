@@ -1,4 +1,4 @@
-//! What can be seen of a world from outside, between its steps.
+//! Methods for inspecting a world between steps.
 
 use super::World;
 use crate::client::ClientOf;
@@ -6,7 +6,7 @@ use crate::clock::Clock;
 use crate::decision::Decisions;
 use crate::digest::Digest;
 use crate::disk::{Disk, DiskImage, FileId};
-use crate::event::{Event, Parcel};
+use crate::event::{Event, Message};
 use crate::exposure::Exposure;
 use crate::fault::Applied;
 use crate::id::{ClientId, ClientIds, Endpoint, NodeId, NodeIds};
@@ -15,96 +15,96 @@ use crate::process::{Payload, Process};
 use crate::step::Halt;
 use crate::time::{LocalTime, Time};
 use crate::trace::TraceEvent;
-use crate::trace::events::Meaning;
+use crate::trace::events::TypedEvent;
 use serde::Serialize;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    /// True time.
+    /// Returns the true time.
     pub fn now(&self) -> Time {
         self.kernel.now
     }
 
-    /// When the next event is due, or a little before: some events turn out to be void.
+    /// Returns the time of the next queued event. The next step may be later, because some events turn out to be stale.
     pub fn next_time(&self) -> Option<Time> {
         self.kernel.queue.next_time()
     }
 
-    /// Why the world cannot go on, if it cannot.
+    /// Returns the reason the world halted, if it has.
     pub fn halted(&self) -> Option<Halt> {
         self.kernel.halt
     }
 
-    /// How many steps were taken.
+    /// Returns the number of steps taken.
     pub fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// How many events were taken since time last moved.
+    /// Returns the number of events popped since time last advanced.
     pub fn events_of_instant(&self) -> u64 {
         self.in_this_instant
     }
 
-    /// Whether the planned fault of this index has come up and could do something.
-    pub fn has_struck(&self, index: usize) -> bool {
-        self.struck.get(index).copied().unwrap_or(false)
+    /// Returns whether the planned fault at `index` has fired without being skipped.
+    pub fn has_fired(&self, index: usize) -> bool {
+        self.fired.get(index).copied().unwrap_or(false)
     }
 
-    /// Whether the cut, the hold or the impairment of this name has hit a message so far.
+    /// Returns whether the cut, hold or impairment with this ID has affected a message.
     pub fn is_effective(&self, id: CutId) -> bool {
         self.kernel.network.effective().contains(&id) || self.kernel.holds.effective().contains(&id)
     }
 
-    /// How many events are queued.
+    /// Returns the number of queued events.
     pub fn queued(&self) -> usize {
         self.kernel.queue.len()
     }
 
-    /// The kinds of the messages between nodes that are on their way, one for each message, in no order that means
-    /// anything. What is held, or waits at a paused node, is left out.
-    pub fn kinds_under_way(&self) -> impl Iterator<Item = &'static str> {
-        let arrivals = self.kernel.queue.iter().filter_map(|event| match event {
-            Event::Arrival(transit) => Some(transit),
+    /// Returns the kind of each in-flight message between nodes, in arbitrary order. Excludes messages that are held or
+    /// waiting at a paused node.
+    pub fn kinds_in_flight(&self) -> impl Iterator<Item = &'static str> {
+        let queued = self.kernel.queue.iter().filter_map(|event| match event {
+            Event::Message(in_flight) => Some(in_flight),
             _ => None,
         });
-        arrivals
+        queued
             .chain(self.kernel.late.iter())
-            .filter_map(|transit| match &transit.parcel {
-                Parcel::Message { message, .. } => Some(message.kind()),
-                Parcel::Request { .. } | Parcel::Response { .. } => None,
+            .filter_map(|in_flight| match &in_flight.message {
+                Message::Peer { message, .. } => Some(message.kind()),
+                Message::Request { .. } | Message::Response { .. } => None,
             })
     }
 
-    /// The reading of a node's own clock.
+    /// Reads a node's local clock.
     pub fn local_now(&self, node: NodeId) -> LocalTime {
         self.kernel.local_now(node)
     }
 
-    /// The first true time at which a node's clock, as it goes now, reads `local` or later.
+    /// Returns the first true time at which a node's clock, at its current rate, reads `local` or later.
     pub fn world_time_of(&self, node: NodeId, local: LocalTime) -> Time {
         self.clock(node).true_time(local)
     }
 
-    /// A node's own clock.
+    /// Returns a node's clock.
     pub fn clock(&self, node: NodeId) -> &Clock {
         &self.kernel.nodes[node.index()].clock
     }
 
-    /// All nodes.
+    /// Returns the IDs of all nodes.
     pub fn nodes(&self) -> NodeIds {
         self.kernel.node_ids()
     }
 
-    /// All clients.
+    /// Returns the IDs of all clients.
     pub fn clients(&self) -> ClientIds {
         ClientIds::new(self.kernel.client_count())
     }
 
-    /// The process on a node; none while it is crashed.
+    /// Returns a node's process, or `None` while the node is down.
     pub fn process(&self, node: NodeId) -> Option<&P> {
         self.hosts[node.index()].process.as_ref()
     }
 
-    /// The process on a node, to be changed behind the world's back: the digest does not know of it.
+    /// Returns a node's process mutably. The digest does not record changes made this way.
     pub fn process_mut(&mut self, node: NodeId) -> Option<&mut P> {
         self.hosts[node.index()].process.as_mut()
     }
@@ -114,47 +114,47 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         &self.hosts[node.index()].config
     }
 
-    /// A client.
+    /// Returns the client with this ID.
     pub fn client(&self, client: ClientId) -> &C {
         &self.clients[client.index()]
     }
 
-    /// A client, to be changed behind the world's back: the digest does not know of it.
+    /// Returns a client mutably. The digest does not record changes made this way.
     pub fn client_mut(&mut self, client: ClientId) -> &mut C {
         &mut self.clients[client.index()]
     }
 
-    /// Whether the process on a node runs, paused or not.
+    /// Returns whether a node is up. A paused node counts as up.
     pub fn is_up(&self, node: NodeId) -> bool {
         self.kernel.nodes[node.index()].up
     }
 
-    /// Whether the process on a node is paused.
+    /// Returns whether a node is paused.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.kernel.nodes[node.index()].paused
     }
 
-    /// Whether a node's disk was taken away for ever, so that it never starts again.
+    /// Returns whether a node has permanently lost its disk and will never restart.
     pub fn is_retired(&self, node: NodeId) -> bool {
         self.kernel.nodes[node.index()].retired
     }
 
-    /// The version whose settings a node has, or gets at its next start.
+    /// Returns the version that a node runs, or will run at its next start.
     pub fn version(&self, node: NodeId) -> u32 {
         self.kernel.nodes[node.index()].version
     }
 
-    /// Whether a message from one endpoint to the other would be stopped by a cut now.
+    /// Returns whether a cut currently blocks messages from `from` to `to`.
     pub fn is_cut(&self, from: impl Into<Endpoint>, to: impl Into<Endpoint>) -> bool {
         self.kernel.network.is_cut(from.into(), to.into())
     }
 
-    /// What is durable in a node's main file now, whether the node is up or not.
+    /// Returns the durable contents of a node's main file, whether or not the node is up.
     pub fn disk(&self, node: NodeId) -> DiskImage<'_> {
         self.kernel.nodes[node.index()].disk.image()
     }
 
-    /// What is durable now in a file of a node beside its main one; none if there is no such file.
+    /// Returns the durable contents of one of a node's files, or `None` if it does not exist.
     pub fn file(&self, node: NodeId, file: FileId) -> Option<DiskImage<'_>> {
         let state = &self.kernel.nodes[node.index()];
         match file {
@@ -163,78 +163,78 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    /// How often a node's disk has lost or changed, so far, what a completed sync had made durable.
+    /// Returns the number of times that a node's disk has lost or changed data covered by a completed sync.
     pub fn broken_promises(&self, node: NodeId) -> u64 {
         let state = &self.kernel.nodes[node.index()];
         state.disk.broken_promises() + state.files.broken_promises()
     }
 
-    /// Bytes of memory that a node's disk takes, pages that clones share included.
+    /// Returns the memory use of a node's disk in bytes, including pages shared with clones.
     pub fn disk_memory(&self, node: NodeId) -> usize {
         let state = &self.kernel.nodes[node.index()];
         state.disk.resident() + state.files.resident()
     }
 
-    /// How the network behaves now.
+    /// Returns the current network configuration.
     pub fn network(&self) -> &NetworkConfig {
         &self.kernel.network.config
     }
 
-    /// All that was decided so far, apart from what fell out the neutral way; nothing in a world of
-    /// [`Chance::Drawn`](crate::Chance::Drawn).
+    /// Returns the random decisions so far that differ from their neutral default. Empty with
+    /// [`DecisionSource::Drawn`](crate::DecisionSource::Drawn).
     pub fn decisions(&self) -> Decisions {
         self.kernel.decisions()
     }
 
-    /// All that was done to the world so far, in order, without what was skipped; nothing in a world of
-    /// [`Chance::Drawn`](crate::Chance::Drawn).
+    /// Returns the faults applied so far, in order, excluding skipped ones. Empty with
+    /// [`DecisionSource::Drawn`](crate::DecisionSource::Drawn).
     pub fn applied(&self) -> &[Applied] {
         self.kernel.applied.as_deref().unwrap_or_default()
     }
 
-    /// How often each class of fault fired and hit something, so far.
+    /// Returns how often each class of fault has had an effect.
     pub fn exposure(&self) -> &Exposure {
         &self.kernel.exposure
     }
 
-    /// The digest of all that happened so far. Costs a hash of what was not hashed yet, at most some tens of kilobytes.
+    /// Returns the digest of the run so far. This hashes the pending buffer, at most a few tens of kilobytes.
     pub fn digest(&self) -> Digest {
         self.kernel.digester.digest()
     }
 
-    /// Starts or stops recording a trace. To have the first boots in it too, use [`crate::WorldConfig::trace`].
+    /// Starts or stops tracing. To include the first boots, use [`crate::WorldConfig::trace`].
     pub fn record_trace(&mut self, on: bool) {
         self.kernel.trace.on = on;
     }
 
-    /// Takes what was recorded since the last time; nothing when no trace is recorded, or when a sink takes it.
+    /// Takes the events recorded since the last call. Empty if tracing is off or goes to a sink.
     pub fn take_trace(&mut self) -> Vec<TraceEvent> {
         self.kernel.trace.take()
     }
 
-    /// How many events the trace has, taken or not.
+    /// Returns the total number of recorded events, including those already taken.
     pub fn trace_events(&self) -> u64 {
         self.kernel.trace.recorded
     }
 
-    /// How many events were left out of the trace because [`crate::WorldConfig::max_trace`] were waiting to be taken.
+    /// Returns the number of events dropped because the buffer had reached [`crate::WorldConfig::max_trace`].
     pub fn trace_left_out(&self) -> u64 {
         self.kernel.trace.left_out
     }
 
-    /// Adds an event of the harness to the trace and gives its number. `fields` is called only when a trace is
-    /// recorded. Like a process, call this whether or not a trace is recorded: event numbers count the calls.
+    /// Adds a harness event to the trace and returns its number. `fields` is called only when tracing is on. Call this
+    /// method even when tracing is off, because each call consumes an event number.
     pub fn note<F: Serialize>(&mut self, at: Option<Endpoint>, kind: &'static str, fields: impl FnOnce() -> F) -> u64 {
         self.kernel.note(at, kind, fields)
     }
 
-    /// Adds an event of the [vocabulary](crate::trace::events) to the trace, as the doing of the event of number
-    /// `cause`; on the terms of [`World::note`].
-    pub fn tell<M: Meaning>(&mut self, at: Option<Endpoint>, cause: Option<u64>, event: impl FnOnce() -> M) -> u64 {
+    /// Like [`World::note`], for an event of the standard [vocabulary](crate::trace::events) caused by event number
+    /// `cause`.
+    pub fn tell<M: TypedEvent>(&mut self, at: Option<Endpoint>, cause: Option<u64>, event: impl FnOnce() -> M) -> u64 {
         self.kernel.note_caused(at, M::KIND, cause, event)
     }
 
-    /// The number of the last event, as a trace has it, recorded or not.
+    /// Returns the trace number of the last event, whether or not it was recorded.
     pub fn last_event(&self) -> u64 {
         self.kernel.last_seq()
     }

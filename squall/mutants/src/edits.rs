@@ -1,18 +1,18 @@
-//! A text and what is written into it, at places that are given in bytes of the text as it was.
+//! Insertions into a text, addressed by byte offsets in the original.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// What is written at one place.
+/// The insertions at one offset.
 #[derive(Clone, Debug, Default)]
 struct At {
-    /// What ends here, the innermost first.
+    /// Closing text, innermost first.
     ends: Vec<String>,
-    /// What begins here, the outermost first.
+    /// Opening text, outermost first.
     begins: Vec<String>,
 }
 
-/// The edits of one text. What encloses something is to be added before it.
+/// The edits to one text. Add an enclosing edit before the edits inside it.
 #[derive(Clone, Debug, Default)]
 pub struct Edits(BTreeMap<usize, At>);
 
@@ -23,12 +23,12 @@ impl Edits {
         self.0.entry(piece.end).or_default().ends.insert(0, after.into());
     }
 
-    /// Writes something at a place, behind what ends there and in front of what begins there.
+    /// Inserts text at an offset, after any closing text and before any opening text.
     pub fn insert(&mut self, place: usize, text: impl Into<String>) {
         self.0.entry(place).or_default().ends.push(text.into());
     }
 
-    /// The text with all edits.
+    /// Returns the text with all edits applied.
     pub fn applied(&self, text: &str) -> String {
         let mut edited = String::with_capacity(text.len() * 2);
         let mut from = 0;

@@ -1,8 +1,8 @@
-//! `mutants`: automatic mutants of the core and of what the service keeps, judged by the harness.
+//! `mutants`: mutation testing of the core and the service's storage, with the harness as the test suite.
 //!
-//! Unlike the planted bugs, nobody chose them. They are compiled into one binary, each behind a switch, so that
-//! thousands need one build. Each is tried by sweeps of all scenarios; what survives shows a property that nobody asks
-//! for, a limit that no scenario reaches, or code that nobody needs.
+//! Unlike planted bugs, mutants are not hand-picked. All are compiled into one binary behind runtime switches, so
+//! thousands need only one build. Each is tested by sweeping all scenarios. A survivor points to an unchecked property,
+//! a limit that no scenario reaches, or unnecessary code.
 
 mod edits;
 mod places;
@@ -15,22 +15,22 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use clap::Parser;
 
-/// Mutates the core and what the service keeps, and has the harness judge each mutant
+/// Mutate the core and the service's storage, and test each mutant with the harness
 #[derive(Parser, Debug)]
 struct Arguments {
-    /// The folder for the mutated workspace, its build, and trials.jsonl, from which an interrupted run goes on
+    /// Directory for the mutated workspace, its build, and trials.jsonl, from which an interrupted run resumes
     #[arg(long, default_value = "target/mutants")]
     out: PathBuf,
-    /// Seeds of every scenario that each mutant must outlive
+    /// Number of seeds per scenario that a mutant must survive
     #[arg(long, default_value_t = 10)]
     seeds: u64,
-    /// How many are tried at once; as many as there are processors if not given
+    /// Number of mutants to test in parallel; defaults to the number of CPUs
     #[arg(long)]
     jobs: Option<usize>,
-    /// Try only every N-th mutant, from the K-th on
+    /// Test only every N-th mutant, starting with the K-th
     #[arg(long, value_name = "K/N", value_parser = part)]
     part: Option<(usize, usize)>,
-    /// Try no mutant: write the report of what has been tried
+    /// Only write the report for the mutants tested so far
     #[arg(long)]
     report: bool,
 }

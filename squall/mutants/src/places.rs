@@ -1,8 +1,7 @@
-//! Where a source file can be mutated, and to what.
+//! Finds the mutation sites in a source file, and their replacements.
 //!
-//! The operators are those of cargo-mutants (comparisons, connectives, arithmetic, negations, bodies of functions, arms
-//! and guards of `match`), and one more: a statement that is left out. Nothing is chosen: whatever the compiler accepts
-//! is a mutant.
+//! The operators are those of cargo-mutants (comparisons, connectives, arithmetic, negations, function bodies, `match`
+//! arms and guards), plus statement deletion. There is no selection: anything that compiles is a mutant.
 
 use std::ops::Range;
 
@@ -15,38 +14,37 @@ use syn::{
     ItemFn, Macro, Pat, ReturnType, Signature, Stmt, Token, Type, UnOp,
 };
 
-/// A place where something else may stand.
+/// A mutation site.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Place {
-    /// The function that it is in, with its type.
+    /// The enclosing function, qualified by its type.
     pub function: String,
-    /// What is there, in bytes of the file.
+    /// The byte range of the original code.
     pub piece: Range<usize>,
-    /// How it is mutated.
     pub form: Form,
-    /// What may stand there instead, one mutant each.
+    /// The replacements, one per mutant.
     pub others: Vec<String>,
 }
 
-/// How a place is mutated.
+/// The kind of mutation at a site.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Form {
-    /// Another expression stands there.
+    /// The expression is replaced.
     Expression,
-    /// The statement is left out.
+    /// The statement is deleted.
     Statement,
-    /// The function returns at once: its piece is where the body begins, and has no length.
+    /// The function returns immediately. The range is empty and marks the start of the body.
     Body,
-    /// The arm is passed over. Its piece is where the guard would end, and has no length.
+    /// The arm is skipped. The range is empty and marks where a guard would go.
     Arm,
     /// The guard always holds.
     Guard,
 }
 
-/// The places of a file, those that enclose others first.
+/// Returns a file's mutation sites, outer ones first.
 ///
 /// # Errors
-/// When it is no Rust.
+/// Fails if the source is not valid Rust.
 pub fn of(source: &str) -> syn::Result<Vec<Place>> {
     let file = syn::parse_file(source)?;
     let mut visitor = Visitor {
@@ -61,16 +59,16 @@ pub fn of(source: &str) -> syn::Result<Vec<Place>> {
 
 struct Visitor<'s> {
     source: &'s str,
-    /// The function that is being looked at; none outside of functions.
+    /// The function being visited, or empty outside functions.
     function: String,
     of_type: String,
     places: Vec<Place>,
 }
 
-/// Traits whose functions only show or serialise.
+/// Traits whose methods only format or serialize.
 const SHOWING: [&str; 5] = ["Display", "Debug", "Error", "Serialize", "Deserialize"];
 
-/// Whether it is compiled only for tests or with planted bugs.
+/// Returns whether an item is compiled only for tests or with planted bugs.
 fn is_left_out(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         let text = match &attribute.meta {
@@ -102,7 +100,7 @@ impl Visitor<'_> {
         }
     }
 
-    /// Looks at a function, unless it is evaluated by the compiler.
+    /// Visits a function, unless it is `const`.
     fn function(&mut self, attributes: &[Attribute], signature: &Signature, block: &Block) {
         if is_left_out(attributes) || signature.constness.is_some() {
             return;
@@ -120,7 +118,7 @@ impl Visitor<'_> {
     }
 }
 
-/// What a function may return at once.
+/// Returns the values that a mutated function may return immediately.
 fn returned(signature: &Signature) -> Vec<String> {
     let values: &[&str] = match &signature.output {
         ReturnType::Default => &["()"],
@@ -141,7 +139,7 @@ fn returned(signature: &Signature) -> Vec<String> {
     values.iter().map(|value| (*value).to_owned()).collect()
 }
 
-/// Whether a condition binds names, so that it cannot stand elsewhere.
+/// Returns whether a condition binds names and therefore cannot be moved.
 fn binds(expression: &Expr) -> bool {
     match expression {
         Expr::Let(_) => true,
@@ -150,7 +148,7 @@ fn binds(expression: &Expr) -> bool {
     }
 }
 
-/// The operators that may stand for one.
+/// Returns the replacements for an operator.
 fn others(operator: &BinOp) -> &'static [&'static str] {
     match operator {
         BinOp::Lt(_) => &["<=", ">="],
@@ -176,7 +174,7 @@ fn others(operator: &BinOp) -> &'static [&'static str] {
     }
 }
 
-/// The right code of a `mutate!`, where it is written out.
+/// Extracts the correct branch of a `mutate!` invocation.
 fn right_code(of: &Macro) -> Option<Expr> {
     let parse = |input: ParseStream<'_>| {
         input.parse::<Expr>()?;
@@ -196,7 +194,7 @@ fn right_code(of: &Macro) -> Option<Expr> {
         .flatten()
 }
 
-/// Whether leaving out a statement leaves a program: it binds nothing and its value is not wanted.
+/// Returns whether a statement can be deleted: it binds nothing and its value is unused.
 fn can_go(statement: &Stmt) -> bool {
     match statement {
         Stmt::Expr(Expr::If(condition), _) => condition.else_branch.is_none(),
@@ -226,7 +224,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
                 self.of_type = outer;
             }
             Item::Mod(of) if !is_left_out(&of.attrs) => visit::visit_item_mod(self, of),
-            // Constants, types and macros are none of what a running program does.
+            // Constants, types and macro definitions have no runtime behaviour.
             _ => {}
         }
     }
@@ -279,7 +277,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
     }
 
     fn visit_expr_match(&mut self, of: &'ast ExprMatch) {
-        // `None` looks like a name that is bound.
+        // `None` parses like a binding.
         let is_name = |name: &Ident| name.to_string().starts_with(|c: char| c.is_lowercase());
         let is_open = |pattern: &Pat| match pattern {
             Pat::Wild(_) => true,

@@ -1,4 +1,4 @@
-//! What the trials say: a table by file, and every survivor with the reason that somebody found by reading.
+//! The report: a table by file, and every survivor with its manually determined reason.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -8,17 +8,16 @@ use serde::Deserialize;
 
 use crate::trials::{Outcome, Trial};
 
-/// What was found out about a survivor.
+/// A reviewer's explanation for a survivor.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reason {
-    /// The function that it is in.
+    /// The mutated function.
     function: String,
-    /// Its change, as the report has it.
+    /// The change, exactly as printed in the report.
     change: String,
-    /// Why it survives.
     class: Class,
-    /// The same in a sentence.
+    /// A one-sentence justification.
     because: String,
 }
 
@@ -26,11 +25,11 @@ pub struct Reason {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Class {
-    /// No run can tell it from the right program.
+    /// No run can distinguish the mutant from the original.
     Equivalent,
-    /// It is only slower, or sends more.
+    /// The mutant is only slower or sends more messages.
     Performance,
-    /// It is wrong, and the harness does not notice.
+    /// The mutant is wrong, and the harness does not notice.
     Missed,
 }
 
@@ -40,16 +39,16 @@ struct Reasons {
     survivor: Vec<Reason>,
 }
 
-/// What is known of survivors.
+/// Loads the explanations from `survivors.toml`.
 ///
 /// # Errors
-/// When the file does not say it as it should.
+/// Fails if the file is malformed.
 pub fn reasons() -> Result<Vec<Reason>> {
     let reasons: Reasons = toml::from_str(include_str!("../survivors.toml"))?;
     Ok(reasons.survivor)
 }
 
-/// How many mutants of a file came to which end.
+/// The outcome counts for one file.
 #[derive(Clone, Copy, Default)]
 struct Row {
     tried: usize,
@@ -79,7 +78,7 @@ impl Row {
     }
 }
 
-/// The report as Markdown.
+/// Renders the report as Markdown.
 pub fn of(trials: &[Trial], reasons: &[Reason]) -> String {
     let (mut files, mut total) = (BTreeMap::<&str, Row>::new(), Row::default());
     for trial in trials {

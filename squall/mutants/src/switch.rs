@@ -1,4 +1,4 @@
-//! Which mutant is switched on. This file is no part of the tool: it is compiled into the mutated core.
+//! Selects the active mutant. This file is compiled into the mutated core, not into the tool.
 
 extern crate std;
 
@@ -6,13 +6,13 @@ use std::io::Write;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// More than there are places.
+/// An upper bound on the switch numbers of mutation sites.
 const PLACES_MAX: usize = 1 << 14;
 
 static ACTIVE: OnceLock<u32> = OnceLock::new();
 static REACHED: [AtomicBool; PLACES_MAX] = [const { AtomicBool::new(false) }; PLACES_MAX];
 
-/// Which of the `count` mutants from `first` on is switched on, from 1 on; 0 if none is.
+/// Returns the 1-based index of the active mutant among the `count` starting at `first`, or 0 if none is active.
 #[inline]
 pub fn at(first: u32, count: u32) -> u32 {
     if !REACHED[first as usize].load(Ordering::Relaxed) {
@@ -26,7 +26,7 @@ pub fn at(first: u32, count: u32) -> u32 {
     if which < count { which + 1 } else { 0 }
 }
 
-/// Writes down that the program came to a place, the first time, if somebody wants to know.
+/// Records the first visit to a site, if `SQUALL_MUTANTS_REACHED` names a file.
 #[cold]
 fn reached(first: u32) {
     if REACHED[first as usize].swap(true, Ordering::Relaxed) {

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::edits::Edits;
 use crate::places::{self, Form, Place};
 
-/// The files that are mutated: the core without its wire format, and what the service keeps.
+/// The files to mutate: the core without its wire format, and the service's storage.
 const MUTATED: [&str; 7] = [
     "raft-core/src",
     "systems/raft-kv/src/node.rs",
@@ -23,34 +23,34 @@ const MUTATED: [&str; 7] = [
     "systems/raft-kv/src/store.rs",
     "systems/raft-kv/src/backlog.rs",
 ];
-/// Of those, what is not: the planted bugs, what only shows, serialises or tells whether two cores are the same, and
-/// the check of settings, of which no run has a wrong one.
+/// The excluded files: planted bugs, formatting, serialization, core comparison, and the validation of settings, which
+/// are valid in every run.
 const LEFT_OUT: [&str; 6] = ["bugs.rs", "bytes.rs", "config.rs", "same.rs", "status.rs", "lib.rs"];
-/// Names of folders that are not copied.
+/// The directories that are not copied.
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];
 /// Where the switch is declared.
 const LIB: &str = "raft-core/src/lib.rs";
-/// After so many rounds the compiler should have refused all that it refuses.
+/// The maximum number of rounds for removing mutants that do not compile.
 const ROUNDS_MAX: usize = 40;
 
 /// One mutant.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mutant {
-    /// Its switch.
+    /// The switch number that activates the mutant.
     pub number: u32,
-    /// The switch of the first mutant at its place.
+    /// The switch number of the first mutant at the same site.
     pub place: u32,
-    /// The file, from the root of the workspace on.
+    /// The file, relative to the workspace root.
     pub file: String,
-    /// The line, from 1 on.
+    /// The 1-based line number.
     pub line: usize,
-    /// The function that it is in.
+    /// The enclosing function.
     pub function: String,
-    /// What is changed, on one line.
+    /// A one-line description of the change.
     pub change: String,
 }
 
-/// A place with its file and the switch of its first mutant.
+/// A site with its file and the switch number of its first mutant.
 struct Numbered {
     file: String,
     first: u32,
@@ -66,10 +66,10 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Finds the places of the workspace at `root`, to be mutated in a copy in `folder`.
+    /// Finds the mutation sites of the workspace at `root`. The mutated copy will go into `folder`.
     ///
     /// # Errors
-    /// When a source cannot be read.
+    /// Fails if a source file cannot be read.
     pub fn new(root: &Path, folder: &Path) -> Result<Self> {
         let (mut sources, mut places, mut first) = (BTreeMap::new(), Vec::new(), 0);
         for name in MUTATED {
@@ -93,10 +93,10 @@ impl Tree {
         })
     }
 
-    /// Writes the copy and builds it, without what the compiler refuses. Gives the binary.
+    /// Writes and builds the copy, dropping mutants that do not compile. Returns the binary's path.
     ///
     /// # Errors
-    /// When the copy cannot be written, or does not compile for a reason that is no mutant's.
+    /// Fails if the copy cannot be written, or has a compile error that no mutant caused.
     pub fn build(&mut self) -> Result<PathBuf> {
         let is_written = |path: &Path| {
             let name = path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy();
@@ -123,7 +123,7 @@ impl Tree {
         Ok(self.target().join("release/squall"))
     }
 
-    /// Where the places are that the compiler has refused: a file for these very sources.
+    /// Returns the path of the cache of rejected sites, which is keyed by a hash of the sources.
     fn refused_file(&self) -> PathBuf {
         let mut hasher = DefaultHasher::new();
         self.sources.hash(&mut hasher);
@@ -136,7 +136,7 @@ impl Tree {
         Ok(file.write_all(lines.as_bytes())?)
     }
 
-    /// Leaves out what an earlier build of the same sources has found to be refused.
+    /// Drops the sites that an earlier build of the same sources rejected.
     fn forget_refused(&mut self) -> Result<()> {
         let kept = fs::read_to_string(self.refused_file()).unwrap_or_default();
         let refused: BTreeSet<u32> = kept.lines().map(str::parse).collect::<Result<_, _>>()?;
@@ -144,7 +144,7 @@ impl Tree {
         Ok(())
     }
 
-    /// The mutants that the compiler took.
+    /// Returns the mutants that compiled.
     pub fn mutants(&self) -> Vec<Mutant> {
         let of_place = |numbered: &Numbered| {
             let source = &self.sources[&numbered.file];
@@ -178,7 +178,7 @@ impl Tree {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo
             .args(command)
-            // The planted bugs are others, and would be in the way.
+            // Leave out the planted bugs, which would interfere.
             .args(["-p", "squall-cli", "--bin", "squall", "--no-default-features"])
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", self.target())
@@ -207,7 +207,7 @@ impl Tree {
         write_new(&self.folder.join(LIB), &(lib + "\npub mod mutants;\n"))
     }
 
-    /// The first switches of the places that the compiler refuses.
+    /// Returns the first switch number of each site that the compiler rejects.
     fn refused(&self) -> Result<BTreeSet<u32>> {
         let output = self.cargo(&["check", "--message-format", "json"]).output()?;
         let (mut refused, mut others) = (BTreeSet::new(), String::new());
@@ -231,7 +231,7 @@ impl Tree {
         Ok(refused)
     }
 
-    /// The place whose mutated text holds a span, and no smaller one does.
+    /// Returns the innermost site whose mutated text contains the span.
     fn innermost(&self, span: &Span) -> Option<u32> {
         let text = fs::read_to_string(self.folder.join(&span.file_name)).ok()?;
         let held = self.places.iter().filter(|numbered| numbered.file == span.file_name);
@@ -246,7 +246,7 @@ impl Tree {
     }
 }
 
-/// A line of what `cargo check --message-format json` prints.
+/// A line of `cargo check --message-format json` output.
 #[derive(Deserialize)]
 struct Line {
     message: Option<Message>,
@@ -266,12 +266,12 @@ struct Span {
     is_primary: bool,
 }
 
-/// What marks the end of a place in the mutated text.
+/// Returns the marker for the end of a site in the mutated text.
 fn end_of(first: u32) -> String {
     format!("/*{first}*/")
 }
 
-/// A source with the places behind switches, which the function `at` reads.
+/// Rewrites a source file so that each site consults the switch function `at`.
 fn mutated<'p>(source: &str, places: impl Iterator<Item = &'p Numbered>, at: &str) -> String {
     let mut edits = Edits::default();
     for Numbered { first, place, .. } in places {
@@ -300,13 +300,13 @@ fn mutated<'p>(source: &str, places: impl Iterator<Item = &'p Numbered>, at: &st
     edits.applied(source)
 }
 
-/// The pattern that ends at a place.
+/// Returns the pattern that ends at this offset.
 fn arm(source: &str, end: usize) -> String {
     let line = source[..end].rfind('\n').map_or(0, |newline| newline + 1);
     shortened(&source[line..end])
 }
 
-/// Code on one line, cut off where it is long.
+/// Collapses code to one line and truncates it if it is long.
 fn shortened(code: &str) -> String {
     let line = code.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(80) {
@@ -315,7 +315,7 @@ fn shortened(code: &str) -> String {
     }
 }
 
-/// The sources in a folder, in the order of their names; or the one that is named.
+/// Returns the source files in a directory, sorted by name, or `path` itself if it is a file.
 fn rust_files(path: &Path) -> Result<Vec<PathBuf>> {
     if path.is_file() {
         return Ok(vec![path.to_owned()]);
@@ -330,7 +330,7 @@ fn rust_files(path: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Copies a folder, without touching what is there already and but for what `is_left` says.
+/// Copies a directory, skipping unchanged files and files for which `is_left` returns true.
 fn copy(from: &Path, to: &Path, is_left: &impl Fn(&Path) -> bool) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -350,7 +350,7 @@ fn copy(from: &Path, to: &Path, is_left: &impl Fn(&Path) -> bool) -> Result<()> 
     Ok(())
 }
 
-/// Writes a file if its text is another: the compiler looks at the time.
+/// Writes a file only if its content differs, because cargo rebuilds by modification time.
 fn write_new(path: &Path, text: &str) -> Result<()> {
     if fs::read_to_string(path).ok().as_deref() != Some(text) {
         fs::write(path, text).with_context(|| path.display().to_string())?;

@@ -1,4 +1,4 @@
-//! The harness judges the mutants: each is switched on in sweeps of all scenarios, until something is found.
+//! Tests each mutant by enabling it in a sweep of all scenarios, until the first failure.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -15,52 +15,50 @@ use serde::{Deserialize, Serialize};
 
 use crate::tree::Mutant;
 
-/// Seeds of each scenario that say which places are reached at all.
+/// The number of seeds per scenario used to find the reachable sites.
 const SEEDS_REACHED: u64 = 5;
 
-/// What became of a mutant.
+/// The result of testing a mutant.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
 pub enum Outcome {
-    /// The harness found something.
+    /// The harness found a failure.
     Killed {
-        /// The line that it printed: seed, scenario, what is violated.
+        /// The line that the sweep printed: seed, scenario and violation.
         found: String,
-        /// After so many seconds.
+        /// The wall time until the failure.
         seconds: f64,
     },
-    /// It found nothing.
+    /// The harness found no failure.
     Survived {
-        /// Runs of all scenarios.
+        /// The number of runs across all scenarios.
         runs: u64,
-        /// In so many seconds.
+        /// The wall time of the sweep.
         seconds: f64,
     },
-    /// No run of the right program comes to the place.
+    /// No run of the original program reaches the site.
     Unreached,
 }
 
-/// A mutant with what became of it: a line of `trials.jsonl`.
+/// A mutant and its outcome: one line of `trials.jsonl`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Trial {
-    /// The mutant.
     #[serde(flatten)]
     pub mutant: Mutant,
-    /// What became of it.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
 
-/// How the mutants are tried.
+/// The settings for testing mutants.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The binary that holds them all.
+    /// The binary that contains all mutants.
     pub binary: PathBuf,
-    /// Where `trials.jsonl` is, and what else is written.
+    /// The directory for `trials.jsonl` and other output.
     pub folder: PathBuf,
-    /// How many seeds of every scenario each must outlive.
+    /// The number of seeds per scenario that a mutant must survive.
     pub seeds: u64,
-    /// How many are tried at once.
+    /// The number of mutants tested in parallel.
     pub jobs: usize,
 }
 
@@ -69,7 +67,7 @@ impl Plan {
         self.folder.join(format!("sweep-{number}"))
     }
 
-    /// A sweep with a mutant, which tells on its standard error what it finds.
+    /// Builds a sweep command with one mutant enabled. The sweep reports failures on stderr.
     fn sweep(&self, number: u32, arguments: &[&str]) -> Command {
         let mut sweep = Command::new(&self.binary);
         sweep
@@ -83,14 +81,14 @@ impl Plan {
         sweep
     }
 
-    /// The places that runs of the right program come to.
+    /// Returns the sites that runs of the original program reach.
     ///
     /// # Errors
-    /// When the right program does not pass.
+    /// Fails if the original program does not pass.
     pub fn reached(&self) -> Result<BTreeSet<u32>> {
         let file = self.folder.join("reached");
         let written = |path: &Path| fs::metadata(path).and_then(|metadata| metadata.modified());
-        // What an earlier start found out of this binary holds.
+        // Reuse an earlier result for the same binary.
         if written(&file).ok() < written(&self.binary).ok() {
             let draft = file.with_extension("draft");
             let _ = fs::remove_file(&draft);
@@ -108,7 +106,7 @@ impl Plan {
         text.lines().map(|line| Ok(line.parse()?)).collect()
     }
 
-    /// Tries one.
+    /// Tests one mutant.
     fn outcome(&self, mutant: &Mutant) -> Result<Outcome> {
         let (begin, folder) = (Instant::now(), self.sweep_folder(mutant.number));
         let seeds = format!("0..{}", self.seeds);
@@ -147,10 +145,10 @@ impl Plan {
         Ok(outcome)
     }
 
-    /// Tries those that have not been tried, and writes down each as it ends.
+    /// Tests the remaining mutants and records each result as it arrives.
     ///
     /// # Errors
-    /// When a sweep cannot be started or what is found cannot be written.
+    /// Fails if a sweep cannot be started or a result cannot be written.
     pub fn tried(&self, mutants: &[Mutant]) -> Result<()> {
         let path = self.folder.join("trials.jsonl");
         let known: BTreeSet<u32> = trials(&path)?.iter().map(|trial| trial.mutant.number).collect();
@@ -178,7 +176,9 @@ impl Plan {
                     outcome,
                 };
                 let line = serde_json::to_string(&trial)? + "\n";
-                file.lock().expect("nobody panics with it").write_all(line.as_bytes())?;
+                file.lock()
+                    .expect("the lock is not poisoned")
+                    .write_all(line.as_bytes())?;
                 bar.set_message(format!("{} survive", survivors.load(Ordering::Relaxed)));
                 bar.inc(1);
             }
@@ -195,7 +195,7 @@ impl Plan {
     }
 }
 
-/// The first thing that a sweep finds; `None` if it ends without.
+/// Returns the first failure that a sweep reports, or `None` if it ends without one.
 fn first_found(sweep: &mut Child) -> Option<String> {
     let lines = BufReader::new(sweep.stderr.take().expect("it is piped")).lines();
     let mut found = lines
@@ -204,10 +204,10 @@ fn first_found(sweep: &mut Child) -> Option<String> {
     found.next()
 }
 
-/// What has been written down so far.
+/// Reads the trials recorded so far.
 ///
 /// # Errors
-/// When a line is none of a trial.
+/// Fails if a line is not a valid trial.
 pub fn trials(path: &Path) -> Result<Vec<Trial>> {
     let Ok(file) = File::open(path) else {
         return Ok(Vec::new());

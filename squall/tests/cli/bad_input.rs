@@ -1,4 +1,4 @@
-//! Every class of bad input: the code, and that the text names the place and what to do.
+//! For every class of bad input, checks the exit code and that the message gives the location and a remedy.
 
 use super::{Called, file, folder, squall};
 
@@ -87,7 +87,7 @@ fn seeds_that_do_not_parse() {
     refused(
         &squall(&["run", "--seed", "xyz"]),
         2,
-        &["this is no seed", "write a decimal number"],
+        &["this is not a seed", "write a decimal number"],
     );
     refused(
         &squall(&["run", "--seed", "0x1_0000_0000_0000_0000"]),
@@ -95,7 +95,7 @@ fn seeds_that_do_not_parse() {
         &["larger than any seed"],
     );
     refused(&squall(&["sweep", "--seeds", "9..5"]), 2, &["ends before it begins"]);
-    refused(&squall(&["sweep", "--seeds", "1..x"]), 2, &["this is no seed"]);
+    refused(&squall(&["sweep", "--seeds", "1..x"]), 2, &["this is not a seed"]);
     refused(&squall(&["sweep", "--time", "60"]), 2, &["60s"]);
     refused(&squall(&["sweep", "-j", "0"]), 2, &["1..=1024"]);
     refused(&squall(&["sweep", "--verify-determinism", "often"]), 2, &["1/N"]);
@@ -122,7 +122,7 @@ fn histories_that_are_truncated_empty_huge_or_binary() {
         3,
         &["h.jsonl: at line 1"],
     );
-    // As a file begins that zstd or gzip has compressed.
+    // The magic bytes of zstd and gzip.
     for start in [&[0x28, 0xb5, 0x2f, 0xfd, 0][..], &[0x1f, 0x8b, 8]] {
         let cut = check("cut-short", start);
         refused(
@@ -138,7 +138,7 @@ fn histories_that_are_truncated_empty_huge_or_binary() {
         3,
         &["no-such.jsonl: cannot be read"],
     );
-    // A name says nothing of what is in the file.
+    // The file name does not determine the format.
     let plain = squall(&["check", &file("plain-zst", "h.jsonl.zst", line), "--model", "kv"]);
     assert_eq!(plain.code, Some(0), "{plain:?}");
 }
@@ -203,8 +203,12 @@ fn traces_of_another_version_cut_short_or_without_a_scenario() {
     refused(
         &replay(&text.replacen("\"seed\":\"0x", "\"seed\":\"x", 1)),
         3,
-        &["`seed` is no seed"],
+        &["`seed` is invalid"],
     );
     std::fs::write(trace, &text).unwrap();
-    refused(&squall(&["replay", trace, "--bug", "E7"]), 2, &["a trace says itself"]);
+    refused(
+        &squall(&["replay", trace, "--bug", "E7"]),
+        2,
+        &["a trace already defines its run"],
+    );
 }

@@ -1,4 +1,4 @@
-//! `squall bugs` and `squall explore` from outside.
+//! End-to-end tests of `squall bugs` and `squall explore`.
 
 use super::{Called, command, file, folder, squall};
 use serde_json::Value;
@@ -148,7 +148,7 @@ fn what_a_search_finds_can_be_found_again() {
             .env("SQUALL_OUT", out)
             .output();
         let again = Called::from(again.unwrap());
-        // A capsule is replayed to see its failure again; a seed's run fails as it did.
+        // Replaying a capsule expects its failure and succeeds, whereas rerunning a seed fails as before.
         let code = if replay.contains("--expect fail") { 0 } else { 100 };
         assert_eq!(again.code, Some(code), "{replay}: {again:?}");
         let signature = &json["failures"][0]["failure"]["signature"];
@@ -156,7 +156,7 @@ fn what_a_search_finds_can_be_found_again() {
     }
 }
 
-/// Which trials a file has: bug, range, whether it was blind, and what was found.
+/// Reads a file's trials as (bug, range, blind, found).
 fn trials(path: &str) -> Vec<(String, u64, bool, bool)> {
     let text = std::fs::read_to_string(path).unwrap();
     let lines = text.lines().skip(1).map(|line| serde_json::from_str(line).unwrap());
@@ -199,11 +199,11 @@ fn each_trial_is_kept_as_it_ends_and_a_measurement_goes_on_after_them() {
         "{}",
         whole.err
     );
-    // What is there is not begun anew.
+    // An existing file is not overwritten.
     let again = run(&["--out", path]);
     assert!(again.code == Some(3) && again.err.contains("--resume"), "{again:?}");
 
-    // As a kill leaves it: three trials, and the beginning of a fourth.
+    // Simulate a kill: three trials and part of a fourth.
     let text = std::fs::read_to_string(path).unwrap();
     let end = text.match_indices('\n').nth(3).unwrap().0 + 20;
     let cut = file("bugs-kept", "cut.jsonl", &text[..end]);
@@ -217,14 +217,14 @@ fn each_trial_is_kept_as_it_ends_and_a_measurement_goes_on_after_them() {
     let nothing = run(&["--resume", &cut]);
     assert!(nothing.err.contains("resumed after 8 trials") && !nothing.err.contains(" range "));
 
-    // Another measurement is none of this.
+    // A different measurement cannot resume from this file.
     let other = squall(&["bugs", "run", "L2", "--runs", "20", "--ranges", "2", "--resume", &cut]);
     assert!(
-        other.code == Some(3) && other.err.contains("of other bugs"),
+        other.code == Some(3) && other.err.contains("of different bugs"),
         "{other:?}"
     );
     let other = run(&["--budget", "7s", "--resume", &cut]);
-    assert!(other.err.contains("with another --budget"), "{other:?}");
+    assert!(other.err.contains("with a different --budget"), "{other:?}");
 }
 
 #[cfg(unix)]
@@ -239,7 +239,7 @@ fn a_measurement_that_is_interrupted_keeps_and_says_what_it_has() {
     assert_eq!(called.code, Some(143), "{called:?}");
     assert_eq!(trials(kept.to_str().unwrap()), [("L2".to_owned(), 0, false, true)]);
     assert!(called.out.contains("INTERRUPTED 1 of 2 bugs found"), "{}", called.out);
-    // D7 is a control; of E15 nothing is known, which is not the same as not found.
+    // D7 is a control. E15 was not tried, which is different from not found.
     assert!(
         called.out.contains("; not tried: E15") && !called.out.contains("not found"),
         "{}",

@@ -1,4 +1,4 @@
-//! `squall campaign`: nights that remember each other.
+//! Tests of `squall campaign`, which carries state from night to night.
 
 use super::{Called, command, folder, squall};
 use serde_json::Value;
@@ -8,7 +8,7 @@ use std::process::Command;
 
 const STALE: &str = "read-freshness/stale-read";
 
-/// A night of so many runs of `leader-isolation`.
+/// Runs one night of `leader-isolation` with the given number of runs.
 fn night(at: &str, runs: &str, more: &[&str]) -> Called {
     let args = [
         "campaign",
@@ -46,7 +46,7 @@ fn each_night_runs_new_seeds_and_tells_a_failure_once() {
         !second.out.contains("story:") || !second.out.contains("found 0x"),
         "{second:?}"
     );
-    // Without its capsule the seed itself is run, as it was: with the planted bug, which nobody names tonight.
+    // Without its capsule, the seed is rerun with its original planted bug, even though tonight's command omits it.
     let capsule = at.join("failures/read-freshness--stale-read/capsule.json");
     fs::remove_file(&capsule).unwrap_or_else(|error| panic!("{error}: {first:?}"));
     let third = night(path, "1", &["--format", "json"]);
@@ -56,7 +56,7 @@ fn each_night_runs_new_seeds_and_tells_a_failure_once() {
     assert_eq!(document["weights"][0]["because"][0], "failed lately", "{document}");
     assert_eq!(document["sweep"]["known"][0]["signature"], STALE, "{document}");
     assert!(capsule.is_file(), "what was missing has been made");
-    // Once the code is another and the bug is out of it, it passes.
+    // The run passes on a different build without the bug.
     let text = fs::read_to_string(at.join("campaign.jsonl")).unwrap();
     let mended = text
         .replace(",\"bug\":\"L2\"", "")
@@ -154,7 +154,7 @@ fn wrong_input_of_a_campaign_is_refused_where_it_is() {
     refused(
         &["run", path, "calm", "--runs", "1", "--weight", "storm=2"],
         2,
-        "is not among those of this night",
+        "is not part of this night",
     );
     refused(
         &["run", path, "calm", "--runs", "1", "--weight", "calm=0"],
@@ -188,7 +188,7 @@ fn wrong_input_of_a_campaign_is_refused_where_it_is() {
     );
 }
 
-/// A repository whose program is a script that says how the capsule ends, from one commit on otherwise.
+/// The repository's program is a script that reports the capsule's outcome, which changes at one commit.
 #[cfg(unix)]
 #[test]
 fn the_commit_that_brought_a_failure_is_found() {
@@ -210,7 +210,7 @@ fn the_commit_that_brought_a_failure_is_found() {
     git(&["init", "--quiet"]);
     let mut commits = Vec::new();
     for number in 0..9 {
-        // The fourth cannot be built.
+        // The fourth commit does not build.
         let build = if number == 3 {
             "exit 1"
         } else {

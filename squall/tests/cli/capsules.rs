@@ -1,5 +1,4 @@
-//! Capsules from outside: replayed as expected and otherwise, kept in a folder, told to continuous integration, written
-//! as other files.
+//! End-to-end tests of capsules: expected and unexpected replay outcomes, corpora, CI reports and conversions.
 
 use super::{Called, folder, squall};
 use quick_junit::{Report, TestCaseStatus};
@@ -7,7 +6,7 @@ use serde_json::Value;
 use std::fs;
 use std::path::Path;
 
-/// The capsule of a stale read, the same with something of its outcome changed, and one of a run that passes.
+/// Fixtures: the capsule of a stale read, copies with an edited outcome, and the capsule of a passing run.
 struct Files {
     stale: String,
     folder: std::path::PathBuf,
@@ -30,7 +29,7 @@ impl Files {
         self.folder.join(name).to_str().unwrap().to_owned()
     }
 
-    /// A copy of the stale read's capsule with another value in its outcome.
+    /// Copies the stale read's capsule with one outcome field changed.
     fn with(&self, name: &str, key: &str, value: Value) -> String {
         let mut capsule: Value = serde_json::from_str(&fs::read_to_string(&self.stale).unwrap()).unwrap();
         capsule["outcome"][key] = value;
@@ -151,18 +150,18 @@ fn a_folder_of_capsules_is_added_to_verified_and_pruned() {
     assert!(kept.exists(), "{}", added.out);
     let again = squall(&["corpus", "add", &files.stale, "--dir", &dir]);
     assert!(
-        again.out.contains("is of the same failure and not larger"),
+        again.out.contains("has the same failure and is not larger"),
         "{}",
         again.out
     );
     let mended = squall(&["corpus", "add", &files.stale, "--expect-pass", "--dir", &dir]);
     assert!(
-        mended.code == Some(3) && mended.err.contains("ends otherwise"),
+        mended.code == Some(3) && mended.err.contains("does not end as expected"),
         "{mended:?}"
     );
     let verify = |more: &[&str]| squall(&[&["corpus", "verify", &dir][..], more].concat());
     assert_eq!(verify(&["--same"]).code, Some(0));
-    // One that is as large, of the same failure, and one whose failure has become another.
+    // Add a duplicate of the same size and failure, and a capsule whose failure has changed.
     fs::copy(&files.stale, Path::new(&dir).join("zz-copy.capsule.json")).unwrap();
     let another = files.with("corpus/another.capsule.json", "signature", "linearizable/kv".into());
     let digest = "0".repeat(64);

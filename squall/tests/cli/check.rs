@@ -1,4 +1,4 @@
-//! `squall check`: what is said of a history, whatever its shape.
+//! Tests of `squall check` on histories of every shape.
 
 use super::{Called, folder, squall};
 use serde_json::Value;
@@ -12,7 +12,7 @@ fn check(test: &str, lines: &[&str], args: &[&str]) -> Called {
     squall(&[&["check", path][..], args].concat())
 }
 
-/// A case of the folder beside the checkout, if it is there.
+/// Checks a case from the shared directory next to the checkout, if it exists.
 fn case(name: &str, args: &[&str]) -> Option<Called> {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .join("../../shared/cases")
@@ -62,7 +62,7 @@ fn keys_in_values_are_noticed_and_said_and_can_be_overruled() {
         &["--model", "cas-register", "--keys", "none"],
     );
     assert!(!whole.err.contains("keys:") && whole.code == Some(0), "{whole:?}");
-    // Nothing shows it where only values are written; then it can be said.
+    // Independent keys cannot be detected from writes alone, but can be requested explicitly.
     let blind = [
         "{:process 0, :type :invoke, :f :add, :value [0 7]}",
         "{:process 0, :type :ok, :f :add, :value [0 7]}",
@@ -219,7 +219,7 @@ fn reads_of_nil_say_nothing_of_a_register_and_are_counted_and_in_a_transaction_t
     assert_eq!(found.code, Some(0));
     assert!(found.out.starts_with("linearizable: 1 operation, 1 key"), "{found:?}");
     assert!(
-        found.out.contains("left out: 1 read of nil, 1 event of the nemesis"),
+        found.out.contains("left out: 1 read of nil, 1 nemesis event"),
         "{found:?}"
     );
     let transactions = [
@@ -335,7 +335,7 @@ fn a_witness_file_has_a_limit_of_size() {
     assert!(found.code == Some(3) && found.err.contains("has at most"), "{found:?}");
 }
 
-/// A value that nobody wrote is one, among however many writes of unknown outcome.
+/// A read of a never-written value is refused, however many writes have unknown outcomes.
 #[test]
 fn a_read_that_nobody_wrote_is_refused_among_300_lost_writes() {
     let mut lines: Vec<String> = (0..300)
@@ -462,7 +462,7 @@ fn the_cases_beside_the_checkout_have_their_right_answers() {
     assert_eq!(heap.code, Some(100), "{heap:?}");
 }
 
-/// What holds only with stale reads is not called linearizable, and its order is no witness of that.
+/// A history that passes only with stale reads is not reported as linearizable, nor its order as a witness.
 #[test]
 fn stale_reads_have_a_verdict_of_their_own() {
     let lines = [
@@ -483,7 +483,7 @@ fn stale_reads_have_a_verdict_of_their_own() {
     );
 }
 
-/// With no budget at all the refusal rests on the word of a method, and says whose.
+/// With a zero budget, the refusal rests on one method's verdict and names that method.
 #[test]
 fn a_refusal_without_a_core_names_the_method() {
     let lines = [
@@ -549,7 +549,7 @@ fn transactions_are_checked_at_the_level_that_is_asked_for() {
     );
 }
 
-/// `store/NAME/TIME/` as Jepsen keeps it, with a link to the latest.
+/// Uses Jepsen's `store/NAME/TIME/` layout, with a link to the latest test.
 #[test]
 fn a_store_of_jepsen_is_checked_without_an_option() {
     let store = folder("store");

@@ -1,4 +1,4 @@
-//! What continuous integration reads of `squall run`, `sweep` and `replay`.
+//! Tests of the CI reports of `squall run`, `sweep` and `replay`.
 
 use super::{command, folder, squall};
 use quick_junit::{Report, TestCaseStatus};
@@ -59,7 +59,7 @@ fn a_sweep_writes_junit_annotations_and_a_summary_with_the_line_that_replays_eac
     let told = folder.join("out/failures/read-freshness--stale-read/explained.txt");
     let told = std::fs::read_to_string(told).unwrap();
     assert!(
-        told.contains("breaks read-freshness") && !told.contains('\u{1b}'),
+        told.contains("violates read-freshness") && !told.contains('\u{1b}'),
         "{told}"
     );
     let summary = std::fs::read_to_string(&markdown).unwrap();

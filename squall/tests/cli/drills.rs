@@ -1,5 +1,4 @@
-//! The drills that take minutes, with counts: `make drills`. What is cheap of them is in `kept`, `isolate` and
-//! `faults`.
+//! Slow drills that print counts, run by `make drills`. Their fast versions are in `kept`, `isolate` and `faults`.
 
 use super::kept::{found_in, killed_and_resumed, report, shell, signals};
 use super::{command, folder, squall};
@@ -19,7 +18,7 @@ const SWEPT: [&str; 10] = [
     "-q",
 ];
 
-/// A number of milliseconds that nobody chose.
+/// Returns a random number of milliseconds.
 fn moment(from: u64, to: u64) -> u64 {
     from + fresh_seed() % (to - from)
 }
@@ -66,7 +65,7 @@ fn each_signal_at_ten_random_moments() {
             let seeds = ["storm", "--seeds", "0..40", "--bug", "E7", "--max-fail", "0"];
             let sweep = shell(&script, &[&seeds[..], &["--out", out.to_str().unwrap()]].concat());
             match sweep.code {
-                // It may have been through, or not have listened yet: then there is nothing to be kept.
+                // The sweep may have finished, or not installed its signal handler yet. Then there is nothing to keep.
                 Some(100) => ended[0] += 1,
                 Some(of) if of == code => {
                     interrupted[0] += 1;

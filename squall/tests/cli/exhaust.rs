@@ -1,4 +1,4 @@
-//! `squall exhaust`: its verdicts and codes.
+//! Tests of the verdicts and exit codes of `squall exhaust`.
 
 use super::squall;
 
@@ -46,7 +46,7 @@ fn planted_bugs_are_found_by_a_shortest_way() {
         assert!(
             path[0]
                 .as_str()
-                .is_some_and(|step| step.contains("election timer ends")),
+                .is_some_and(|step| step.contains("election timer fires")),
             "{path:?}"
         );
     }

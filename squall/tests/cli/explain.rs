@@ -1,8 +1,8 @@
-//! `squall explain`: a failure in words.
+//! End-to-end tests of `squall explain`.
 
 use super::{folder, squall};
 
-/// The trace of a stale read, by the planted bug L2.
+/// Records the trace of a stale read caused by planted bug L2.
 fn stale(test: &str) -> String {
     let path = folder(test).join("trace.jsonl.zst");
     let path = path.to_str().unwrap().to_owned();
@@ -30,8 +30,8 @@ fn a_stale_read_is_explained_in_words_and_as_json() {
         "property    read-freshness: a read is answered from a state that holds all that was committed",
         "planted     L2: ",
         "2 nodes lead: ",
-        "becomes leader of term 8 with the votes of ",
-        "breaks read-freshness",
+        "becomes leader of term 8 with votes from ",
+        "violates read-freshness",
         "f follower",
     ] {
         assert!(told.out.contains(part), "{part}\n{}", told.out);
@@ -60,14 +60,14 @@ fn another_moment_one_cause_and_columns_alone() {
     let cut = told("the network is cut: ");
     let json = squall(&["explain", &trace, "--at", &cut.to_string(), "--format", "json"]).json();
     assert_eq!(json["moment"]["seq"], cut, "the cut that isolates a leader");
-    let failing = told("breaks read-freshness");
+    let failing = told("violates read-freshness");
     let why = squall(&["explain", &trace, "--why", &failing.to_string(), "--format", "json"]).json();
     let chain = why["chain"].as_array().unwrap();
     assert_eq!(
         (&why["schema"], &chain.last().unwrap()["seq"]),
         (&"squall-why/1".into(), &failing)
     );
-    // The violation says as data what the sentences say.
+    // The structured violation agrees with the prose.
     assert_eq!(
         (&whole["violation"]["event"], &whole["moment"]["seq"]),
         (&failing, &failing)
@@ -77,7 +77,7 @@ fn another_moment_one_cause_and_columns_alone() {
     let columns = squall(&["explain", &trace, "--columns", "--last", "2"]);
     assert!(columns.out.trim_start().starts_with("n0 "), "{}", columns.out);
     assert!(columns.out.contains("L8!"), "{}", columns.out);
-    assert!(!columns.out.contains("How it came"), "{}", columns.out);
+    assert!(!columns.out.contains("How it happened"), "{}", columns.out);
 }
 
 #[test]

@@ -1,20 +1,21 @@
-//! The tool's own output fails, at the n-th call for every n: verdict, seed and code survive, and old files are whole.
+//! Makes the tool's n-th output call fail, for every n. The verdict, seed and exit code must survive, and existing
+//! files must stay intact.
 //!
-//! One kind of fault and a few commands are gone through each time; all of them by `make drills`.
+//! Normal test runs cover one kind of fault and a few commands. `make drills` covers them all.
 
 use super::{Called, command, folder, squall};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A command that writes, and what it must say and exit with whatever fails.
+/// A command that writes files, with the output and exit code required under any fault.
 struct Drill {
     name: &'static str,
     args: Vec<String>,
     code: i32,
-    /// What stands in one of the two streams, whatever fails.
+    /// Text that must appear on stdout or stderr under any fault.
     told: Vec<&'static str>,
-    /// Codes that it may exit with instead, where its product is a file.
+    /// Other acceptable exit codes, for commands whose product is a file.
     or: &'static [i32],
 }
 
@@ -75,7 +76,7 @@ fn drills(at: &Path) -> Vec<Drill> {
             "campaign",
             "campaign run @/nights leader-isolation --bug L2 --runs 1 --first-seed 1 --commit c --shrink-time 300ms -q",
             100,
-            // Without a ledger there is no night.
+            // A night cannot run without its ledger.
             &[],
             &[1, 3],
         ),
@@ -115,7 +116,7 @@ fn drills(at: &Path) -> Vec<Drill> {
     ]
 }
 
-/// A folder with everything that the drills read, and old files where they write.
+/// Creates a directory with the drills' inputs, and existing files at their output paths.
 fn prepared(name: &str) -> PathBuf {
     let at = folder(name);
     let path = |file: &str| at.join(file).to_str().unwrap().to_owned();
@@ -149,7 +150,7 @@ fn prepared(name: &str) -> PathBuf {
     at
 }
 
-/// All files of a folder with what is in them.
+/// Reads all files in a directory.
 fn content(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut all = BTreeMap::new();
     for entry in fs::read_dir(folder).unwrap() {
@@ -173,18 +174,18 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Files whose content depends on what else could be written, or on what is measured; none of them ends in the middle.
+/// Checks that a file is not truncated, for files whose content depends on timing or on which other writes succeeded.
 fn is_whole_at_least(path: &Path, now: &[u8]) -> bool {
     let name = path.file_name().unwrap().to_str().unwrap();
     let text = String::from_utf8_lossy(now);
     match name {
         "results.json" | "capsule.json" => serde_json::from_slice::<serde_json::Value>(now).is_ok(),
         "j.xml" => text.trim_end().ends_with("</testsuites>"),
-        // What a sweep took stands in its report, and what it was made smaller to depends on the time that there was.
+        // A sweep's report includes timings, and the shrunk result depends on the time available.
         "report.html" | "view.html" | "campaign.html" => text.trim_end().ends_with("</html>"),
         "explained.txt" => text.ends_with('\n'),
         "m.md" => text.ends_with("</details>\n\n"),
-        // They grow at their ends, and the last line of each may be torn.
+        // These are append-only, so their last line may be torn.
         "journal.jsonl" | "campaign.jsonl" | "s.md" => true,
         "badge.svg" => text.ends_with("</svg>\n"),
         "summary.md" => text.ends_with("```\n"),
@@ -192,7 +193,7 @@ fn is_whole_at_least(path: &Path, now: &[u8]) -> bool {
     }
 }
 
-/// Goes through every n of one drill; how many there were.
+/// Runs one drill for every n. Returns the number of calls covered.
 fn go_through(drill: &Drill, how: &str, from: &Path, at: &Path) -> u64 {
     copy(from, at);
     let whole = command().args(&drill.args).output().unwrap();
@@ -204,7 +205,7 @@ fn go_through(drill: &Drill, how: &str, from: &Path, at: &Path) -> u64 {
         let fault = format!("{how}:{n}");
         let output = command().args(&drill.args).args(["--inject", &fault]).output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        // A panic of the tool itself is what is injected here.
+        // The injected fault may itself be a panic in the tool.
         let called = Called {
             code: output.status.code(),
             out: text(&output.stdout),
@@ -267,7 +268,7 @@ fn a_full_disk_at_any_write_of_a_run_and_a_sweep() {
     );
 }
 
-/// Every command with a fault of this kind at every call; from the one on that `DRILLS_FROM` names, if it does.
+/// Injects this fault at every call of every command, starting at the command named by `DRILLS_FROM`, if set.
 #[expect(clippy::disallowed_methods, reason = "which are gone through, and not how")]
 fn at_any_call_of_every_command(how: &str) {
     let (from, at) = (

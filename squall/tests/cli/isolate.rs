@@ -3,7 +3,7 @@
 use super::{command, folder, squall};
 use serde_json::Value;
 
-/// Some of these seeds come to a third term, and some do not.
+/// Some of these seeds reach a third term and some do not.
 const SWEPT: [&str; 8] = [
     "sweep",
     "calm",
@@ -85,7 +85,7 @@ fn whatever_a_run_does_to_its_process_is_a_failure_of_that_seed_alone() {
         );
         assert!(summary.unwrap().contains(replay));
     }
-    // A panic needs no process of its own.
+    // A panic is caught without process isolation.
     let args = [&SWEPT[..], &["--bug", "sabotage-panic"]].concat();
     let out = folder("isolate-panic");
     let sweep = command().args(args).arg("--out").arg(&out).output().unwrap();
@@ -118,7 +118,7 @@ fn a_sweep_of_runs_in_processes_is_resumed_with_the_same_limits() {
         Some(2),
         "a limit of nothing"
     );
-    // And without: limits of events and of simulated time, as settings.
+    // Without isolation, settings still limit events and simulated time.
     for (setting, place) in [("time.max_events=100", "run/events"), ("time.max_time=1s", "run/time")] {
         let run = squall(&["run", "calm", "--seed", "1", "--set", setting]);
         assert!(run.code == Some(98) && run.out.contains(place), "{run:?}");

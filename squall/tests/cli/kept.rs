@@ -1,4 +1,4 @@
-//! What was found is told and kept, whatever becomes of the files and the pipes beside it.
+//! Findings are reported and kept, whatever happens to other files and pipes.
 
 use super::{BINARY, Called, command, file, folder, squall};
 use std::fs;
@@ -11,7 +11,7 @@ const SWEEP: [&str; 7] = ["sweep", "leader-isolation", "--bug", "L2", "--seeds",
 const REPLAY: &str = "squall run leader-isolation --seed 0x0000000000000001 --bug L2";
 const SIGNATURE: &str = "read-freshness/stale-read";
 
-/// Seed, signature and replay line, in either stream.
+/// Asserts that the output contains the seed, signature and replay command.
 #[track_caller]
 fn told(text: &str) {
     for part in ["0x0000000000000001", SIGNATURE, REPLAY] {
@@ -37,8 +37,8 @@ pub fn shell(script: &str, args: &[&str]) -> Called {
     shell.output().expect("there is a bash").into()
 }
 
-/// The signals that end a command, with its exit codes. One that this process ignores, as under `nohup`, its children
-/// ignore too.
+/// Returns the signals that end a command, with their exit codes. Children inherit ignored signals, as under `nohup`,
+/// so those are omitted.
 pub fn signals() -> Vec<(&'static str, i32)> {
     const HUP: u64 = 1;
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -51,7 +51,7 @@ pub fn signals() -> Vec<(&'static str, i32)> {
     all.into_iter().filter(is_heard).collect()
 }
 
-/// The names in a folder, hidden ones too.
+/// Lists a directory, including hidden entries.
 fn names(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
     let mut names: Vec<String> = entries.map(|name| name.into_string().unwrap()).collect();
@@ -120,7 +120,7 @@ fn a_verdict_stands_without_its_files() {
     let summary = Called::from(summary);
     assert_eq!(summary.code, Some(100), "{summary:?}");
     told(&summary.out);
-    // What has no verdict fails where it cannot do what it is for.
+    // A command without a verdict fails if it cannot produce its output.
     let shrink = squall(&["shrink", "leader-isolation", "--bug", "L2", "--seed", "1", "-o", &below]);
     assert_eq!(shrink.code, Some(3), "{shrink:?}");
 }
@@ -194,7 +194,7 @@ fn an_old_file_stays_until_there_is_a_better_one() {
     let shrink = squall(&["shrink", &passing, "-o", &mine]);
     assert_eq!(shrink.code, Some(4), "{shrink:?}");
     assert_eq!(fs::read(&mine).unwrap(), b"mine");
-    // In its own place.
+    // Overwrite the input in place.
     let failing = at("failing.capsule.json");
     assert_eq!(
         squall(&[&["run"], &STALE[..], &["--capsule", &failing]].concat()).code,
@@ -239,7 +239,7 @@ fn a_shrink_that_is_interrupted_keeps_its_best() {
     assert_eq!(names(&out), Vec::<String>::new());
 }
 
-/// A sweep in which some runs fail in several ways, and its report without what depends on the machine.
+/// A sweep whose runs fail in several ways.
 const LONG: [&str; 9] = [
     "calm",
     "storm",
@@ -255,12 +255,12 @@ const LONG: [&str; 9] = [
 pub fn report(out: &Path) -> serde_json::Value {
     let mut report: serde_json::Value = serde_json::from_slice(&fs::read(out.join("results.json")).unwrap()).unwrap();
     report["time"].take();
-    // Each names a file in its own folder.
+    // Each report has paths in its own output directory.
     let folder = out.to_str().unwrap();
     serde_json::from_str(&report.to_string().replace(folder, "OUT")).unwrap()
 }
 
-/// The signatures of failures that somebody was told of.
+/// Extracts the signatures of the failures reported in the output.
 pub fn found_in(told: &str) -> Vec<String> {
     let found = told.lines().filter(|line| line.starts_with("found "));
     found
@@ -268,8 +268,7 @@ pub fn found_in(told: &str) -> Vec<String> {
         .collect()
 }
 
-/// Begins a sweep, kills it after each of these times and takes it up again, until it ends by itself; what was told on
-/// the way.
+/// Starts a sweep, then kills and resumes it after each delay until it finishes. Returns the accumulated output.
 pub fn killed_and_resumed(out: &Path, swept: &[&str], after_ms: &[u64]) -> String {
     let folder = out.to_str().unwrap();
     let mut told = String::new();
@@ -309,7 +308,7 @@ fn a_sweep_that_was_killed_goes_on_and_comes_to_the_same() {
     for signature in found {
         assert!(report.contains(&signature), "{signature} is lost");
     }
-    // Once more, though nothing is left to be run.
+    // Resume once more, although nothing is left to run.
     let again = squall(&["sweep", "--resume", killed.to_str().unwrap(), "-q"]);
     assert_eq!(again.code, Some(100), "{again:?}");
 }
@@ -346,12 +345,15 @@ fn a_journal_may_be_torn_at_its_end_and_is_of_one_sweep_alone() {
     };
     refused(
         &["storm"],
-        "it is the journal of another sweep, of the scenarios calm, and not storm",
+        "it is the journal of a different sweep, of the scenarios calm, not storm",
     );
-    refused(&["--seeds", "0..9"], "of the seeds 8 from 0 up, and not 9 from 0 up");
-    refused(&["calm", "--bug", "E7"], "with the planted bug none, and not E7");
-    refused(&["calm", "--set", "cluster.nodes=5"], "of another scenario `calm`");
-    refused(&["--max-fail", "0"], "with --max-fail 1, and not 0");
+    refused(&["--seeds", "0..9"], "of the seeds 8 from 0 up, not 9 from 0 up");
+    refused(&["calm", "--bug", "E7"], "with the planted bug none, not E7");
+    refused(
+        &["calm", "--set", "cluster.nodes=5"],
+        "of the scenario `calm` with different settings",
+    );
+    refused(&["--max-fail", "0"], "with --max-fail 1, not 0");
     assert_eq!(
         squall(&["sweep", "--resume", folder, "calm", "--seeds", "0..8"]).code,
         Some(0)
@@ -365,18 +367,18 @@ fn a_journal_may_be_torn_at_its_end_and_is_of_one_sweep_alone() {
         (
             "\"build\":\"",
             "\"build\":\"0",
-            "line 1: it was written by another build",
+            "line 1: it was written by a different build",
         ),
         ("nodes", "nodez", "line 1: a scenario in it has been changed"),
         (
             "\"from\":0",
             "\"from\":1",
-            "line 2: it goes on at run 1, and those before it end at 0",
+            "line 2: the record starts at run 1, but the previous ones end at 0",
         ),
         (
             "\"kind\":\"progressed\"",
             "\"kind\":\"progress\"",
-            "line 2: it is no record",
+            "line 2: invalid sweep record",
         ),
     ] {
         assert!(whole.contains(from), "{from}: {whole}");
@@ -397,7 +399,7 @@ fn a_new_sweep_leaves_the_last_ones_results_until_it_has_its_own() {
     let script = r#""$0" sweep calm --time 60s --out "$1" -q & pid=$!
         until [ -e "$1/journal.jsonl" ]; do sleep 0.05; done; cat "$1/results.json"; kill -KILL $pid; wait $pid 2>/dev/null; exit 0"#;
     assert_eq!(shell(script, &[folder]).out, "old");
-    // And the journal of one that did not end is kept beside the next.
+    // The journal of an unfinished sweep is kept next to the new one.
     let next = squall(&["sweep", "calm", "--seeds", "0..1", "--out", folder]);
     assert!(next.code == Some(0) && next.err.contains("kept as "), "{next:?}");
     assert!(out.join("journal.previous.jsonl").exists() && fs::read(out.join("results.json")).unwrap() != b"old");

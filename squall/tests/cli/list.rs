@@ -19,7 +19,7 @@ fn every_list_has_names_and_meanings_in_both_formats() {
             "{}",
             text.out
         );
-        // An example that is to be copied stays a line.
+        // Examples meant for copying are not wrapped.
         let mut wrapped = text.out.lines().filter(|line| !line.trim_start().starts_with('{'));
         assert!(wrapped.all(|line| line.chars().count() <= 100), "{}", text.out);
         let json = squall(&["list", what, "--format", "json"]).json();

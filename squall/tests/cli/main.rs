@@ -1,4 +1,4 @@
-//! The `squall` binary from outside: what it prints, what it writes, and the code that it exits with.
+//! End-to-end tests of the `squall` binary: its output, files and exit codes.
 
 mod bad_input;
 mod bugs;
@@ -23,7 +23,7 @@ use serde_json::Value;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-/// What a call of the binary gave.
+/// The result of running the binary.
 #[derive(Debug)]
 struct Called {
     code: Option<i32>,
@@ -61,13 +61,13 @@ fn command() -> Command {
     for variable in ["FORMAT", "COLOR", "PROGRESS", "SEEDS", "JOBS", "OUT"] {
         command.env_remove(format!("SQUALL_{variable}"));
     }
-    // Each test has its own place for what nobody gave a folder.
+    // Give each test its own default output directory.
     let test = std::thread::current().name().unwrap_or("main").replace("::", "-");
     command.env(
         "SQUALL_OUT",
         PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("out").join(test),
     );
-    // Most tests look at other things than the smallest failure.
+    // Most tests do not need shrinking.
     command.env("SQUALL_SHRINK", "off");
     command.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
     command
@@ -77,7 +77,7 @@ fn squall(args: &[&str]) -> Called {
     command().args(args).output().expect("the binary starts").into()
 }
 
-/// An empty folder of this test's own.
+/// Creates an empty directory for this test.
 fn folder(test: &str) -> PathBuf {
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("cli").join(test);
     let _ = std::fs::remove_dir_all(&path);
@@ -85,7 +85,7 @@ fn folder(test: &str) -> PathBuf {
     path
 }
 
-/// A file of this test's own.
+/// Writes a file in this test's directory.
 fn file(test: &str, name: &str, content: impl AsRef<[u8]>) -> String {
     let path = folder(test).join(name);
     std::fs::write(&path, content).expect("the target folder can be written");

@@ -199,7 +199,7 @@ fn a_run_that_is_expected_to_fail_passes_when_it_does() {
 
 #[test]
 fn a_property_that_is_not_listed_fails_no_run() {
-    // Of a service online, and of its clients afterwards.
+    // One property is checked online on the service, the other afterwards on the client history.
     for (bug, property) in [("D1", "committed-durable"), ("A1", "linearizable")] {
         let broken = |listed: &str| {
             let set = format!("expect.properties=[\"monotonic-term\"{listed}]");
@@ -220,7 +220,7 @@ fn a_property_that_is_not_listed_fails_no_run() {
             let json = squall(&args).json();
             assert_eq!(json["total"]["runs"], 5);
             if listed.is_empty() {
-                // The runs went on to the end of the faults, 25 s each.
+                // The runs continued to the end of the fault phase, 25 s each.
                 assert!(json["total"]["simulated_ms"].as_u64().unwrap() >= 125_000, "{json}");
             }
             let failures = json["failures"].as_array().unwrap();

@@ -2,7 +2,7 @@ use super::{Called, command, folder, squall};
 use serde_json::Value;
 use std::path::Path;
 
-/// A sweep with these arguments into a folder of its own.
+/// Runs a sweep with these arguments in its own directory.
 fn sweep(args: &[&str], out: &Path) -> Called {
     let args = [
         &["sweep"],
@@ -19,7 +19,7 @@ fn merge(folders: &[&Path], out: &Path) -> Called {
     command.args(folders).output().unwrap().into()
 }
 
-/// The document without what it took, and with the folder called `OUT`.
+/// Returns the JSON report without timings, and with the directory replaced by `OUT`.
 pub fn told(called: &Called, out: &Path) -> Value {
     let text = called.out.replace(out.to_str().unwrap(), "OUT");
     let mut json: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}\n{called:?}"));
@@ -41,7 +41,7 @@ fn shards_put_together_in_any_order_are_the_sweep_of_one_machine() {
         );
         assert!(matches!(part.code, Some(0 | 100)), "{part:?}");
     }
-    // A job that was started again, and whose first attempt ended after all.
+    // A job was restarted, but its first attempt finished after all.
     let again = all.join("again");
     sweep(&[&swept[..6], &["--shard", "2/3"]].concat(), &again);
     let [one, two, three] = [&*shards[0], &*shards[1], &*shards[2]];
@@ -83,7 +83,7 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
         missing.contains("`squall sweep calm --max-fail 0 --seeds 0x0000000000000002+2 --out DIR`"),
         "{missing}"
     );
-    // Nobody gave the first and the last, of which only their number is known.
+    // The first and last shards are missing and known only by number.
     let middle = merge(&[&shards[1]], &all.join("merged")).json();
     let missing = format!("{}", middle["missing"]);
     assert!(
@@ -98,7 +98,7 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
     sweep(&["storm", "--seeds", "6..8"], &other);
     let refused = merge(&[&shards[0], &other], &all.join("merged"));
     assert_eq!(refused.code, Some(2), "{refused:?}");
-    assert!(refused.err.contains("no parts of one sweep"), "{}", refused.err);
+    assert!(refused.err.contains("not parts of one sweep"), "{}", refused.err);
     sweep(&["calm", "--seeds", "1..4", "--max-fail", "0"], &other);
     let overlap = merge(&[&shards[0], &other], &all.join("merged"));
     assert!(
@@ -106,10 +106,7 @@ fn what_is_missing_is_named_with_the_line_that_makes_it() {
         "{overlap:?}"
     );
     let none = squall(&["sweep", "calm", "--seeds", "0..2", "--shard", "1/3"]);
-    assert!(
-        none.code == Some(2) && none.err.contains("cannot be parted"),
-        "{none:?}"
-    );
+    assert!(none.code == Some(2) && none.err.contains("cannot be split"), "{none:?}");
 }
 
 #[test]
@@ -133,7 +130,7 @@ fn the_job_scripts_of_slurm_make_what_is_missing_and_put_it_together() {
     };
     job("sweep.sbatch", "1", "0");
     job("sweep.sbatch", "2", "0");
-    // It is there: started again, the job has nothing to do.
+    // The shard already exists, so the restarted job has nothing to do.
     job("sweep.sbatch", "2", "1");
     let is_there = |shard: &str| {
         let mut folders = std::fs::read_dir(&out).unwrap();
@@ -148,7 +145,7 @@ fn the_job_scripts_of_slurm_make_what_is_missing_and_put_it_together() {
         report["total"]["runs"].clone()
     };
     assert_eq!(runs(), 6);
-    // Another sweep in the same folder makes its own shards.
+    // A different sweep in the same directory gets its own shards.
     let other = [
         "fleet", "slurm", "calm", "--seeds", "9..11", "--shards", "2", "--out", text,
     ];
@@ -183,7 +180,7 @@ fn a_manifest_for_kubernetes_has_a_shard_for_each_index() {
     );
     let container = &sweep["spec"]["template"]["spec"]["containers"][0];
     assert_eq!(container["env"][0]["value"], "3");
-    // What the pod does, with the volume in a folder of this test.
+    // Run the pod's command with a test directory as its volume.
     let at = folder("kubernetes");
     let run = |job: &Value, index: usize| {
         let script = job["spec"]["template"]["spec"]["containers"][0]["command"][2]
@@ -247,7 +244,7 @@ fn jobs_of_slurm_go_on_from_a_torn_journal_and_stop_at_the_limit_of_signatures()
     assert!(again.err.contains("resumed after 1"), "{again:?}");
     assert_eq!(job("sweep.sbatch", "2", "7").code, Some(100));
     assert!(job("sweep.sbatch", "3", "7").out.starts_with("not run"));
-    // One job was killed before its journal, and another before its trace.
+    // One job was killed before writing its journal, and another before writing its trace.
     std::fs::create_dir(shards.join("shard-4-7-0")).unwrap();
     std::fs::remove_dir_all(shards.join("shard-2-7-0/failures")).unwrap();
     let merged = job("merge.sbatch", "", "9");

@@ -14,7 +14,7 @@ fn without_time(mut json: Value) -> Value {
     json
 }
 
-/// Carries out a line that was printed, as a shell would.
+/// Runs a printed command line in a shell.
 fn shell(line: &str) -> super::Called {
     let bin = Path::new(BINARY).parent().unwrap();
     let script = r#"PATH="$0:$PATH"; export PATH; eval "$1""#;
@@ -129,7 +129,7 @@ fn a_planted_bug_is_found_grouped_kept_and_replayed_by_the_printed_line() {
             "{signature}"
         );
     }
-    assert!(report.contains("How it came to this"), "the story is in it");
+    assert!(report.contains("How it happened"), "the story is in it");
 }
 
 #[test]
@@ -166,12 +166,12 @@ fn what_is_expected_and_never_comes_about_is_inconclusive_once_it_is_no_accident
     assert_eq!(few.code, Some(0), "too few runs to tell");
     assert!(
         few.out
-            .contains("two-candidates did not come about in 19 runs; 20 runs would tell"),
+            .contains("two-candidates did not occur in 19 runs; 20 runs would tell"),
         "{}",
         few.out
     );
     assert!(
-        few.out.contains("coverage    thin: 1 thing that is expected"),
+        few.out.contains("coverage    thin: 1 expectation not met yet"),
         "{}",
         few.out
     );
@@ -187,11 +187,7 @@ fn what_is_expected_and_never_comes_about_is_inconclusive_once_it_is_no_accident
         "the headline says why: {}",
         silent.out
     );
-    assert!(
-        silent.out.contains("FAIL 1 thing that must come about never did"),
-        "{}",
-        silent.out
-    );
+    assert!(silent.out.contains("FAIL 1 expectation never met"), "{}", silent.out);
     assert!(
         silent
             .out
@@ -223,7 +219,7 @@ fn what_can_have_no_effect_is_warned_of_in_its_place_and_fails_a_sweep() {
 
 #[test]
 fn a_time_limit_ends_a_sweep_that_has_no_end() {
-    // Should the limit not hold, `timeout` ends what would run for ever.
+    // If the limit is ignored, `timeout` stops the otherwise endless run.
     let out = folder("time-limit");
     let args = [
         "20",
@@ -265,8 +261,8 @@ fn an_interruption_keeps_what_was_found() {
     assert_eq!(kept, json);
 }
 
-/// Nothing in these faults is amiss when the file is read: in the first moments nobody leads, snapshots are taken long
-/// after the end, and an operator who never hands the leadership over sends no such message.
+/// These faults are valid but never fire: there is no leader at the very start, snapshots would come long after the
+/// end, and an operator that never transfers leadership never causes that message.
 const DEAD: &str = "\
 schema = \"squall-scenario/1\"
 name = \"dead\"
@@ -339,8 +335,7 @@ fn a_class_that_never_strikes_is_noticed_by_the_sweep_itself() {
     );
 }
 
-/// A planted bug that fails in the second phase, after a run that is longer than what a story and a page are made of
-/// unasked.
+/// A planted bug that fails in the second phase, in a run too long to get a story and a page automatically.
 #[cfg(feature = "bugs")]
 const LONG: [&str; 10] = [
     "sweep",
@@ -373,8 +368,8 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run() {
     let page = read("view.html");
     assert!(page.contains("capsule.json"), "the page is of the capsule");
     assert!(read("explained.txt").contains("recovers/elect-no-leader"));
-    assert!(read("summary.md").contains("`capsule.json`, it is the smallest run that fails so"));
-    // The trace itself is whole.
+    assert!(read("summary.md").contains("`capsule.json`, it is the smallest run with this failure"));
+    // The trace itself is complete.
     let trace = failure.join("trace.jsonl.zst");
     let again = squall(&["replay", trace.to_str().unwrap()]);
     assert!(again.out.contains("comparison  same"), "{again:?}");

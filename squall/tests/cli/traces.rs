@@ -1,4 +1,4 @@
-//! What is made of traces: `squall view`, `squall export`, `squall diff`.
+//! Tests of the commands that read traces: `squall view`, `squall export` and `squall diff`.
 
 use super::{file, folder, squall};
 use std::io::Write;
@@ -74,7 +74,7 @@ fn two_traces_are_the_same_or_part_at_an_event_that_is_shown() {
     );
     let same = squall(&["diff", &a, &again]);
     assert!(same.code == Some(0) && same.out.starts_with("SAME "), "{same:?}");
-    // What is compressed says so itself.
+    // Compression is detected from the content.
     let compressed = std::fs::read(&again).unwrap();
     let named = file("diff-named", "again.jsonl", compressed);
     let gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
@@ -95,7 +95,7 @@ fn two_traces_are_the_same_or_part_at_an_event_that_is_shown() {
         "{}",
         differ.out
     );
-    // One field of one event in the middle.
+    // Change one field of one event in the middle.
     let text = std::fs::read_to_string(&a).unwrap();
     let line = text
         .lines()
@@ -120,16 +120,12 @@ fn two_traces_are_the_same_or_part_at_an_event_that_is_shown() {
         "{}",
         differ.out
     );
-    // What a file says of itself is not what happened.
+    // Header metadata does not count as a difference.
     let renamed = folder.join("renamed.jsonl");
     std::fs::write(&renamed, text.replacen(r#""scenario":""#, r#""scenario":"my-"#, 1)).unwrap();
     let same = squall(&["diff", &a, renamed.to_str().unwrap()]);
     assert_eq!(same.code, Some(0), "{same:?}");
-    assert!(
-        same.out.ends_with("; only what the files say of themselves differs\n"),
-        "{}",
-        same.out
-    );
+    assert!(same.out.ends_with("; only the metadata differs\n"), "{}", same.out);
     let marked = |mark: char| differ.out.lines().filter(|line| line.starts_with(mark)).count();
     assert_eq!((marked('-'), marked('+')), (2, 2), "{}", differ.out);
     let json = squall(&["diff", &a, c, "--format", "json"]).json();
@@ -185,22 +181,22 @@ fn what_traces_say_is_shown_in_a_bounded_space_however_wide_it_is() {
 fn a_seed_and_its_capsule_are_described_in_few_lines() {
     let folder = folder("diff-capsule");
     let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
-    let (capsule, by_seed, on_course) = (path("a.capsule.json"), path("a.jsonl"), path("b.jsonl"));
+    let (capsule, by_seed, by_plan) = (path("a.capsule.json"), path("a.jsonl"), path("b.jsonl"));
     let run = ["run", "storm", "--seed", "1", "--set", "time.chaos=12s", "--quiet"];
     let recorded = [&run[..], &["--trace", &by_seed, "--capsule", &capsule]].concat();
     assert_eq!(squall(&recorded).code, Some(0));
     assert_eq!(
-        squall(&["replay", &capsule, "--trace", &on_course, "--quiet"]).code,
+        squall(&["replay", &capsule, "--trace", &by_plan, "--quiet"]).code,
         Some(0)
     );
-    let differ = squall(&["diff", &by_seed, &on_course]);
+    let differ = squall(&["diff", &by_seed, &by_plan]);
     assert!(differ.out.lines().count() < 80, "{} lines", differ.out.lines().count());
     assert!(
-        differ.out.contains("more lines of what the traces say of their runs\n"),
+        differ.out.contains("more lines of differing metadata\n"),
         "{}",
         differ.out
     );
-    let json = squall(&["diff", &by_seed, &on_course, "--format", "json"]).json();
+    let json = squall(&["diff", &by_seed, &by_plan, "--format", "json"]).json();
     assert!(json["described"].as_array().unwrap().len() == 20 && json["described_left_out"].as_u64() > Some(0));
 }
 
@@ -217,7 +213,7 @@ fn two_lists_of_digests_are_compared_by_run() {
     let bent = bent.to_str().unwrap();
     let differ = squall(&["diff", list, bent]);
     assert!(
-        differ.code == Some(103) && differ.out.contains("(not there)"),
+        differ.code == Some(103) && differ.out.contains("(missing)"),
         "{differ:?}"
     );
     assert!(
@@ -235,7 +231,7 @@ fn two_lists_of_digests_are_compared_by_run() {
     );
 }
 
-/// A file with the first so many hundredths of another.
+/// Writes a copy of a file truncated to the given percentage.
 fn cut(folder: &Path, name: &str, whole: &str, hundredths: usize) -> String {
     let bytes = std::fs::read(whole).unwrap();
     let path = folder.join(name);
@@ -291,7 +287,7 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
             assert!(!export.out.contains("\"verdict\":\"cut-short\""), "{to}");
         }
 
-        // What both have is equal, and what came after is not known.
+        // The common prefix is equal, and the rest is unknown.
         for sides in [[cut.as_str(), &plain], [&plain, cut], [cut, cut]] {
             let diff = squall(&[&["diff"][..], &sides].concat());
             assert_eq!(diff.code, Some(98), "{diff:?}");
@@ -308,14 +304,14 @@ fn a_trace_that_was_cut_short_is_read_however_cut() {
             (&serde_json::Value::Null, &sentence.into())
         );
         assert!(json["equal"].as_u64().unwrap() > 100);
-        // What differs before the end differs.
+        // A difference before the truncation is still reported.
         let diff = squall(&["diff", cut, &other]);
         assert_eq!(diff.code, Some(103), "{diff:?}");
         assert!(diff.out.contains("DIFFERENT from event "), "{}", diff.out);
-        // A run is held against a whole trace only.
+        // Replay requires a complete trace.
         assert_eq!(squall(&["replay", cut]).code, Some(3));
     }
-    // Nothing but the header, and not even that.
+    // Try a trace with only a header, and one with even less.
     let header = std::fs::read_to_string(&plain)
         .unwrap()
         .lines()

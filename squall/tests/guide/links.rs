@@ -1,11 +1,11 @@
-//! Every relative link in a Markdown file of the tree leads to a file that is there, and to a heading that it has.
+//! Every relative link in the repository's Markdown points to an existing file and heading.
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The Markdown files below a folder, except what is built or hidden.
+/// Collects the Markdown files under a directory, skipping build output and hidden entries.
 fn markdown(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder can be read") {
         let path = entry.expect("a folder can be read").path();
@@ -18,7 +18,7 @@ fn markdown(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// What a code host calls the headings of a page: in lower case, without punctuation, with hyphens for spaces.
+/// Returns a page's heading anchors as code hosts form them: lower case, no punctuation, hyphens for spaces.
 fn anchors(page: &str) -> BTreeSet<String> {
     let mut anchors = BTreeSet::new();
     let mut heading: Option<String> = None;
@@ -88,7 +88,7 @@ fn every_relative_link_leads_somewhere() {
     assert!(links > 100, "{links} links in {} pages", pages.len());
 }
 
-/// mdBook leaves a page out that its table of contents does not name.
+/// mdBook omits pages that are missing from its table of contents.
 #[test]
 fn every_page_of_the_guide_is_in_its_summary() {
     let summary = fs::read_to_string(super::root().join("docs/guide/SUMMARY.md")).expect("the guide has a summary");

@@ -1,7 +1,7 @@
-//! The guide and README are true: the files that they show are those of the tree, and their commands print what stands
-//! there. Nothing of the engine is linked here: the binary is run.
+//! Checks that the guide and README are accurate: quoted files match the repository, and commands print the output
+//! shown. This runs the binary and does not link the engine.
 //!
-//! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide` writes files and output into the pages as they are now.
+//! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide` updates the pages with the current files and output.
 
 mod links;
 
@@ -19,12 +19,12 @@ fn squall() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// The program that `make outside` builds; its page is left as it is where there is none.
+/// The program that `make outside` builds. Its page is skipped if the program is missing.
 fn outside() -> PathBuf {
     squall().with_file_name("../apart/debug/outside")
 }
 
-/// The files below a folder of the repository, by name.
+/// Lists the files in a repository directory, sorted by name.
 fn files(folder: &str, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(folder)).expect("the folder is there");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("it can be read").path()).collect();
@@ -38,15 +38,15 @@ fn files(folder: &str, extension: &str) -> Vec<PathBuf> {
     files
 }
 
-/// A terminal in a folder that has the files of the guide.
+/// A shell session in a directory that contains the guide's files.
 struct Terminal {
     folder: PathBuf,
-    /// What the last command exited with.
+    /// The exit code of the last command.
     code: i32,
 }
 
 impl Terminal {
-    /// For one page, in a folder of its own.
+    /// Creates a session for one page, in its own directory.
     fn new(page: &str) -> Self {
         let name = page.replace('/', "-");
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guide").join(name);
@@ -59,9 +59,8 @@ impl Terminal {
         Self { folder, code: 0 }
     }
 
-    /// What a command prints, on standard output and standard error. `cargo run --release --` is the program of
-    /// `examples/outside`. What a sweep makes of a failure must not depend on how busy the machine is, so it may take
-    /// its time.
+    /// Returns a command's stdout and stderr. `cargo run --release --` runs the program in `examples/outside`. Sweeps
+    /// get ample time to shrink, so that the result does not depend on machine load.
     fn run(&mut self, command: &str) -> String {
         let beside = squall().with_file_name("");
         let script = format!(
@@ -91,7 +90,7 @@ impl Terminal {
     }
 }
 
-/// What a command printed, without times, speeds and sizes that differ from one machine, or one build, to the next.
+/// Masks the times, speeds and sizes that vary between machines or builds.
 fn lasting(printed: &str) -> String {
     const VARYING: [(&str, &str); 4] = [
         (r"sweep [0-9a-f]{12}\b", "sweep …"),
@@ -105,7 +104,7 @@ fn lasting(printed: &str) -> String {
     })
 }
 
-/// The text of a page with the files that it names and with what its commands print, as both are now.
+/// Returns a page with its quoted files and command output brought up to date.
 fn renewed(page: &str, text: &str) -> String {
     let mut terminal = Terminal::new(page);
     let mut now = String::new();
@@ -130,7 +129,7 @@ fn renewed(page: &str, text: &str) -> String {
                 shown.push_str(line);
             }
             let printed = lasting(&terminal.run(command.trim_end()));
-            // Where a line is broken may depend on a time that it has.
+            // Line wrapping may depend on a timing in the line.
             let is_same = printed.split_whitespace().eq(shown.split_whitespace());
             now.push_str(if is_same { &shown } else { &printed });
         }
@@ -173,7 +172,7 @@ fn the_recorder_in_rust_compiles() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Holds a page against the tree as it is now.
+/// Checks a page against the current repository.
 fn hold(page: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect("a page is text");

@@ -1,4 +1,4 @@
-// Which texts of a page are hard to read: run in the browser, it lists those whose contrast to what is behind them is below 4.5 (WCAG 2, AA).
+// Runs in the browser and lists text whose contrast with its background is below 4.5 (WCAG 2, AA).
 
 export function poorContrasts() {
   const pen = document.createElement("canvas").getContext("2d", { willReadFrequently: true });

@@ -1,4 +1,4 @@
-// The picture in README: `make picture`, which shrinks a failure of a planted bug anew and shows its page as it opens.
+// Takes the README screenshot. `make picture` shrinks a planted bug's failure and captures its page's initial view.
 //
 // usage: node picture.mjs PAGE FOLDER PNG     (CHROMIUM: the browser, /usr/bin/chromium if not set)
 

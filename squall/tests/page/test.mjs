@@ -1,4 +1,4 @@
-// The page of `squall view` in a real browser: `make test-page`, which installs what this needs.
+// Tests the `squall view` page in a real browser. Run it with `make test-page`, which installs the dependencies.
 //
 // usage: node test.mjs SQUALL FOLDER     (CHROMIUM: the browser, /usr/bin/chromium if not set)
 
@@ -14,7 +14,7 @@ const [squall, folder] = process.argv.slice(2).map((path) => resolve(path));
 const { chromium } = createRequire(`${folder}/package.json`)("playwright-core");
 const EVIL = `</script><script>window.hurt=1</script><img src=x onerror="window.hurt=1">`;
 
-/** Writes a trace of five nodes with so many messages, all between two elections, and a violation at its end. */
+/** Writes a trace of five nodes with the given number of messages, all between two elections, and a violation at its end. */
 async function writeTrace(path, messages, text = "calm") {
   const out = createWriteStream(path);
   const header = { schema: "squall-trace/2", tool: text, scenario: text, seed: "0x0000000000000001", nodes: 5, clients: 1, clock: "ns", rng: text, run: { name: text, toml: text, set: [], bug: null } };
@@ -56,7 +56,7 @@ page.on("request", (request) => { if (!/^(file|data):/.test(request.url())) comp
 
 const heading = () => page.locator("#event h2").textContent();
 const where = () => page.locator("#event .where").textContent();
-// What the page's thread has worked so far, in milliseconds: on a busy machine a clock on the wall would measure the others.
+// Measure the page thread's CPU time in milliseconds, since wall time on a busy machine includes other processes.
 const devtools = await context.newCDPSession(page);
 await devtools.send("Performance.enable", { timeDomain: "threadTicks" });
 const worked = async () => (await devtools.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value * 1000;
@@ -317,14 +317,14 @@ await test("a hostile trace stays text", async () => {
   assert.equal(await page.evaluate(() => window.hurt), undefined);
   assert.equal(await page.locator("img").count(), 0);
 });
-await test("two traces stand beside each other from where they part on", async () => {
+await test("two traces stand beside each other from where they diverge on", async () => {
   const compared = `${folder}/compared`;
   execFileSync(squall, ["view", `${evil}.jsonl`, "--compare", `${other}.jsonl`, "-o", `${compared}.html`]);
   await open(`${compared}.html`);
   assert.equal(await page.locator("#badge").textContent(), "DIFFERENT");
-  assert.match(await page.locator("#message").textContent(), /equal events, then they part at .* with event #\d+/);
+  assert.match(await page.locator("#message").textContent(), /equal events, then the traces diverge at .* with event #\d+/);
   const parted = /#(\d+)/.exec(await page.locator("#message").textContent())[1];
-  assert.match(await where(), new RegExp(`#${parted} `), "it opens where they part");
+  assert.match(await where(), new RegExp(`#${parted} `), "it opens where they diverge");
   assert.deepEqual(await page.locator("#lanes .chip").allTextContents(), ["n0", "n1", "n2", "n3", "n4", "n0′", "n1′", "n2′", "n3′", "n4′", "clients"]);
   await open(`${compared}.html`, `#e=${encodeURIComponent("9′")}&w=0-10000000`);
   assert.match(await where(), /^#9′  ·  n0′/, "a link names the trace of its event");

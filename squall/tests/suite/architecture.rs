@@ -1,5 +1,5 @@
-//! The direction of the dependencies: four pillars that know nothing of each other, an engine on two of them that knows
-//! no system, and systems that do not know each other.
+//! Checks the dependency structure: four independent base crates, an engine that uses two of them and no system, and
+//! systems that are independent of each other.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +49,7 @@ fn the_pillars_do_not_depend_on_each_other() {
     }
 }
 
-/// What a member needs to be built, its own tests apart.
+/// Returns a member's dependencies, excluding those needed only for its tests.
 fn needed(metadata: &Value, member: &str) -> Vec<String> {
     let dependencies = dependencies(metadata, member).into_iter();
     dependencies
@@ -96,7 +96,7 @@ fn the_engine_knows_no_system_and_no_system_knows_another() {
     }
 }
 
-/// A system's crate, its types and its words have no place in the engine: only in what is compiled for its tests.
+/// The engine must not mention a system's crate, types or vocabulary, except in test code.
 #[test]
 fn the_sources_of_the_engine_name_no_system() {
     fn walk(folder: &std::path::Path, found: &mut Vec<String>) {
@@ -135,7 +135,7 @@ fn the_core_needs_nothing() {
     assert_eq!(needed, [], "raft-core has no dependency that is not optional");
 }
 
-/// What each module of the engine uses of the others, apart from its tests.
+/// Collects the dependencies between the engine's modules, excluding tests.
 fn uses(folder: &std::path::Path, top: Option<&str>, graph: &mut BTreeMap<String, BTreeSet<String>>) {
     for entry in std::fs::read_dir(folder).expect("a folder of sources") {
         let path = entry.expect("an entry").path();
@@ -166,14 +166,14 @@ fn uses(folder: &std::path::Path, top: Option<&str>, graph: &mut BTreeMap<String
     }
 }
 
-/// One direction: no module of the engine uses one that uses it.
+/// The engine's module graph is acyclic.
 #[test]
 fn the_modules_of_the_engine_go_in_no_circle() {
     let mut graph = BTreeMap::new();
     let sources = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/src"));
     uses(sources, None, &mut graph);
     assert!(graph.len() > 20 && graph["run"].contains("setup"), "{graph:?}");
-    // Takes away what uses nothing that is left, until nothing goes.
+    // Repeatedly remove modules that have no remaining dependencies.
     loop {
         let left: BTreeSet<String> = graph.keys().cloned().collect();
         graph.retain(|_, used| used.iter().any(|name| left.contains(name)));
@@ -181,11 +181,11 @@ fn the_modules_of_the_engine_go_in_no_circle() {
             break;
         }
     }
-    // What is left is in circles, or uses what is.
+    // Any remaining module is in a cycle or depends on one.
     assert_eq!(graph.keys().collect::<Vec<_>>(), Vec::<&String>::new());
 }
 
-/// A stable `rustfmt` leaves comments alone. Rows of tables and lines of examples cannot be wrapped, and are exempt.
+/// Stable `rustfmt` does not wrap comments. Table rows and example lines cannot be wrapped, so they are exempt.
 #[test]
 fn comments_keep_within_the_width_of_the_code() {
     const WIDTH: usize = 120;

@@ -1,4 +1,4 @@
-//! What the built-in scenarios show together.
+//! Tests the combined coverage of the built-in scenarios.
 
 use raft_kv::builtin;
 use simulator::FaultClass;

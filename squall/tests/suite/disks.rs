@@ -1,5 +1,5 @@
-//! Disks that fail, decay and lie: a service that is written for them keeps its promises, and the same faults break one
-//! that trusts too much. So each fault is real, and the silence of the scenarios about them means something.
+//! Disks that fail, decay and lie. A service designed for them keeps its guarantees, while the same faults break one
+//! that trusts its disk too much. This shows that the faults are real, so a passing scenario is meaningful.
 
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
@@ -40,8 +40,8 @@ fn a_full_disk_costs_service_and_no_promise() {
     assert!(count(&runs, FaultClass::DiskFull) > 0);
 }
 
-/// Snapshots come one after the other, so a file is soon stale for the most part; and now and then there is no space
-/// for the record that is to stand for it, or for the one that vouches for that.
+/// Frequent snapshots soon make most of the file obsolete. Sometimes there is no space for the record that replaces it,
+/// or for the record that confirms the replacement.
 #[test]
 fn the_file_of_a_service_that_takes_snapshots_stays_small() {
     let settings = [
@@ -59,7 +59,7 @@ fn the_file_of_a_service_that_takes_snapshots_stays_small() {
     assert_eq!(failures(&runs), Vec::<String>::new());
     assert!(count(&runs, FaultClass::DiskFull) > 0);
     for run in &runs {
-        // For each node: how far it has written, and what it has given up.
+        // For each node, how far it has written and how much it has discarded.
         let mut files = std::collections::BTreeMap::<u16, (u64, u64)>::new();
         let mut largest = 0;
         for event in &run.trace {

@@ -1,4 +1,4 @@
-//! The table of faults says what there is, each class is shown by a test that exists, and no class can fall silent
+//! Checks that the fault table is current, that each class has an existing test, and that no class can stop firing
 //! unnoticed.
 
 use raft_kv::{builtin, find};
@@ -16,7 +16,7 @@ fn the_table_of_faults_is_the_kept_one() {
     assert_eq!(
         example::file(),
         include_str!("../../FAULTS.md"),
-        "write it anew: cargo run -p squall-cli --example faults > squall/FAULTS.md"
+        "regenerate it: cargo run -p squall-cli --example faults > squall/FAULTS.md"
     );
 }
 
@@ -77,7 +77,7 @@ fn a_sweep_fails_when_what_the_triggers_of_the_swarm_wait_for_is_never_reached()
         })
         .collect();
     assert!(waited_for.len() > 10, "{waited_for:?}");
-    // What few swarms reach, a scenario of its own has to.
+    // A situation that swarms rarely reach needs a dedicated scenario.
     let expected: BTreeSet<String> = builtin()
         .iter()
         .map(|builtin| parse(builtin.name, builtin.text, &[], &raft_kv::known()))

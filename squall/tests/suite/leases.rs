@@ -1,12 +1,12 @@
-//! Lease reads are as safe as the declared bound on clock drift is true: beyond it, the checkers find a stale read,
-//! which shows that the silence within it means something.
+//! Lease reads are safe only within the declared bound on clock drift. Beyond it the checkers find a stale read, which
+//! shows that passing within it is meaningful.
 
 use squall::run::{RunOptions, run};
 use squall::scenario;
 
 const FIXTURE: &str = include_str!("fixtures/lease-beyond-bound.toml");
 
-/// The signatures of the first two failures among so many `seeds`.
+/// Returns the signatures of the first two failures among the first `seeds` seeds.
 fn failures(lease: &str, properties: &str, seeds: u64) -> Vec<String> {
     let settings = [("cluster.lease", lease), ("expect.properties", properties)];
     let settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));

@@ -1,5 +1,5 @@
-//! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each happens
-//! to the service when it is on and not when it is off, and costs no promise.
+//! Crashes at disk operations, crash loops, wiped disks, upgrades, frozen clocks and slow state machines: each occurs
+//! exactly when enabled, and none breaks the service's guarantees.
 
 use simulator::FaultClass;
 use squall::run::{RunOptions, RunReport, run};
@@ -20,7 +20,7 @@ fn runs(name: &str, settings: &[(&str, &str)], seeds: u64) -> Vec<RunReport> {
     (0..seeds).map(|seed| run(&scenario, seed, options)).collect()
 }
 
-/// Runs of the quietest scenario, with more text at its end.
+/// Runs the `calm` scenario with `text` appended.
 fn calm_with(text: &str, seeds: u64) -> Vec<RunReport> {
     let text = format!("{}\n{text}\n", raft_kv::find("calm").unwrap().text);
     let settings = [("time.chaos".to_owned(), "4s".to_owned())];
@@ -121,7 +121,7 @@ fn a_node_that_lost_its_disk_is_replaced_and_the_old_one_stays_away() {
         let orders = run.trace.iter().filter(|event| event.kind == "order");
         let order = orders.map(|event| event.fields["operation"].to_string());
         let mut changes = order.filter(|order| order.contains("change") || order.contains("Change"));
-        // The spare has the number after the founders'.
+        // The spare's id follows those of the initial members.
         let spare = run.draw.nodes.to_string();
         if wiped < run.draw.nodes {
             let change = changes

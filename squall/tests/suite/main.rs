@@ -1,5 +1,5 @@
-//! What the scenarios, the service and the rules of this repository promise, tested in one program: each one more would
-//! be linked anew with all that it tests.
+//! Integration tests of the scenarios, the service and the repository's rules. They share one binary, because each
+//! additional binary would link everything again.
 
 mod architecture;
 mod catalogue;

@@ -1,13 +1,12 @@
-//! What a scenario names: nodes that are cut apart, orders at given times, situations that must not be reached, and
-//! lists in place of single values.
+//! Tests explicit scenario features: cuts between named nodes, timed operator commands, forbidden situations, and lists
+//! in place of single values.
 
 use raft_kv::find;
 use simulator::FaultClass;
 use squall::capsule::Capsule;
-use squall::run::{RunOptions, RunReport, run};
+use squall::run::{RunOptions, RunReport, guarded, run};
 use squall::scenario::{Scenario, parse};
 use squall::situations::Situation;
-use squall::sweep::attempt;
 use std::path::Path;
 
 fn scenario(more: &str) -> Scenario {
@@ -28,7 +27,7 @@ fn traced(scenario: &Scenario, seed: u64) -> RunReport {
     run(scenario, seed, options)
 }
 
-/// What the operators asked for, and the answers, in order.
+/// Returns the operators' commands and their responses, in order.
 fn orders(report: &RunReport) -> Vec<String> {
     let events = report
         .trace
@@ -80,7 +79,7 @@ fn a_capsule_keeps_orders_at_given_times() {
     let scenario = scenario(text);
     let capsule = Capsule::of_seed("calm", &scenario, 3, None).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(capsule.scenario.orders, scenario.orders);
-    let report = attempt(&scenario, 3, RunOptions::default());
+    let report = guarded(&scenario, 3, RunOptions::default());
     assert_eq!(capsule.signature(), None);
     assert!(report.failure.is_none() && capsule.to_json().contains("[[operator]]"));
 }
@@ -127,7 +126,7 @@ fn impaired_links_are_bad_for_a_while_and_a_capsule_keeps_that() {
     for scenario in [named, fault("target = \"leader\"")] {
         let capsule = Capsule::of_seed("calm", &scenario, 1, None).unwrap_or_else(|error| panic!("{error}"));
         let again = Capsule::parse("again", &capsule.to_json()).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(capsule.course.faults.len(), 2, "it began and ended");
+        assert_eq!(capsule.run_plan.faults.len(), 2, "it began and ended");
         assert_eq!(
             again.run(RunOptions::default()).digest.to_string(),
             capsule.outcome.digest
@@ -182,7 +181,7 @@ fn the_kept_scenarios_that_others_wrote_run() {
         let scenario = parse(name, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
         for seed in 0..3 {
             assert_eq!(
-                attempt(&scenario, seed, RunOptions::default()).failure,
+                guarded(&scenario, seed, RunOptions::default()).failure,
                 None,
                 "{name}, seed {seed}"
             );

@@ -1,5 +1,4 @@
-//! Faults that wait for a situation strike when it is reached, as often as they may, and are in the trace like planned
-//! ones.
+//! Triggered faults fire when their situation is reached, up to their limit, and appear in the trace like planned ones.
 
 use raft_kv::find;
 use simulator::{FaultAction, FaultClass};
@@ -85,7 +84,7 @@ fn a_triggered_run_is_a_function_of_its_seed() {
     assert_ne!(digest(5), digest(6));
 }
 
-/// Three nodes, of which two elect another leader when the third is gone.
+/// Three nodes, so that two can elect a new leader when the third is gone.
 const THREE: &[(&str, &str)] = &[("cluster.nodes", "3")];
 
 /// Elections after this time, in the trace of `report`.
@@ -142,7 +141,7 @@ fn a_capsule_says_when_a_fault_ended_that_lasted_until_a_situation() {
         let report = passes(&scenario, 7);
         let ended = *times(&report, ends).last().expect("it ended before the others did");
         let capsule = Capsule::of_seed("calm", &scenario, 7, None).unwrap_or_else(|error| panic!("{error}"));
-        let faults = &capsule.course.faults;
+        let faults = &capsule.run_plan.faults;
         assert_eq!(faults.len(), 2, "{faults:?}");
         assert_eq!((faults[0].at.0, faults[1].at.0), (1_000_000_000, ended), "{faults:?}");
         assert!(squall::capsule::ends_a_fault(&faults[1].action) && faults[1].action != FaultAction::Heal);

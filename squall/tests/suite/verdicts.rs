@@ -1,20 +1,19 @@
-//! What a harness must not say: that a healthy cluster does not recover, that a fault which never struck was survived,
-//! that the code under test panicked when the harness did. Small inputs that once made it say so; some more lie beside
-//! the workspace.
+//! Regression tests for wrong verdicts: that a healthy cluster did not recover, that a fault was survived when it never
+//! fired, or that the code under test panicked when the harness did. More inputs are stored next to the workspace.
 
 use raft_kv::find;
 use squall::expectation::coverage;
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::{Scenario, idle, parse};
-use squall::sweep::{Group, Observer, Progress, Seeds, Sweep, SweepReport, sweep};
+use squall::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, sweep};
 use squall::verdict::FailureKind;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 struct Silent;
 
-impl Observer for Silent {
-    fn progress(&mut self, _: &Progress) {}
+impl SweepObserver for Silent {
+    fn progress(&mut self, _: &SweepProgress) {}
     fn found(&mut self, _: &Group) {}
 }
 
@@ -40,7 +39,7 @@ fn signatures(report: &SweepReport) -> Vec<&str> {
         .collect()
 }
 
-/// A scenario that lies beside the workspace; none if it does not.
+/// Loads a scenario stored next to the workspace, if it exists.
 fn case(file: &str) -> Option<Scenario> {
     let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/cases")).join(file);
     let Ok(text) = std::fs::read_to_string(&path) else {
@@ -86,7 +85,7 @@ fn a_fault_that_waits_for_what_never_comes_fails_a_sweep() {
 
 #[test]
 fn a_fault_whose_situation_may_come_and_does_not_is_noticed_by_its_rate() {
-    // One node never finds another candidate.
+    // A single node never has a rival candidate.
     let text = "schema = \"squall-scenario/1\"\nname = \"alone\"\n[cluster]\nnodes = 1\n[time]\nchaos = \"500ms\"\n\
                 [[fault]]\nkind = \"pause\"\nwhen = \"two-candidates\"\nfor = \"10ms\"\nfires = \"1/2\"\n";
     let alone = parse("alone", text, &[], &raft_kv::known()).unwrap();
@@ -164,7 +163,7 @@ fn many_keys_high_latency_and_slow_syncs_recover() {
 
 #[test]
 fn clients_that_ask_for_more_than_the_log_can_take_are_served_in_the_end() {
-    // One entry under way at a time, 80 ms each, and twenty clients who ask again every 250 ms.
+    // One entry in flight at a time, 80 ms each, and twenty clients that retry every 250 ms.
     let narrow = [
         ("cluster.nodes", "3"),
         ("cluster.max_inflight", "1"),

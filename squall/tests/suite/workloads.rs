@@ -1,5 +1,5 @@
-//! Every workload runs on the replicated state machine, and what its clients see is judged by the specification of its
-//! model: a correct service passes, and a broken one is found by what the clients saw alone.
+//! Runs every workload on the replicated state machine and checks the history against its model. A correct service
+//! passes, and a broken one is caught from the client history alone.
 
 #[cfg(feature = "bugs")]
 use checker::history::History;
@@ -7,7 +7,7 @@ use checker::history::History;
 use checker::linearizability::{Options, check_history};
 use squall::run::{RunOptions, run};
 use squall::scenario::{self, Model, Scenario};
-/// A built-in scenario of a model, in which only what clients see is judged.
+/// Returns a built-in scenario for the model that checks only the client history.
 fn scenario(model: Model) -> Scenario {
     let name = match model {
         Model::Kv => "leader-isolation",
@@ -103,8 +103,7 @@ fn a_run_stops_at_the_first_answer_that_nothing_explains_and_not_before() {
     }
 }
 
-/// Each model with a planted bug that its clients notice: reads that are not of the present, commands that take effect
-/// twice or that were never committed.
+/// Each model with a client-visible planted bug: stale reads, or commands that apply twice or without being committed.
 #[cfg(feature = "bugs")]
 const NOTICED: [(Model, &str); 12] = [
     (Model::Kv, "L2"),

@@ -1,6 +1,6 @@
-//! What there was: the world as a probe saw it after each step.
+//! The ground truth: the world as a probe observed it after each step.
 
-use raft_core::{NodeId as Id, Raft, Role};
+use raft_core::{Raft, Role};
 use raft_kv::{KvNode, RaftKv};
 use simulator::{Endpoint, NodeId, Step, StepKind};
 use squall::run::{Probe, RunOptions, RunReport, Steering, run_steered};
@@ -9,12 +9,12 @@ use squall::system::PlantedBug;
 use squall::workloads::WorldOf;
 use std::collections::BTreeSet;
 
-/// A node as it was after a step of its own.
+/// A node's state after one of its steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct ObservedNode {
     pub up: bool,
     pub paused: bool,
-    /// Of a process that runs.
+    /// The core's state, if the process is running.
     pub core: Option<Core>,
 }
 
@@ -30,7 +30,7 @@ pub struct Core {
     pub members: (u64, BTreeSet<u64>, BTreeSet<u64>, BTreeSet<u64>),
     /// The entry just before the first.
     pub start: (u64, u64),
-    /// The terms of the entries behind that.
+    /// The terms of the entries after `start`.
     pub terms: Vec<u64>,
 }
 
@@ -50,7 +50,7 @@ impl Core {
     fn of(node: &KvNode) -> Self {
         let raft: &Raft = node.raft();
         let (index, configuration) = raft.configuration();
-        let ids = |list: &[Id]| list.iter().map(|id| id.0).collect();
+        let ids = |list: &[raft_core::NodeId]| list.iter().map(|id| id.0).collect();
         let start = raft.log().start();
         Self {
             role: match raft.role() {
@@ -76,45 +76,44 @@ impl Core {
     }
 }
 
-/// What was seen after a step.
+/// The probe's observation after a step.
 #[derive(Clone, Debug)]
-pub struct Look {
-    /// The number of the event of the step, and of the last one that was told by then.
+pub struct Observation {
+    /// The sequence number of the step's event. `until` is that of the last event recorded by then.
     pub seq: u64,
     pub until: u64,
     pub time: u64,
-    /// The node of the step, and what it was; `None` where nothing of what is compared has changed since it was looked
-    /// at last.
-    pub node: Option<(usize, Option<Held>)>,
-    /// Whether the power was cut in the middle of it: what the process did then has not happened.
+    /// The step's node and its state. The state is `None` if no compared field changed since the last observation.
+    pub node: Option<(usize, Option<ObservedNode>)>,
+    /// Whether power failed during the step, which voids the process's actions.
     pub crashed: bool,
-    /// Faults that were in force, where they were looked at.
+    /// The active faults, if they were sampled.
     pub faults: Option<Faults>,
 }
 
-/// The faults that are in force.
+/// The active faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
     pub down: BTreeSet<usize>,
     pub paused: BTreeSet<usize>,
-    /// Links between nodes that are cut, each direction for itself.
+    /// The cut links between nodes, one entry per direction.
     pub cut: BTreeSet<(usize, usize)>,
-    /// Whether the network behaves otherwise than at the beginning.
+    /// Whether the network settings differ from the initial ones.
     pub network: bool,
 }
 
-/// All that was seen of a run.
+/// All observations of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
-    pub looks: Vec<Look>,
+pub struct GroundTruth {
+    pub looks: Vec<Observation>,
 }
 
-/// So many steps go by between two looks at everything.
+/// The number of steps between full observations.
 const EVERYTHING: usize = 64;
 
-/// A run with its trace, and what a probe saw of it.
-pub fn looked_at(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug>) -> (RunReport, Seen) {
-    let mut seen = Seen::default();
+/// Performs a traced run and returns its report and the probe's observations.
+pub fn run_with_probe(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug>) -> (RunReport, GroundTruth) {
+    let mut seen = GroundTruth::default();
     let mut last: Vec<Option<(Brief, usize)>> = Vec::new();
     let mut network = None;
     let look = |world: &WorldOf<RaftKv>, step: &Step| {
@@ -140,8 +139,7 @@ pub fn looked_at(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug
                 .rev()
                 .find(|look| look.node.as_ref().map(|node| node.0) == node.as_ref().map(|node| node.0))
         {
-            // What is cut off in the middle has not been done; only a crash at the disk comes at the very time of a
-            // step.
+            // An interrupted step does not count. Only a crash at a disk operation has exactly the time of a step.
             before.crashed |= before.time == step.time.0;
         }
         let is_fault = !matches!(
@@ -157,7 +155,7 @@ pub fn looked_at(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug
         );
         let faults = (is_fault || seen.looks.len() % EVERYTHING == 0)
             .then(|| faults(world, ![usual, usual.healed()].contains(world.network())));
-        seen.looks.push(Look {
+        seen.looks.push(Observation {
             seq: step.seq,
             until: world.last_event(),
             time: step.time.0,
@@ -179,7 +177,7 @@ pub fn looked_at(scenario: &Scenario, seed: u64, bug: Option<&'static PlantedBug
     (report, seen)
 }
 
-/// What is cheap to compare.
+/// A summary of a node's state that is cheap to compare.
 #[derive(Clone, PartialEq, Eq)]
 struct Brief(Option<[u64; 11]>, bool);
 
@@ -199,7 +197,7 @@ impl Brief {
                 raft.log().start().index,
                 last.index,
                 last.term,
-                // What is not committed may be replaced by as many others.
+                // Uncommitted entries may be replaced without changing the log's length.
                 raft.log()
                     .from(raft.log().start().index.max(raft.commit_index().min(last.index)) + 1)
                     .fold(0, |sum: u64, entry| sum.wrapping_mul(31).wrapping_add(entry.term)),
@@ -209,8 +207,8 @@ impl Brief {
     }
 }
 
-fn held(world: &WorldOf<RaftKv>, node: NodeId) -> Held {
-    Held {
+fn held(world: &WorldOf<RaftKv>, node: NodeId) -> ObservedNode {
+    ObservedNode {
         up: world.is_up(node),
         paused: world.is_paused(node),
         core: world.process(node).map(Core::of),

@@ -1,11 +1,11 @@
-//! What is said of a run, held against what there was.
+//! Checks the reports about a run against the ground truth.
 
-use super::held::{Core, Faults, Held, Look, Seen};
+use super::held::{Core, Faults, GroundTruth, Observation, ObservedNode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use simulator::trace::format::Trace;
-use squall::explain::{self, Explanation, NodeThen, Question};
+use squall::explain::{self, Explanation, NodeSummary, Question};
 use squall::export::{self, Format};
 use squall::run::{RunOptions, RunReport, run};
 use squall::scenario::Scenario;
@@ -17,7 +17,7 @@ use squall::view;
 use std::collections::BTreeSet;
 use std::io::Read as _;
 
-/// Whether a run fails for a property or a panic, and not for want of time.
+/// Returns whether a run fails with a property violation or a panic, rather than by running out of time.
 #[cfg_attr(not(feature = "bugs"), expect(dead_code, reason = "only planted bugs fail"))]
 pub fn fails(scenario: &Scenario, seed: u64, bug: &'static PlantedBug) -> bool {
     let options = RunOptions {
@@ -27,8 +27,8 @@ pub fn fails(scenario: &Scenario, seed: u64, bug: &'static PlantedBug) -> bool {
     run(scenario, seed, options).failure.is_some()
 }
 
-/// Every word that is wrong.
-pub fn wrong(report: &RunReport, seen: &Seen, scenario: &str, thorough: bool) -> Vec<String> {
+/// Returns all discrepancies.
+pub fn wrong(report: &RunReport, seen: &GroundTruth, scenario: &str, thorough: bool) -> Vec<String> {
     let trace = Trace {
         header: report.trace_header(scenario),
         events: report.trace.clone(),
@@ -64,7 +64,7 @@ pub fn wrong(report: &RunReport, seen: &Seen, scenario: &str, thorough: bool) ->
 
 struct Told<'t> {
     report: &'t RunReport,
-    seen: &'t Seen,
+    seen: &'t GroundTruth,
     timeline: &'t Timeline<'t>,
     wrong: Vec<String>,
 }
@@ -76,8 +76,8 @@ impl Told<'_> {
         }
     }
 
-    /// The last line of the trace that was told by the end of a step.
-    fn row(&self, look: &Look) -> usize {
+    /// Returns the last row of the trace that was recorded by the end of a step.
+    fn row(&self, look: &Observation) -> usize {
         let after = self
             .timeline
             .events
@@ -96,7 +96,7 @@ impl Told<'_> {
             let log = life.log_at(row).cloned().unwrap_or_default();
             let members = life.members_at(row).cloned().unwrap_or_default();
             let state = life.state_at(row);
-            let said = Said {
+            let said = ReportedNode {
                 stand: state.name().to_owned(),
                 paused: state.paused,
                 term: state.term,
@@ -152,7 +152,7 @@ impl Told<'_> {
                     _ => {}
                 }
             }
-            // Who has stopped of its own accord is down, and that is no fault.
+            // A node that exited on its own is down, but not because of a fault.
             let own = held
                 .down
                 .difference(&said.down)
@@ -166,7 +166,7 @@ impl Told<'_> {
         wrong.into_iter().for_each(|what| self.say(what));
     }
 
-    /// Whether the node stopped of its own accord when it stopped last, up to this line.
+    /// Returns whether the node's last stop up to this row was a voluntary exit.
     fn stopped_itself(&self, node: usize, row: usize) -> bool {
         let events = self.timeline.events[..=row].iter().rev();
         let mut stops = events.filter(|event| event.node.map(usize::from) == Some(node));
@@ -175,7 +175,7 @@ impl Told<'_> {
             .is_some_and(|event| event.kind == "exit")
     }
 
-    /// The failing event is the one at which the run stopped, or the return of the operation that has no place.
+    /// The failing event is the one at which the run stopped, or the return of the operation that cannot be linearized.
     fn failure(&mut self) {
         let violated = self.timeline.violated();
         let Some(failure) = &self.report.failure else {
@@ -218,9 +218,9 @@ impl Told<'_> {
         }
     }
 
-    /// What each node was at the latest when an event was over.
-    fn nodes_at(&self, until: u64) -> Vec<Option<&Held>> {
-        let mut nodes: Vec<Option<&Held>> = vec![None; self.timeline.nodes()];
+    /// Returns each node's latest observed state at the end of an event.
+    fn nodes_at(&self, until: u64) -> Vec<Option<&ObservedNode>> {
+        let mut nodes: Vec<Option<&ObservedNode>> = vec![None; self.timeline.nodes()];
         let mut open = vec![false; nodes.len()];
         for look in self.seen.looks.iter().rev().skip_while(|look| look.seq > until) {
             let Some((node, held)) = &look.node else { continue };
@@ -231,7 +231,7 @@ impl Told<'_> {
                 nodes[*node] = Some(held);
             }
         }
-        // Who panicked was in the middle of something: of that no look was taken.
+        // A node that panicked was in the middle of a step, which the probe did not observe.
         let panicked = self
             .report
             .failure
@@ -248,8 +248,8 @@ impl Told<'_> {
             .collect()
     }
 
-    /// `explain` of the failure or the end, or of the event of a look.
-    fn explained(&mut self, look: Option<&Look>) {
+    /// Checks `explain` at an observed event, or else at the failure or the end.
+    fn explained(&mut self, look: Option<&Observation>) {
         let question = Question {
             at: look.map(|look| look.until),
             last: 3,
@@ -296,11 +296,11 @@ impl Told<'_> {
         let mut wrong = Vec::new();
         for (node, (said, held)) in told.nodes.iter().zip(&held).enumerate() {
             let Some(held) = held else { continue };
-            // Who was paused goes on when all faults end, and that is no step of its own; each step and the faults tell
-            // of pauses.
-            let said = Said {
+            // A paused node resumes without a step of its own when all faults end. The per-step and fault checks cover
+            // pauses.
+            let said = ReportedNode {
                 paused: held.paused,
-                ..Said::of(said)
+                ..ReportedNode::of(said)
             };
             let found = said.against(held);
             wrong.extend(
@@ -318,7 +318,7 @@ impl Told<'_> {
             .map(|node| format!("n{node}"))
             .collect();
         for remark in &told.remarks {
-            if remark == "nobody leads" || remark.contains(" leads") || remark.contains(" nodes lead: ") {
+            if remark == "no node leads" || remark.contains(" leads") || remark.contains(" nodes lead: ") {
                 let said: BTreeSet<String> = remark
                     .split(|c: char| !c.is_ascii_alphanumeric())
                     .filter(|word| word.strip_prefix('n').is_some_and(|rest| rest.parse::<u16>().is_ok()))
@@ -339,7 +339,7 @@ impl Told<'_> {
         wrong.into_iter().for_each(|what| self.say(what));
     }
 
-    /// The page: each node where it opens, and what it says of the clients.
+    /// Checks the page: each node's state in the initial view, and the verdict on the history.
     fn page(&mut self, trace: &Trace) {
         let page = view::page(trace, view::SIZE_MAX);
         let data = page_data(&page.html);
@@ -351,7 +351,7 @@ impl Told<'_> {
             let event = self.timeline.events[focus as usize];
             let until = failed_at.unwrap_or(u64::MAX);
             let judged = failed_at.is_none_or(|at| event.seq >= at);
-            // A failure that is no event's leaves the page to open at the end.
+            // If the failure is not tied to an event, the page opens at the end.
             let is_timed = failed_at.is_some();
             let time = self.report.failure.as_ref().and_then(|failure| failure.time);
             if is_timed && (!judged || Some(event.t) != time) {
@@ -361,10 +361,11 @@ impl Told<'_> {
                 ));
             }
             for (node, held) in self.nodes_at(until).into_iter().enumerate() {
-                let (Some(held), Some(said)) = (held, Said::of_page(&data["lives"][node], focus, &stands)) else {
+                let (Some(held), Some(said)) = (held, ReportedNode::of_page(&data["lives"][node], focus, &stands))
+                else {
                     continue;
                 };
-                let said = Said {
+                let said = ReportedNode {
                     paused: held.paused,
                     ..said
                 };
@@ -394,7 +395,7 @@ impl Told<'_> {
         wrong.into_iter().for_each(|what| self.say(what));
     }
 
-    /// Perfetto's counters, and the history as Jepsen's.
+    /// Checks the Perfetto counters and the violation in the Mermaid diagram.
     fn exported(&mut self, trace: &Trace) {
         let written = |format| {
             let mut out = Vec::new();
@@ -440,9 +441,9 @@ impl Told<'_> {
     }
 }
 
-/// What is said of a node.
+/// A node's state as a tool reports it.
 #[derive(Debug)]
-struct Said {
+struct ReportedNode {
     stand: String,
     paused: bool,
     term: u64,
@@ -451,14 +452,14 @@ struct Said {
     applied: u64,
     last: u64,
     snapshot: Option<u64>,
-    /// Terms with the last index of each, ascending; term 0 for what nobody knows.
+    /// Each term with its last index, in ascending order. Term 0 means unknown.
     spans: Vec<(u64, u64)>,
-    /// Of the entries before this one nothing is said.
+    /// The first entry that the report covers.
     from: u64,
 }
 
-impl Said {
-    fn of(said: &NodeThen) -> Self {
+impl ReportedNode {
+    fn of(said: &NodeSummary) -> Self {
         let elected = said
             .elected
             .as_ref()
@@ -478,7 +479,7 @@ impl Said {
         }
     }
 
-    /// As the page shows it at a row.
+    /// Reads the state that the page shows at a row.
     fn of_page(life: &Value, row: u64, stands: &[String]) -> Option<Self> {
         let rows = life["row"].as_array()?;
         let at = rows
@@ -486,7 +487,7 @@ impl Said {
             .rposition(|from| from.as_u64().is_some_and(|from| from <= row))?;
         let number = |column: &str| life[column][at].as_u64();
         let logs = life["logs"].as_array()?;
-        // Each log is so many spans of the one before, and then its own.
+        // Each log is a prefix of the previous one's spans, followed by its own.
         let mut spans: Vec<(u64, u64)> = Vec::new();
         for log in logs
             .iter()
@@ -518,7 +519,7 @@ impl Said {
             .filter(|term| *term > 0)
     }
 
-    /// The first entry of another term than is said, with the term that it has; both go through the log side by side.
+    /// Walks both logs together and returns the first entry whose term is misreported, with its actual term.
     fn differs_at(&self, core: &Core) -> Option<(u64, Option<u64>)> {
         let ends = self.spans.last().map_or(core.last(), |(_, last)| *last);
         let mut spans = self.spans.iter().copied().peekable();
@@ -530,8 +531,8 @@ impl Said {
         })
     }
 
-    /// What is wrong with it.
-    fn against(&self, held: &Held) -> Vec<String> {
+    /// Returns the discrepancies from the observed state.
+    fn against(&self, held: &ObservedNode) -> Vec<String> {
         let mut wrong = Vec::new();
         if self.paused != held.paused {
             wrong.push(format!("paused {} is {}", self.paused, held.paused));
@@ -566,7 +567,7 @@ impl Said {
     }
 }
 
-/// The links between nodes that a cut's words say are cut.
+/// Parses a cut's label into the links between nodes that it cuts.
 fn pairs(label: &str) -> Vec<(usize, usize)> {
     let (from, to, one_way) = match (label.split_once('∥'), label.split_once('⇥')) {
         (Some((from, to)), _) => (from, to, false),
@@ -584,8 +585,8 @@ fn pairs(label: &str) -> Vec<(usize, usize)> {
     there.chain(back).filter(|(from, to)| from != to).collect()
 }
 
-/// Whether what is remarked of two logs is not so.
-fn differs(remark: &str, held: &[Option<&Held>]) -> Option<String> {
+/// Returns a discrepancy if a remark about two logs is false.
+fn differs(remark: &str, held: &[Option<&ObservedNode>]) -> Option<String> {
     let words: Vec<&str> = remark.split(|c: char| !c.is_ascii_alphanumeric()).collect();
     let nodes: Vec<usize> = words
         .iter()
@@ -617,7 +618,7 @@ fn between<'h>(html: &'h str, before: &str, after: &str) -> Option<&'h str> {
     rest.split_once(after).map(|(text, _)| text)
 }
 
-/// What the page's script calls what a node is, by the numbers in its data.
+/// Returns the status names in the page's script, indexed by their numbers in the data.
 fn stands(html: &str) -> Vec<String> {
     let list = between(html, "const STANDS = ", ";").expect("the script has a list of them");
     serde_json::from_str(list).expect("texts")

@@ -1,1 +1,1 @@
-//! Nothing of its own: see its test.
+//! This crate is empty and exists only for its test.

@@ -1,5 +1,5 @@
-//! Without the planted bugs a run is the run that it is with them: the first seed of every built-in scenario, against
-//! the kept list.
+//! Compiling out the planted bugs does not change runs. Checks the first seed of every built-in scenario against the
+//! stored digests.
 
 use squall::run::{RunOptions, run};
 use squall::scenario::parse;

@@ -1,6 +1,6 @@
-//! The smallest system under test: a replicated register. `protocol.rs` is a process of the simulator that knows
-//! nothing of scenarios, faults, clients or checks, and this file is all that Squall needs to know of it. `words.rs`
-//! names its setting, situation and property, and `mutants.rs` its planted bugs.
+//! The smallest system under test: a replicated register. `protocol.rs` is a simulator process that knows nothing about
+//! scenarios, faults, clients or checks, and this file is its whole adapter to Squall. `words.rs` defines its setting,
+//! situation and property, and `mutants.rs` its planted bugs.
 //!
 //! ```text
 //! cargo run -p abd-register -- sweep crashes --seeds 0..100 --bug older-overwrites
@@ -18,7 +18,7 @@ use protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;
 use words::{FAST_READS, READ_REPAIRED, TagsGrow};
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct AbdRegister;
 
@@ -56,7 +56,7 @@ impl System for AbdRegister {
     }
 
     fn is_idempotent(&self, operation: &Operation) -> bool {
-        // A write that is carried out twice is two writes: the second may undo what came between.
+        // A retried write is a second write, which may undo a write in between.
         matches!(operation, Operation::Read { .. })
     }
 
@@ -73,7 +73,7 @@ impl System for AbdRegister {
         &[READ_REPAIRED]
     }
 
-    fn observe<T: Tell>(&self, replica: &mut Replica, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, replica: &mut Replica, tell: &mut T) -> Result<(), T::Stop> {
         (0..replica.take_repairs()).for_each(|_| tell.sometimes(READ_REPAIRED.name));
         Ok(())
     }
@@ -81,7 +81,7 @@ impl System for AbdRegister {
     fn properties(&self) -> Vec<OwnProperty<Replica>> {
         vec![OwnProperty::new::<TagsGrow>(
             "tags-grow",
-            "what a replica keeps is never replaced by something older",
+            "a replica never replaces a value with an older one",
         )]
     }
 

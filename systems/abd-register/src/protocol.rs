@@ -1,10 +1,9 @@
-//! Registers that are replicated without a leader: the algorithm of Attiya, Bar-Noy and Dolev ("Sharing Memory Robustly
-//! in Message-Passing Systems", 1995) for many writers.
+//! Leaderless replicated registers: the multi-writer variant of the algorithm by Attiya, Bar-Noy and Dolev ("Sharing
+//! Memory Robustly in Message-Passing Systems", 1995).
 //!
-//! Whichever node a client asks carries its operation out in two rounds. In the first it asks all replicas for what
-//! they have, and waits for a majority; in the second it lets a majority keep what is the newest: the newest that it
-//! has heard of for a read, and something newer still for a write. Two majorities have a replica in common, so no later
-//! operation misses what an earlier one has left.
+//! Any node can coordinate an operation, in two rounds. First it queries all replicas and waits for a majority. Then it
+//! stores a value on a majority: the newest it has seen for a read, or a still newer one for a write. Any two
+//! majorities intersect, so no operation misses the result of an earlier one.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};
@@ -12,52 +11,52 @@ use squall::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// How new a value is: by number, and where numbers are equal by who wrote it. No two writes have the same.
+/// A value's version, ordered by number and then by writer. Each write has a unique tag.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Tag {
-    /// One more than the highest that the writer had heard of.
+    /// One more than the highest number that the writer had seen.
     pub number: u64,
-    /// The node that wrote it,
+    /// The node that coordinated the write.
     pub node: u16,
-    /// which start of that node,
+    /// That node's boot count.
     pub boot: u32,
-    /// and which operation of that start.
+    /// The operation's number within that boot.
     pub operation: u64,
 }
 
-/// What a replica keeps of a register.
+/// A replica's copy of a register.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versioned {
-    /// How new it is.
+    /// The version of the value.
     pub tag: Tag,
     /// The value; empty at first.
     pub value: Arc<str>,
 }
 
-/// What replicas send each other. `operation` is the number that the asking node gave to what it carries out.
+/// A message between replicas. `operation` is the number that the coordinator assigned to the operation.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// What do you have?
+    /// Asks for a replica's current value.
     Query { operation: u64, key: u16 },
-    /// This.
+    /// The reply to a query.
     Found {
         operation: u64,
         found: Versioned,
-        /// Whether this replica's disk has it, too.
+        /// Whether the value is durable on this replica.
         durable: bool,
     },
-    /// Keep this, unless you have something newer.
+    /// Asks a replica to store a value, unless it has a newer one.
     Store {
         operation: u64,
         key: u16,
         newest: Versioned,
     },
-    /// It is on my disk, or something newer is.
+    /// Confirms that the value, or a newer one, is durable.
     Stored { operation: u64 },
 }
 
-/// What a client wants: `write` is the value for a write.
+/// A client request. `write` is the value to write, or `None` for a read.
 #[derive(Clone, Debug, Serialize)]
 pub struct Request {
     pub sequence: u64,
@@ -65,11 +64,11 @@ pub struct Request {
     pub write: Option<Arc<str>>,
 }
 
-/// What it is told.
+/// The response to a client.
 #[derive(Clone, Debug, Serialize)]
 pub struct Response {
     pub sequence: u64,
-    /// What was read, for a read.
+    /// The value read, or `None` for a write.
     pub read: Option<Arc<str>>,
 }
 
@@ -77,45 +76,45 @@ impl Payload for Message {}
 impl Payload for Request {}
 impl Payload for Response {}
 
-/// What a replica is told when it starts.
+/// The configuration passed to each boot.
 #[derive(Clone, Debug)]
 pub struct ReplicaConfig {
-    /// How many replicas there are.
+    /// The number of replicas.
     pub replicas: u16,
-    /// Whether a read for which a majority has answered alike is over after one round.
+    /// Whether a read skips the second round when a majority agrees.
     pub fast_reads: bool,
-    /// What is wrong with it, to see whether that is found.
+    /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// One replica.
+/// A node that stores the registers and coordinates operations.
 #[derive(Clone, Debug)]
 pub struct Replica {
     config: ReplicaConfig,
     boot: u32,
     registers: BTreeMap<u16, Versioned>,
-    /// What has to survive: registers as they were kept, one after another.
+    /// The durable log of register updates.
     disk: Records<(u16, Versioned)>,
-    /// Who waits for which write of the disk.
+    /// The acknowledgements waiting for a sync.
     waiting: Vec<(SyncToken, NodeId, u64)>,
     operations: BTreeMap<u64, Operation>,
     next_operation: u64,
-    /// How many reads found replicas that differ.
+    /// The number of reads that found replicas in disagreement.
     repairs: u32,
 }
 
-/// An operation that this node carries out for a client.
+/// An operation that this node coordinates for a client.
 #[derive(Clone, Debug)]
 struct Operation {
     client: ClientId,
     request: Request,
-    /// The newest that it has heard of.
+    /// The newest value seen so far.
     newest: Versioned,
-    /// Whether those who have answered did not all have the same.
+    /// Whether the replies so far disagree.
     differs: bool,
     /// Whether the second round has begun.
     stores: bool,
-    /// Who has answered in this round.
+    /// The replicas that have replied in this round.
     answered: Vec<NodeId>,
 }
 
@@ -128,7 +127,7 @@ impl Process for Replica {
     type Response = Response;
 
     fn boot(config: &ReplicaConfig, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
-        // Of one register, what was kept last is the newest.
+        // The last record for a register is its newest value.
         let (disk, kept) = Records::recover(image);
         Self {
             config: config.clone(),
@@ -137,7 +136,7 @@ impl Process for Replica {
             disk,
             waiting: Vec::new(),
             operations: BTreeMap::new(),
-            // No answer to an operation of an earlier start is taken for one to an operation of this.
+            // This keeps a late reply from an earlier boot from matching a new operation.
             next_operation: u64::from(ctx.boots()) << 32,
             repairs: 0,
         }
@@ -157,7 +156,7 @@ impl Process for Replica {
             answered: Vec::new(),
         };
         self.operations.insert(operation, begun);
-        self.patience(ctx);
+        self.arm_retry(ctx);
         match counts_alone {
             true => self.store(operation, ctx),
             false => self.send_to_all(&Message::Query { operation, key }, ctx),
@@ -183,7 +182,7 @@ impl Process for Replica {
                 durable,
             } => {
                 if let Some(of) = self.operations.get_mut(&operation).filter(|of| !of.stores) {
-                    // What a crash may still take away, nobody can be said to have.
+                    // A value that a crash could still lose does not count as stored.
                     of.differs |= !durable || !of.answered.is_empty() && found.tag != of.newest.tag;
                     if found.tag > of.newest.tag {
                         of.newest = found;
@@ -204,7 +203,7 @@ impl Process for Replica {
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
-        // Whoever has not answered may not have been asked.
+        // Retransmit, because the request may have been lost.
         let asked: Vec<(NodeId, Message)> = self
             .operations
             .iter()
@@ -214,7 +213,7 @@ impl Process for Replica {
             .into_iter()
             .for_each(|(replica, message)| ctx.send(replica, message));
         if !self.operations.is_empty() {
-            self.patience(ctx);
+            self.arm_retry(ctx);
         }
     }
 
@@ -227,16 +226,16 @@ impl Process for Replica {
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What is on the disk is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 }
 
-/// How long an answer is waited for.
-const PATIENCE: Duration = Duration::from_millis(80);
+/// The retransmission timeout.
+const RETRY_TIMEOUT: Duration = Duration::from_millis(80);
 
 impl Operation {
-    /// What its present round asks of those who have not answered.
+    /// Returns the current round's message for each replica that has not replied.
     fn unanswered(&self, operation: u64, replicas: u16) -> impl Iterator<Item = (NodeId, Message)> {
         let key = self.request.key;
         let message = match self.stores {
@@ -256,8 +255,8 @@ impl Operation {
 }
 
 impl Replica {
-    fn patience(&self, ctx: &mut Ctx<'_>) {
-        ctx.set_timer(Some(ctx.now() + PATIENCE));
+    fn arm_retry(&self, ctx: &mut Ctx<'_>) {
+        ctx.set_timer(Some(ctx.now() + RETRY_TIMEOUT));
     }
 
     /// Begins the second round.
@@ -294,14 +293,14 @@ impl Replica {
         self.send_to_all(&Message::Store { operation, key, newest }, ctx);
     }
 
-    /// Keeps what is newer than what this replica has, and says so when the disk has it.
+    /// Stores a value if it is newer, and acknowledges once it is durable.
     fn keep(&mut self, from: NodeId, operation: u64, key: u16, newest: Versioned, ctx: &mut Ctx<'_>) {
         let register = self.registers.entry(key).or_default();
         if newest.tag > register.tag || self.config.mutant == Some(Mutant::OlderOverwrites) {
             *register = newest.clone();
             self.disk.append(&(key, newest), ctx);
         }
-        // Something newer may still be on its way to the disk: an answer waits for all of it.
+        // A newer value may still be unsynced, so the acknowledgement waits for all writes.
         let token = self.disk.sync(ctx);
         if self.disk.is_durable(token) || self.config.mutant == Some(Mutant::StoredBeforeSync) {
             ctx.send(from, Message::Stored { operation });
@@ -310,7 +309,7 @@ impl Replica {
         }
     }
 
-    /// Counts an answer. Whether a majority has answered in this round.
+    /// Counts a reply, and returns whether a majority has replied in this round.
     fn is_majority(&mut self, operation: u64, from: NodeId) -> bool {
         let replicas = usize::from(self.config.replicas);
         let quorum = match self.config.mutant {
@@ -346,12 +345,12 @@ impl Replica {
         }
     }
 
-    /// What it keeps.
+    /// Returns this replica's registers.
     pub fn registers(&self) -> &BTreeMap<u16, Versioned> {
         &self.registers
     }
 
-    /// How many reads found replicas that differ since this was asked last.
+    /// Returns the number of reads that found replicas in disagreement since the last call.
     pub fn take_repairs(&mut self) -> u32 {
         std::mem::take(&mut self.repairs)
     }

@@ -1,4 +1,4 @@
-//! Words of the register's own: a setting, a situation, and a property of its replicas.
+//! The register's own setting, situation and property.
 
 use super::protocol::{Replica, Tag};
 use squall::prelude::*;
@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 pub(super) const FAST_READS: Setting = Setting::flag(
     "fast_reads",
     true,
-    "whether a read for which a majority has answered alike is over after one round",
+    "whether a read skips the second round when a majority agrees",
 )
 .drawn(&[SettingValue::Flag(true), SettingValue::Flag(false)]);
 
 pub(super) const READ_REPAIRED: Sometimes = Sometimes {
     name: "read-repaired",
-    about: "a read found replicas that differ, and let a majority keep the newest",
+    about: "a read found replicas that differ, and wrote the newest value to a majority",
 };
 
-/// What each replica kept of each register, its crashes included: what was durable comes back.
+/// The last tag seen for each replica and register. It is kept across crashes, since durable values are recovered.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TagsGrow(BTreeMap<(NodeId, u16), Tag>);
 
@@ -27,7 +27,7 @@ impl Property<Replica> for TagsGrow {
         };
         for (key, kept) in replica.registers() {
             let before = self.0.insert((node, *key), kept.tag).unwrap_or_default();
-            // A crash may lose what was not durable yet, and nobody has been told of it.
+            // A crash may lose a value that was not yet durable, and so not yet acknowledged.
             if kept.tag < before && !moment.has_restarted() {
                 let message = format!(
                     "{node} had {before:?} of register {key} and replaces it by {:?}",

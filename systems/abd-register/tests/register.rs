@@ -1,4 +1,4 @@
-//! The register under storms: it holds, each of its mutants is found, and a failure is shrunk to next to nothing.
+//! The register survives storms, each of its planted bugs is found, and a failure shrinks to a tiny case.
 
 use abd_register::{AbdRegister, info};
 use squall::capsule::Capsule;
@@ -11,7 +11,7 @@ use squall::system;
 use std::sync::atomic::AtomicBool;
 
 squall::check! {
-    /// Whatever happens, a read gives what was written last, and no replica goes back.
+    /// A read always returns the last write, and no replica reverts to an older value.
     the_register_survives_storms(AbdRegister, "tests/storm.toml", cases = 24)
 }
 
@@ -107,7 +107,7 @@ fn a_setting_is_read_with_its_bounds_and_its_place() {
     );
     assert!(refused("[system]\nfast_reads = 3").contains("mine.toml:4:14"));
     assert!(refused("[system]\nname = \"raft\"").contains("this program has no system \"raft\""));
-    assert!(refused("[workload]\nmodel = \"bank\"").contains("possible are register"));
+    assert!(refused("[workload]\nmodel = \"bank\"").contains("expected one of register"));
     let storm = storm();
     assert_eq!(
         scenario::parse("again", &storm.to_toml(), &[], &info().known).unwrap(),

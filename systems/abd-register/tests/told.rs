@@ -1,17 +1,17 @@
-//! What is told of a system that is no replicated log, by the program that it makes: no role, no term and no log where
-//! there are none, the system's own words where it has some, and the program's own name.
+//! Tests the output for a system that is not a replicated log. It must not mention roles, terms or logs, and must use
+//! the system's own vocabulary and program name.
 
 use abd_register::AbdRegister;
 use abd_register::protocol::{Replica, ReplicaConfig, Request, Response};
 use squall::prelude::*;
 use squall::run::{RunOptions, RunReport, run};
-use squall::simulator::trace::events::{Meaning, Stood};
-use squall::system::Stand;
+use squall::simulator::trace::events::{StatusChanged, TypedEvent};
+use squall::system::NodeStatus;
 use squall::{scenario, system};
 use std::collections::BTreeMap;
 use std::process::Command;
 
-/// The same registers, whose replicas say that they are some: by the number of the first register's value.
+/// The same register, with replicas that report a role based on the first register's tag number.
 struct Standing;
 
 impl System for Standing {
@@ -49,9 +49,9 @@ impl System for Standing {
         AbdRegister.sometimes()
     }
 
-    fn stand(&self, replica: &Replica) -> Option<Stand> {
+    fn status(&self, replica: &Replica) -> Option<NodeStatus> {
         let epoch = replica.registers().get(&0).map_or(0, |register| register.tag.number);
-        Some(Stand {
+        Some(NodeStatus {
             word: "replica",
             epoch,
             is_primary: None,
@@ -75,7 +75,7 @@ fn a_stand_is_told_when_it_changes_and_whether_a_trace_is_recorded_changes_nothi
     let (recorded, bare) = (ran(true), ran(false));
     assert_eq!(recorded.failure, None);
     assert_eq!((recorded.digest, recorded.events), (bare.digest, bare.events));
-    let mut last: BTreeMap<u16, Option<Stood>> = BTreeMap::new();
+    let mut last: BTreeMap<u16, Option<StatusChanged>> = BTreeMap::new();
     let (mut told, mut again) = (0, 0);
     for event in &recorded.trace {
         let Some(node) = event.node else { continue };
@@ -84,7 +84,7 @@ fn a_stand_is_told_when_it_changes_and_whether_a_trace_is_recorded_changes_nothi
             "boot" | "restart" => assert_eq!(last.get(&node).cloned().flatten(), None, "{event:?}"),
             _ => {}
         }
-        if let Some(stood) = Stood::read(event) {
+        if let Some(stood) = StatusChanged::read(event) {
             let before = last.insert(node, Some(stood.clone())).flatten();
             assert_ne!(before.as_ref(), Some(&stood), "{event:?}");
             assert!(event.cause.is_some(), "{event:?}");
@@ -95,7 +95,7 @@ fn a_stand_is_told_when_it_changes_and_whether_a_trace_is_recorded_changes_nothi
     assert!(told > 20 && again > 0, "{told} {again}");
 }
 
-/// What the program prints on standard output.
+/// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_abd-register"))
         .args(arguments)
@@ -104,7 +104,7 @@ fn printed(arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// That none of this text is about a log or about who leads it.
+/// Asserts that `text` mentions neither a log nor a leader.
 fn is_about_no_log(text: &str) {
     const WORDS: [&str; 12] = [
         "term ", "terms", "follower", "leader", "leads", "vote", "commit", "applied", "snapshot", "entries", "append",
@@ -142,10 +142,10 @@ fn a_failure_is_told_without_roles_terms_and_logs_and_with_the_programs_own_name
     let explained = printed(&["explain", trace, "--legend"]);
     is_about_no_log(&explained);
     assert!(
-        explained.contains("  node  stand\n") && explained.contains("u up"),
+        explained.contains("  node  state\n") && explained.contains("u up"),
         "{explained}"
     );
-    assert!(explained.contains("gets store (key "), "{explained}");
+    assert!(explained.contains("receives store (key "), "{explained}");
     for format in ["mermaid", "perfetto"] {
         let exported = printed(&["export", trace, "--to", format]);
         is_about_no_log(&exported);

@@ -1,9 +1,9 @@
-//! The system as one of a program.
+//! Registers the system with Squall.
 
 use squall::system::Info;
 
-/// What a program knows of the system, which is registered with that. As this is in the library, what runs the system
-/// is compiled once, and not again for the program and for each file of tests.
+/// Registers the system and returns its description. Doing this in the library compiles the code that runs the system
+/// once, rather than again for the binary and for each test file.
 pub fn info() -> &'static Info {
     squall::register(crate::Paxos)
 }

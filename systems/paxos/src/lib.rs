@@ -1,6 +1,6 @@
-//! Multi-decree Paxos as a system under test. `protocol.rs` is the algorithm, a process of the simulator that knows
-//! nothing of scenarios, faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has
-//! what is its own (situations, a property), and `mutants.rs` what can be left out of it.
+//! Multi-decree Paxos as a system under test. `protocol.rs` is a simulator process that knows nothing about scenarios,
+//! faults, clients or checks, and this file is its whole adapter to Squall. `words.rs` defines its situations and
+//! property, and `mutants.rs` its planted bugs.
 //!
 //! ```text
 //! cargo run -p paxos -- sweep --seeds 0..100
@@ -19,7 +19,7 @@ use protocol::{Node, NodeConfig, Response};
 use squall::prelude::*;
 use words::{Agreement, MESSAGE_KINDS, SOMETIMES};
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct Paxos;
 
@@ -56,10 +56,10 @@ impl System for Paxos {
         }
     }
 
-    fn stand(&self, node: &Node) -> Option<Stand> {
+    fn status(&self, node: &Node) -> Option<NodeStatus> {
         let (word, epoch) = node.stand();
         let is_primary = Some(node.is_primary());
-        Some(Stand {
+        Some(NodeStatus {
             word,
             epoch,
             is_primary,
@@ -70,11 +70,11 @@ impl System for Paxos {
         &SOMETIMES
     }
 
-    fn observe<T: Tell>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
         node.take_events()
             .into_iter()
             .for_each(|event| tell.sometimes(SOMETIMES[event as usize].name));
-        for (slot, session, sequence) in node.take_carried_out() {
+        for (slot, session, sequence) in node.take_applied() {
             tell.took_effect((session, sequence), slot);
         }
         Ok(())

@@ -1,10 +1,9 @@
 //! Multi-decree Paxos: Leslie Lamport, "Paxos Made Simple" (2001). Every node is a proposer, an acceptor and a learner.
 //!
-//! The state machine carries out what is chosen in slot 1, then what is chosen in slot 2, and so on. A proposer that
-//! hears of no other prepares a ballot for all slots from its first unknown one on (phase 1, section 2.2), takes over
-//! what the acceptors of a majority have accepted there, fills the gaps with no-ops (section 3), and is the
-//! distinguished proposer until somebody prepares a higher ballot. A value is chosen when a majority has accepted it in
-//! one ballot. Safety needs no clock: time only says when to try.
+//! The state machine applies the chosen values in slot order. A proposer that hears from no other prepares a ballot for
+//! all slots from its first unknown one (phase 1, section 2.2), adopts the values reported by a majority of acceptors,
+//! and fills the gaps with no-ops (section 3). It is then the distinguished proposer until another prepares a higher
+//! ballot. A value is chosen when a majority accepts it in one ballot. Safety does not depend on clocks.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};
@@ -12,18 +11,18 @@ use squall::prelude::*;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A ballot's number; those of node `i` of `n` are `i` modulo `n`, so no two nodes have the same. 0 is below all.
+/// A ballot number. Node `i` of `n` uses numbers equal to `i` modulo `n`, so they are unique. 0 is below all.
 pub type Ballot = u64;
-/// The number of a decree, from 1 on.
+/// The 1-based number of a decree.
 pub type Slot = u64;
 
-/// What a slot may hold.
+/// The content of a slot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Value {
-    /// Nothing is to be done: it fills a gap.
+    /// Fills a gap.
     NoOp,
-    /// This is.
+    /// A client's command.
     Command(Command),
 }
 
@@ -36,7 +35,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// What an acceptor accepted last in a slot.
+/// The last proposal that an acceptor accepted in a slot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
     pub ballot: Ballot,
@@ -46,24 +45,24 @@ pub struct Vote {
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// Phase 1a: take part in no lower ballot any more. What have you accepted from this slot on?
+    /// Phase 1a: asks for a promise to ignore lower ballots, and for the votes from slot `first` on.
     Prepare { ballot: Ballot, first: Slot },
-    /// Phase 1b: I promise, and this is what I have accepted.
+    /// Phase 1b: the promise, with the acceptor's votes.
     Promise {
         ballot: Ballot,
         accepted: BTreeMap<Slot, Vote>,
     },
-    /// Phase 2a: accept this.
+    /// Phase 2a: asks an acceptor to accept a value.
     Accept { ballot: Ballot, slot: Slot, value: Value },
-    /// Phase 2b: I have.
+    /// Phase 2b: confirms the acceptance.
     Accepted { ballot: Ballot, slot: Slot },
-    /// I have promised not to: to this ballot.
+    /// Refuses a ballot below `promised`.
     Refused { promised: Ballot },
-    /// The distinguished proposer is there; all slots before this one are chosen.
+    /// The distinguished proposer's heartbeat. All slots before `first` are chosen.
     Present { ballot: Ballot, first: Slot },
-    /// What is chosen from this slot on?
+    /// Requests the chosen values from slot `first` on.
     Ask { first: Slot },
-    /// This.
+    /// The chosen values from slot `first` on.
     Chosen { first: Slot, values: Vec<Value> },
 }
 
@@ -74,7 +73,7 @@ pub enum Response {
         sequence: u64,
         reply: Reply,
     },
-    /// Not done here; perhaps by this proposer.
+    /// Redirects the client to the proposer, if one is known.
     Elsewhere {
         sequence: u64,
         proposer: Option<u16>,
@@ -84,7 +83,7 @@ pub enum Response {
 impl Payload for Message {}
 impl Payload for Response {}
 
-/// What has to survive.
+/// A durable record, replayed at boot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Record {
     Promised(Ballot),
@@ -94,26 +93,26 @@ pub enum Record {
 
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: u16,
     pub mutant: Option<Mutant>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
-    /// Nobody seems to propose.
+    /// No proposer has been heard from.
     Silence,
-    /// Say again what was not answered.
+    /// Retransmit unanswered messages.
     Again,
 }
 
-const AGAIN: Duration = Duration::from_millis(70);
-/// Shortest and longest time without a word of a distinguished proposer before a node stands in.
+const RETRANSMIT_INTERVAL: Duration = Duration::from_millis(70);
+/// The minimum and maximum wait for a distinguished proposer before a node starts its own ballot.
 const SILENCE_MS: (u64, u64) = (250, 500);
-/// So many chosen values travel at once.
+/// The maximum number of chosen values per message.
 const CHOSEN_MAX: usize = 64;
 
-/// What a node's proposer is at.
+/// The state of a node's proposer.
 #[derive(Clone, Debug)]
 enum Proposer {
     Idle,
@@ -140,31 +139,31 @@ pub struct Node {
     config: NodeConfig,
     id: NodeId,
     disk: Records<Record>,
-    /// What may be said only when the disk has what was written before.
-    unsaid: Vec<(SyncToken, NodeId, Message)>,
+    /// Messages that may be sent only once the preceding writes are durable.
+    outbox: Vec<(SyncToken, NodeId, Message)>,
     timers: Timers<Timer>,
 
-    /// The acceptor: the highest ballot that it has taken part in, and what it accepted last in each slot.
+    /// Acceptor state: the highest promised ballot, and the last vote in each slot.
     promised: Ballot,
     accepted: BTreeMap<Slot, Vote>,
 
     proposer: Proposer,
-    /// The proposer's own ballot, the highest one that it has heard of, and who seems to be the distinguished proposer.
+    /// This proposer's ballot, the highest ballot seen, and the presumed distinguished proposer.
     ballot: Ballot,
     highest: Ballot,
     distinguished: Option<NodeId>,
 
-    /// The learner: what is chosen, and the first slot that was not carried out.
+    /// Learner state: the chosen values, and the first unapplied slot.
     chosen: BTreeMap<Slot, Value>,
     next: Slot,
     store: Store,
-    /// The number of the operation that each session waits for here.
+    /// The pending sequence number and waiting client of each session.
     waiting: BTreeMap<u32, (u64, ClientId)>,
     events: Vec<Event>,
-    carried_out: Vec<(Slot, u32, u64)>,
+    applied: Vec<(Slot, u32, u64)>,
 }
 
-/// What happens only sometimes.
+/// A situation that occurs only in some runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     GapFilled,
@@ -186,7 +185,7 @@ impl Process for Node {
             config: config.clone(),
             id: ctx.id(),
             disk,
-            unsaid: Vec::new(),
+            outbox: Vec::new(),
             timers: Timers::default(),
             promised: 0,
             accepted: BTreeMap::new(),
@@ -199,13 +198,13 @@ impl Process for Node {
             store: Store::default(),
             waiting: BTreeMap::new(),
             events: Vec::new(),
-            carried_out: Vec::new(),
+            applied: Vec::new(),
         };
         for record in records {
             match record {
                 Record::Promised(ballot) => node.promised = ballot,
                 Record::Accepted(slot, vote) => {
-                    // Whoever accepts in a ballot has promised it, too.
+                    // Accepting in a ballot implies promising it.
                     node.promised = node.promised.max(vote.ballot);
                     node.accepted.insert(slot, vote);
                 }
@@ -285,8 +284,8 @@ impl Process for Node {
         while let Some(timer) = self.timers.take_due(ctx.now()) {
             match timer {
                 Timer::Silence if self.is_primary() => self.wait_for_proposer(ctx),
-                Timer::Silence => self.stand_in(ctx),
-                Timer::Again => self.say_again(ctx),
+                Timer::Silence => self.start_ballot(ctx),
+                Timer::Again => self.retransmit(ctx),
             }
         }
         self.timers.arm(ctx);
@@ -295,13 +294,13 @@ impl Process for Node {
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
         self.disk.synced(token);
         let durable = |(waits, ..): &mut (SyncToken, NodeId, Message)| *waits <= token;
-        for (_, to, message) in self.unsaid.extract_if(.., durable) {
+        for (_, to, message) in self.outbox.extract_if(.., durable) {
             ctx.send(to, message);
         }
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What the disk has is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 
@@ -325,7 +324,7 @@ impl Node {
         if ballot > self.promised {
             self.promised = ballot;
             self.disk.append(&Record::Promised(ballot), ctx);
-            // Whoever prepares has a while to get on with it.
+            // Give the new proposer time to finish.
             self.wait_for_proposer(ctx);
         }
         let mut accepted = self
@@ -336,7 +335,7 @@ impl Node {
         if self.is(Mutant::PromiseSaysNothing) {
             accepted = BTreeMap::new();
         }
-        self.say_when_durable(from, Message::Promise { ballot, accepted }, ctx);
+        self.send_when_durable(from, Message::Promise { ballot, accepted }, ctx);
     }
 
     fn accept(&mut self, from: NodeId, ballot: Ballot, slot: Slot, value: Value, ctx: &mut Ctx<'_>) {
@@ -357,23 +356,23 @@ impl Node {
         }
         match self.is(Mutant::AcceptedBeforeDurable) {
             true => ctx.send(from, Message::Accepted { ballot, slot }),
-            false => self.say_when_durable(from, Message::Accepted { ballot, slot }, ctx),
+            false => self.send_when_durable(from, Message::Accepted { ballot, slot }, ctx),
         }
     }
 
-    fn say_when_durable(&mut self, to: NodeId, message: Message, ctx: &mut Ctx<'_>) {
+    fn send_when_durable(&mut self, to: NodeId, message: Message, ctx: &mut Ctx<'_>) {
         let token = self.disk.sync(ctx);
         match self.disk.is_durable(token) {
             true => ctx.send(to, message),
-            false => self.unsaid.push((token, to, message)),
+            false => self.outbox.push((token, to, message)),
         }
     }
 }
 
 /// The proposer.
 impl Node {
-    /// Nobody proposes, it seems: begins phase 1 of a ballot of its own.
-    fn stand_in(&mut self, ctx: &mut Ctx<'_>) {
+    /// Starts phase 1 of a new ballot, because no proposer seems active.
+    fn start_ballot(&mut self, ctx: &mut Ctx<'_>) {
         let nodes = u64::from(self.config.nodes);
         let was_own = self.ballot == 0 && self.promised > 0 && self.promised % nodes == u64::from(self.id.0);
         self.ballot = match self.is(Mutant::BallotUsedAgain) && was_own {
@@ -386,7 +385,7 @@ impl Node {
             first: self.next,
             promises: BTreeMap::new(),
         };
-        // Its own promise is durable before anybody else hears of the ballot, so none is used again after a crash.
+        // The node's own promise is durable before others see the ballot, so no ballot is reused after a crash.
         if self.ballot > self.promised {
             self.promised = self.ballot;
             self.disk.append(&Record::Promised(self.ballot), ctx);
@@ -395,9 +394,9 @@ impl Node {
             ballot: self.ballot,
             first: self.next,
         };
-        (0..self.config.nodes).for_each(|node| self.say_when_durable(NodeId(node), prepare.clone(), ctx));
+        (0..self.config.nodes).for_each(|node| self.send_when_durable(NodeId(node), prepare.clone(), ctx));
         self.wait_for_proposer(ctx);
-        self.timers.set(Timer::Again, ctx.now() + AGAIN);
+        self.timers.set(Timer::Again, ctx.now() + RETRANSMIT_INTERVAL);
     }
 
     fn promise(&mut self, from: NodeId, ballot: Ballot, accepted: BTreeMap<Slot, Vote>, ctx: &mut Ctx<'_>) {
@@ -444,7 +443,7 @@ impl Node {
         }
         self.proposer = Proposer::Distinguished { proposals, next };
         self.carry_out(ctx);
-        self.say_again(ctx);
+        self.retransmit(ctx);
     }
 
     /// Phase 2 for one slot.
@@ -488,8 +487,8 @@ impl Node {
         }
     }
 
-    /// Says again what was not answered, and that it is there.
-    fn say_again(&mut self, ctx: &mut Ctx<'_>) {
+    /// Retransmits unanswered messages and sends a heartbeat.
+    fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
         let ballot = self.ballot;
         match &self.proposer {
             Proposer::Idle => return,
@@ -501,7 +500,7 @@ impl Node {
                 let prepare = Message::Prepare { ballot, first };
                 silent
                     .into_iter()
-                    .for_each(|node| self.say_when_durable(node, prepare.clone(), ctx));
+                    .for_each(|node| self.send_when_durable(node, prepare.clone(), ctx));
             }
             Proposer::Distinguished { proposals, .. } => {
                 for (slot, Proposal { value, accepted_by }) in proposals {
@@ -522,10 +521,10 @@ impl Node {
                 self.others().for_each(|node| ctx.send(node, present.clone()));
             }
         }
-        self.timers.set(Timer::Again, ctx.now() + AGAIN);
+        self.timers.set(Timer::Again, ctx.now() + RETRANSMIT_INTERVAL);
     }
 
-    /// A ballot that others are at: one above its own ends that.
+    /// Records a ballot seen in a message, and stops proposing if it is higher than this node's.
     fn hear_of(&mut self, ballot: Ballot) {
         self.highest = self.highest.max(ballot);
         if ballot > self.ballot && !matches!(self.proposer, Proposer::Idle) {
@@ -535,7 +534,7 @@ impl Node {
         }
     }
 
-    /// Counts the time without a distinguished proposer from now on.
+    /// Restarts the timeout for hearing from a distinguished proposer.
     fn wait_for_proposer(&mut self, ctx: &mut Ctx<'_>) {
         let (least, most) = SILENCE_MS;
         let silence = Duration::from_millis(least + ctx.random() % (most - least));
@@ -547,13 +546,13 @@ impl Node {
 impl Node {
     fn learn(&mut self, slot: Slot, value: Value, ctx: &mut Ctx<'_>) {
         if !self.chosen.contains_key(&slot) {
-            // For a quicker start; were it lost, it could be learnt again.
+            // This only speeds up recovery: a lost record can be learned again.
             self.disk.append(&Record::Chosen(slot, value.clone()), ctx);
             self.chosen.insert(slot, value);
         }
     }
 
-    /// Carries out what is chosen, in the order of the slots, as far as it is known without a gap.
+    /// Applies the chosen values in slot order, up to the first gap.
     fn carry_out(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(slot) = self.next_known() {
             self.next = slot + 1;
@@ -565,7 +564,7 @@ impl Node {
                 false => self.store.apply(command),
             };
             let Command { session, sequence, .. } = *command;
-            self.carried_out.push((slot, session, sequence));
+            self.applied.push((slot, session, sequence));
             if let Some((waits_for, client)) = self.waiting.get(&session).copied()
                 && waits_for == sequence
                 && let Some(reply) = reply
@@ -602,7 +601,7 @@ impl Node {
         (0..self.config.nodes).map(NodeId).filter(move |node| *node != own)
     }
 
-    /// What this node is at, and in which ballot.
+    /// Returns this node's role and ballot.
     pub fn stand(&self) -> (&'static str, Ballot) {
         match self.proposer {
             Proposer::Idle => ("acceptor", self.promised),
@@ -611,23 +610,23 @@ impl Node {
         }
     }
 
-    /// What it has learnt to be chosen,
+    /// Returns the values that this node knows are chosen.
     pub fn chosen(&self) -> &BTreeMap<Slot, Value> {
         &self.chosen
     }
 
-    /// and the first slot of which it has carried nothing out.
+    /// Returns the first unapplied slot.
     pub fn next(&self) -> Slot {
         self.next
     }
 
-    /// What has happened since this was asked last,
+    /// Takes the events recorded since the last call.
     pub fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
     }
 
-    /// and what was carried out: the slot, the session and the number of each command.
-    pub fn take_carried_out(&mut self) -> Vec<(Slot, u32, u64)> {
-        std::mem::take(&mut self.carried_out)
+    /// Takes the slot, session and sequence number of each command applied since the last call.
+    pub fn take_applied(&mut self) -> Vec<(Slot, u32, u64)> {
+        std::mem::take(&mut self.applied)
     }
 }

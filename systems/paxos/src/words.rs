@@ -1,4 +1,4 @@
-//! Words of Paxos' own: what happens only sometimes, and the property that all of it is for.
+//! The situations and the agreement property of Paxos.
 
 use super::protocol::{Node, Slot, Value};
 use squall::prelude::*;
@@ -12,11 +12,11 @@ pub(super) const MESSAGE_KINDS: [&str; 8] = [
 pub(super) const SOMETIMES: [Sometimes; 3] = [
     Sometimes {
         name: "gap-filled",
-        about: "a new proposer found a slot in which nobody had accepted anything, and proposed a no-op",
+        about: "a new proposer found a slot with no accepted value, and proposed a no-op",
     },
     Sometimes {
         name: "value-taken-over",
-        about: "a new proposer proposed what was accepted in an earlier ballot",
+        about: "a new proposer proposed a value accepted in an earlier ballot",
     },
     Sometimes {
         name: "outbid",
@@ -24,7 +24,7 @@ pub(super) const SOMETIMES: [Sometimes; 3] = [
     },
 ];
 
-/// What is chosen in each slot, and how far each learner has come.
+/// The value chosen in each slot, and each learner's progress.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Agreement {
     chosen: BTreeMap<Slot, (NodeId, Value)>,
@@ -32,7 +32,7 @@ pub(super) struct Agreement {
 }
 
 impl Agreement {
-    pub(super) const ABOUT: &str = "no two learners take different values for chosen in one slot";
+    pub(super) const ABOUT: &str = "no two learners learn different values for the same slot";
 }
 
 impl Property<Node> for Agreement {
@@ -40,7 +40,7 @@ impl Property<Node> for Agreement {
         let Some((id, node)) = moment.node() else {
             return Ok(());
         };
-        // After a crash it may have less, and learns it anew.
+        // After a crash a learner may have fewer slots, and relearns them.
         let before = self.next.insert(id, node.next()).unwrap_or(1);
         for slot in before..node.next() {
             let Some(value) = node.chosen().get(&slot) else {
@@ -48,7 +48,7 @@ impl Property<Node> for Agreement {
             };
             let (first, chosen) = self.chosen.entry(slot).or_insert_with(|| (id, value.clone()));
             if chosen != value {
-                let message = format!("{id} takes {value} for chosen in slot {slot}, and {first} took {chosen}");
+                let message = format!("{id} learns {value} in slot {slot}, but {first} learned {chosen}");
                 return Err(Broken::new("two-values", message).of(id).of(*first));
             }
         }

@@ -1,4 +1,4 @@
-//! Paxos under storms: it holds, and each of its mutants is found.
+//! Paxos survives storms, and each of its planted bugs is found.
 
 use paxos::{Paxos, info};
 use squall::run::{RunOptions, run};

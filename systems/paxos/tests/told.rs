@@ -1,9 +1,8 @@
-//! What the program says of Paxos: in Paxos' words, and in none of those by which a replicated log with elected leaders
-//! is told.
+//! Tests that the output uses Paxos terms, and none from replicated logs with elected leaders.
 
 use std::process::Command;
 
-/// What the program prints on standard output.
+/// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_paxos"))
         .args(arguments)
@@ -56,15 +55,15 @@ fn a_failure_is_told_in_the_words_of_paxos() {
         trace,
     ]);
     assert!(
-        ran.contains("agreement/two-values") && ran.contains("for chosen in slot"),
+        ran.contains("agreement/two-values") && ran.contains(" learns ") && ran.contains(" in slot "),
         "{ran}"
     );
     has_no_word_of_raft(&ran);
     let told = printed(&["explain", trace, "--legend"]);
     for said in [
-        "is proposer now, epoch ",
-        "gets prepare (ballot ",
-        "gets accepted (ballot ",
+        "is now proposer, epoch ",
+        "receives prepare (ballot ",
+        "receives accepted (ballot ",
         "PRO proposer",
     ] {
         assert!(told.contains(said), "{said}: {told}");

@@ -1,6 +1,6 @@
-//! Primary and backups as a system under test. `protocol.rs` is the protocol, a process of the simulator that knows
-//! nothing of scenarios, faults, clients or checks; this file is all that Squall has to be told of it. `words.rs` has
-//! what is its own (a setting, situations, a property), and `mutants.rs` what can be left out of it.
+//! Primary-backup replication as a system under test. `protocol.rs` is a simulator process that knows nothing about
+//! scenarios, faults, clients or checks, and this file is its whole adapter to Squall. `words.rs` defines its setting,
+//! situations and property, and `mutants.rs` its planted bugs.
 //!
 //! ```text
 //! cargo run -p primary-backup -- sweep --seeds 0..100
@@ -20,7 +20,7 @@ use squall::prelude::*;
 use std::collections::BTreeSet;
 use words::{AnsweredIsKept, COPIES, MESSAGE_KINDS, MODELS, SOMETIMES};
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct PrimaryBackup;
 
@@ -58,10 +58,10 @@ impl System for PrimaryBackup {
         }
     }
 
-    fn stand(&self, node: &Node) -> Option<Stand> {
+    fn status(&self, node: &Node) -> Option<NodeStatus> {
         let (word, epoch) = node.stand();
         let is_primary = Some(node.is_primary());
-        Some(Stand {
+        Some(NodeStatus {
             word,
             epoch,
             is_primary,
@@ -76,7 +76,7 @@ impl System for PrimaryBackup {
         &SOMETIMES
     }
 
-    fn observe<T: Tell>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, node: &mut Node, tell: &mut T) -> Result<(), T::Stop> {
         node.take_events()
             .into_iter()
             .for_each(|event| tell.sometimes(SOMETIMES[event as usize].name));

@@ -1,4 +1,4 @@
-//! The whole command line for this one system.
+//! The Squall command line for this system.
 
 fn main() -> std::process::ExitCode {
     squall::main([primary_backup::PrimaryBackup.into()])

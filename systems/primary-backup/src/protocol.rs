@@ -1,15 +1,14 @@
 //! Primary and backups: "Vertical Paxos and Primary-Backup Replication" (Lamport, Malkhi and Zhou, 2009), in its second
 //! form.
 //!
-//! A few nodes hold the data: the members of a *view*, the first of whom is its primary. The primary carries operations
-//! out in an order of its own, and answers when every member's disk has them; so one member that is left has all that
-//! was ever answered. What the view is, a majority of all nodes agrees on as *witnesses*. A view service on one node
-//! would be lost with that node, and one that goes by time-outs alone would let two primaries serve at once.
+//! The members of a *view* hold the data, and the first is its primary. The primary orders operations and responds once
+//! they are durable on every member, so any surviving member has all acknowledged operations. A majority of all nodes,
+//! acting as *witnesses*, agrees on the view. A single-node view service would fail with its node, and one based only
+//! on timeouts would let two primaries serve at once.
 //!
-//! A node that hears of no primary begins a view of its own. A majority joins it: whoever joins takes part in no
-//! earlier view any more. One of them must be a member of the latest view that they know of, and its state goes to the
-//! members of the new one. When they all have it and a majority has agreed to the view, the new primary serves. Safety
-//! needs no clock: time only says when to try.
+//! A node that hears from no primary starts its own view. A majority joins it, promising to ignore earlier views. One
+//! of them must be a member of the latest view they know, and its state is copied to the new members. The new primary
+//! serves once all members have the state and a majority has agreed to the view. Safety does not depend on clocks.
 
 use super::mutants::Mutant;
 use serde::{Deserialize, Serialize};
@@ -17,23 +16,23 @@ use squall::prelude::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-/// The number of a view; those that node `i` of `n` begins are `i` modulo `n`, so no two nodes begin the same.
+/// A view number. Node `i` of `n` uses numbers equal to `i` modulo `n`, so they are unique.
 pub type ViewNumber = u64;
-/// How many operations a state has seen.
+/// The number of operations applied to a state.
 pub type Position = u64;
 
-/// Who holds the data.
+/// The set of nodes that hold the data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct View {
     pub number: ViewNumber,
-    /// The primary first.
+    /// The members, starting with the primary.
     pub members: Vec<NodeId>,
 }
 
-/// What a member holds.
+/// A member's copy of the data.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct State {
-    /// The view in which it got it,
+    /// The view in which the member adopted this state.
     pub view: ViewNumber,
     pub position: Position,
     pub store: Arc<Store>,
@@ -42,8 +41,7 @@ pub struct State {
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// Take part in no view before this one any more. Which is the latest that you have agreed to, and what do you
-    /// hold?
+    /// Asks a node to ignore earlier views, and to report its latest agreed view and its state.
     Join {
         view: ViewNumber,
     },
@@ -52,29 +50,29 @@ pub enum Message {
         latest: View,
         state: State,
     },
-    /// Be a member, with this state.
+    /// Makes the receiver a member, with this state.
     Adopt {
         state: State,
     },
-    /// Carry these out, the first of which gives the state this position. Without any: the primary is there.
+    /// Commands to apply, starting at position `first`. An empty list is a heartbeat.
     Replicate {
         view: ViewNumber,
         first: Position,
         commands: Vec<Command>,
     },
-    /// My disk has all up to here.
+    /// Confirms that everything up to `position` is durable.
     Kept {
         view: ViewNumber,
         position: Position,
     },
-    /// All members have the state: let this be the view.
+    /// Asks a witness to agree to the view, once all members have the state.
     Agree {
         view: View,
     },
     Agreed {
         view: ViewNumber,
     },
-    /// I have joined a later one.
+    /// Reports that the sender has joined a later view.
     Superseded {
         by: ViewNumber,
     },
@@ -87,7 +85,7 @@ pub enum Response {
         sequence: u64,
         reply: Reply,
     },
-    /// Not done here; perhaps by this primary.
+    /// Redirects the client to the primary, if one is known.
     Elsewhere {
         sequence: u64,
         primary: Option<u16>,
@@ -97,7 +95,7 @@ pub enum Response {
 impl Payload for Message {}
 impl Payload for Response {}
 
-/// What has to survive.
+/// A durable record, replayed at boot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Record {
     Joined(ViewNumber),
@@ -108,34 +106,34 @@ pub enum Record {
 
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
-    /// How many nodes there are, all of them witnesses.
+    /// The number of nodes, all of which are witnesses.
     pub nodes: u16,
-    /// How many of them hold the data at most.
+    /// The maximum number of nodes that hold the data.
     pub copies: u16,
     pub mutant: Option<Mutant>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
-    /// Nobody seems to be primary.
+    /// No primary has been heard from.
     Silence,
-    /// Say again what was not answered.
+    /// Retransmit unanswered messages.
     Again,
 }
 
-const AGAIN: Duration = Duration::from_millis(60);
-/// Shortest and longest time without a word of a primary before a node begins a view.
+const RETRANSMIT_INTERVAL: Duration = Duration::from_millis(60);
+/// The minimum and maximum wait for a primary before a node starts its own view.
 const SILENCE_MS: (u64, u64) = (250, 500);
-/// So many times something is said to a member that does not answer before there is a view without it; and so many
-/// times all nodes are asked to join before a majority is enough.
-const PATIENCE: u32 = 6;
+/// The number of unanswered sends before a member is dropped from the view, and the number of join rounds that wait for
+/// all nodes before a majority suffices.
+const RETRIES_MAX: u32 = 6;
 const GATHER: u32 = 2;
 
-/// What a node does for a view of its own.
+/// A node's progress in leading its own view.
 #[derive(Clone, Debug)]
 enum Role {
     None,
-    /// It asks who joins.
+    /// Collecting joins.
     Beginning {
         joined: BTreeMap<NodeId, (View, State)>,
         asked: u32,
@@ -147,11 +145,11 @@ enum Role {
 #[derive(Clone, Debug)]
 struct Primary {
     view: View,
-    /// What each member's disk has, once it has the state of the beginning, and how often it did not answer.
+    /// Each member's durable position, once it has the initial state, and its count of unanswered sends.
     kept: BTreeMap<NodeId, (Option<Position>, u32)>,
     agreed: Vec<NodeId>,
     serves: bool,
-    /// The latest operations; those before `first` all members have.
+    /// The operations from `first` on. All members have the earlier ones.
     commands: VecDeque<Command>,
     first: Position,
     unanswered: VecDeque<(Position, ClientId, Response)>,
@@ -162,21 +160,21 @@ pub struct Node {
     config: NodeConfig,
     id: NodeId,
     disk: Records<Record>,
-    /// What may be said only when the disk has what was written before.
-    unsaid: Vec<(SyncToken, NodeId, Message)>,
+    /// Messages that may be sent only once the preceding writes are durable.
+    outbox: Vec<(SyncToken, NodeId, Message)>,
     timers: Timers<Timer>,
     /// The latest view that it has joined, and the latest one that it has agreed to.
     joined: ViewNumber,
     latest: View,
     state: State,
     role: Role,
-    /// The highest view that it has heard of, and who seems to be primary.
+    /// The highest view seen, and the presumed primary.
     highest: ViewNumber,
     primary: Option<NodeId>,
     events: Vec<Event>,
 }
 
-/// What happens only sometimes.
+/// A situation that occurs only in some runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     StateFetched,
@@ -198,10 +196,10 @@ impl Process for Node {
             config: config.clone(),
             id: ctx.id(),
             disk,
-            unsaid: Vec::new(),
+            outbox: Vec::new(),
             timers: Timers::default(),
             joined: 0,
-            // At first everybody holds the same: nothing.
+            // Initially all nodes hold the same empty state.
             latest: View {
                 number: 0,
                 members: (0..config.nodes).map(NodeId).collect(),
@@ -265,7 +263,7 @@ impl Process for Node {
             let (view, first, commands) = (primary.view.number, position, vec![command]);
             let replicate = Message::Replicate { view, first, commands };
             primary.backups().for_each(|backup| ctx.send(backup, replicate.clone()));
-            self.say_when_durable(self.id, Message::Kept { view, position }, ctx);
+            self.send_when_durable(self.id, Message::Kept { view, position }, ctx);
         }
     }
 
@@ -274,7 +272,7 @@ impl Process for Node {
             match timer {
                 Timer::Silence if self.is_primary() => self.wait_for_primary(ctx),
                 Timer::Silence => self.begin(ctx),
-                Timer::Again => self.say_again(ctx),
+                Timer::Again => self.retransmit(ctx),
             }
         }
         self.timers.arm(ctx);
@@ -283,13 +281,13 @@ impl Process for Node {
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
         self.disk.synced(token);
         let durable = |(waits, ..): &mut (SyncToken, NodeId, Message)| *waits <= token;
-        for (_, to, message) in self.unsaid.extract_if(.., durable) {
+        for (_, to, message) in self.outbox.extract_if(.., durable) {
             ctx.send(to, message);
         }
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What the disk has is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 
@@ -308,11 +306,11 @@ impl Node {
         if view > self.joined {
             self.joined = view;
             self.disk.append(&Record::Joined(view), ctx);
-            // Whoever begins a view has a while to get on with it.
+            // Give the new view time to form.
             self.wait_for_primary(ctx);
         }
         let (latest, state) = (self.latest.clone(), self.state.clone());
-        self.say_when_durable(from, Message::Joined { view, latest, state }, ctx);
+        self.send_when_durable(from, Message::Joined { view, latest, state }, ctx);
     }
 
     fn agree(&mut self, from: NodeId, view: View, ctx: &mut Ctx<'_>) {
@@ -326,14 +324,14 @@ impl Node {
             self.disk.append(&Record::Agreed(view.clone()), ctx);
             self.latest = view;
         }
-        self.say_when_durable(from, Message::Agreed { view: number }, ctx);
+        self.send_when_durable(from, Message::Agreed { view: number }, ctx);
     }
 
-    fn say_when_durable(&mut self, to: NodeId, message: Message, ctx: &mut Ctx<'_>) {
+    fn send_when_durable(&mut self, to: NodeId, message: Message, ctx: &mut Ctx<'_>) {
         let token = self.disk.sync(ctx);
         match self.disk.is_durable(token) {
             true => ctx.send(to, message),
-            false => self.unsaid.push((token, to, message)),
+            false => self.outbox.push((token, to, message)),
         }
     }
 }
@@ -347,7 +345,7 @@ impl Node {
             return ctx.send(from, Message::Superseded { by: self.joined });
         }
         self.joined = view;
-        // A late copy must not take back what was carried out since.
+        // A late duplicate must not undo the operations applied since.
         if self.state.view < view || self.is(Mutant::AdoptedAgain) {
             if self.is(Mutant::SessionsLeftBehind) {
                 Arc::make_mut(&mut state.store).forget_sessions();
@@ -356,7 +354,7 @@ impl Node {
             self.state = state;
         }
         let position = self.state.position;
-        self.say_when_durable(from, Message::Kept { view, position }, ctx);
+        self.send_when_durable(from, Message::Kept { view, position }, ctx);
     }
 
     fn replicate(
@@ -390,7 +388,7 @@ impl Node {
         };
         match self.is(Mutant::KeptBeforeDurable) {
             true => ctx.send(from, kept),
-            false => self.say_when_durable(from, kept, ctx),
+            false => self.send_when_durable(from, kept, ctx),
         }
     }
 
@@ -404,21 +402,21 @@ impl Node {
     }
 }
 
-/// A primary, and who wants to be one.
+/// A primary or prospective primary.
 impl Node {
     fn begin(&mut self, ctx: &mut Ctx<'_>) {
         let nodes = u64::from(self.config.nodes);
         let before = self.highest.max(self.joined);
         let view = (before / nodes + 1) * nodes + u64::from(self.id.0);
         (self.highest, self.joined, self.primary) = (view, view, None);
-        // Its own joining is durable before anybody else hears of the view, so no number is used again after a crash.
+        // The node's own join is durable before others see the view, so no number is reused after a crash.
         self.disk.append(&Record::Joined(view), ctx);
         self.role = Role::Beginning {
             joined: BTreeMap::new(),
             asked: 0,
         };
         self.wait_for_primary(ctx);
-        self.say_again(ctx);
+        self.retransmit(ctx);
     }
 
     fn joined(&mut self, from: NodeId, view: ViewNumber, latest: View, state: State, ctx: &mut Ctx<'_>) {
@@ -451,7 +449,7 @@ impl Node {
         let holds = |node: &&NodeId| {
             latest.is_some_and(|latest| latest.members.contains(node)) || self.is(Mutant::StateOfAnybody)
         };
-        // Each of its members has all that was answered; if this node is one, nothing has to be fetched.
+        // Every member of that view has all acknowledged operations. If this node is one, it need not fetch the state.
         let sources = std::iter::once(&self.id).chain(joined.keys());
         let Some((source, (_, state))) = sources.filter(holds).find_map(|node| joined.get_key_value(node)) else {
             return;
@@ -483,7 +481,7 @@ impl Node {
             unanswered: VecDeque::new(),
         });
         self.adopt(self.id, state, ctx);
-        self.say_again(ctx);
+        self.retransmit(ctx);
     }
 
     fn kept(&mut self, from: NodeId, view: ViewNumber, position: Position, ctx: &mut Ctx<'_>) {
@@ -531,13 +529,13 @@ impl Node {
         if primary.agreed.len() >= quorum && !primary.serves {
             primary.serves = true;
             self.primary = Some(self.id);
-            self.say_again(ctx);
+            self.retransmit(ctx);
         }
     }
 
-    /// Says again what was not answered, and that it is there.
-    fn say_again(&mut self, ctx: &mut Ctx<'_>) {
-        self.timers.set(Timer::Again, ctx.now() + AGAIN);
+    /// Retransmits unanswered messages and sends a heartbeat.
+    fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
+        self.timers.set(Timer::Again, ctx.now() + RETRANSMIT_INTERVAL);
         let all = (0..self.config.nodes).map(NodeId);
         match &mut self.role {
             Role::None => self.timers.clear(Timer::Again),
@@ -547,7 +545,7 @@ impl Node {
                 let join = Message::Join { view: self.joined };
                 silent
                     .into_iter()
-                    .for_each(|node| self.say_when_durable(node, join.clone(), ctx));
+                    .for_each(|node| self.send_when_durable(node, join.clone(), ctx));
                 self.form(ctx);
             }
             Role::Primary(primary) => {
@@ -571,7 +569,7 @@ impl Node {
                     ctx.send(*member, message);
                 }
                 if primary.serves {
-                    // Those who hold no data hear that there is a primary.
+                    // Send a heartbeat to the nodes that hold no data.
                     let there = Message::Replicate {
                         view,
                         first: self.state.position + 1,
@@ -580,7 +578,7 @@ impl Node {
                     all.filter(|node| !primary.kept.contains_key(node))
                         .for_each(|node| ctx.send(node, there.clone()));
                 }
-                if primary.kept.values().any(|(_, silent)| *silent > PATIENCE) {
+                if primary.kept.values().any(|(_, silent)| *silent > RETRIES_MAX) {
                     self.events.push(Event::MemberGivenUp);
                     self.begin(ctx);
                 } else if !primary.serves && primary.kept.values().all(|(kept, _)| kept.is_some()) {
@@ -590,7 +588,7 @@ impl Node {
         }
     }
 
-    /// A view that others are at: one above its own ends that.
+    /// Records a view seen in a message, and abandons this node's own view if it is older.
     fn hear_of(&mut self, view: ViewNumber) {
         if view > self.highest {
             self.highest = view;
@@ -600,7 +598,7 @@ impl Node {
         }
     }
 
-    /// Counts the time without a primary from now on.
+    /// Restarts the timeout for hearing from a primary.
     fn wait_for_primary(&mut self, ctx: &mut Ctx<'_>) {
         let (least, most) = SILENCE_MS;
         let silence = Duration::from_millis(least + ctx.random() % (most - least));
@@ -627,7 +625,7 @@ impl Node {
         }
     }
 
-    /// What this node is, and in which view.
+    /// Returns this node's role and view.
     pub fn stand(&self) -> (&'static str, ViewNumber) {
         match &self.role {
             Role::None if self.latest.members.contains(&self.id) && self.state.view == self.latest.number => {
@@ -645,7 +643,7 @@ impl Node {
         &self.latest
     }
 
-    /// For a primary: its view, how many operations its state has seen, and up to which it has answered.
+    /// For a serving primary, returns its view, its position, and the last position it has answered.
     pub fn serves(&self) -> Option<(ViewNumber, Position, Position)> {
         match &self.role {
             Role::Primary(primary) if primary.serves => {
@@ -655,7 +653,7 @@ impl Node {
         }
     }
 
-    /// What has happened since this was asked last.
+    /// Takes the events recorded since the last call.
     pub fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
     }

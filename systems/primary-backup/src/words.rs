@@ -1,4 +1,4 @@
-//! Words of its own: a setting, what happens only sometimes, and what the views are for.
+//! The system's own setting, situations and property.
 
 use super::protocol::{Node, Position, ViewNumber};
 use squall::prelude::*;
@@ -8,11 +8,11 @@ pub(super) const COPIES: Setting = Setting::count(
     "copies",
     2,
     (1, 9),
-    "how many nodes hold the data at most; the others are witnesses alone",
+    "the maximum number of nodes that hold the data; the others are only witnesses",
 )
 .drawn(&[SettingValue::Number(2), SettingValue::Number(3)]);
 
-/// The workloads whose histories the checker decides without being told an order.
+/// The workloads whose histories the checker can decide without a reported order.
 pub(super) const MODELS: [Model; 8] = [
     Model::Kv,
     Model::Register,
@@ -39,11 +39,11 @@ pub(super) const MESSAGE_KINDS: [&str; 8] = [
 pub(super) const SOMETIMES: [Sometimes; 3] = [
     Sometimes {
         name: "state-fetched",
-        about: "a new primary had not held the data, and got it from a member of the view before",
+        about: "a new primary had not held the data, and got it from a member of the previous view",
     },
     Sometimes {
         name: "member-given-up",
-        about: "a primary began another view because a member of its own did not answer",
+        about: "a primary began a new view because a member did not answer",
     },
     Sometimes {
         name: "view-superseded",
@@ -51,13 +51,13 @@ pub(super) const SOMETIMES: [Sometimes; 3] = [
     },
 ];
 
-/// For each view that has served: with how many operations it began, and up to which it has answered.
+/// For each view that has served: its primary, its starting position, and the last position it answered.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AnsweredIsKept(BTreeMap<ViewNumber, (NodeId, Position, Position)>);
 
 impl AnsweredIsKept {
     pub(super) const ABOUT: &str =
-        "what was answered in a view is in the state of every later one, and no earlier view answers anything else";
+        "operations answered in a view are in every later view's state, and no earlier view answers anything else";
 }
 
 impl Property<Node> for AnsweredIsKept {
@@ -79,7 +79,7 @@ impl Property<Node> for AnsweredIsKept {
                 format!("{id} begins view {view} with {began} operations, and view {earlier} has answered {most}");
             return Err(Broken::new("lost", message).of(id).of(*other));
         }
-        // What was under way when a later view began may still be answered, as far as that view has it.
+        // An operation in flight when a later view began may still be answered, provided that view includes it.
         if let Some((later, (other, began, _))) = self.0.range(view + 1..).find(|(_, (_, began, _))| *began < answered)
         {
             let message =

@@ -1,4 +1,4 @@
-//! Primary and backups under storms: they hold, and each mutant is found.
+//! Primary-backup survives storms, and each of its planted bugs is found.
 
 use primary_backup::{PrimaryBackup, info};
 use squall::run::{RunOptions, run};

@@ -1,8 +1,8 @@
-//! What the program says of primaries, backups and witnesses.
+//! Tests the output about primaries, backups and witnesses.
 
 use std::process::Command;
 
-/// What the program prints on standard output.
+/// Runs the binary and returns its standard output.
 fn printed(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_primary-backup"))
         .args(arguments)
@@ -33,9 +33,9 @@ fn a_failure_is_told_in_the_words_of_views() {
     let told = printed(&["explain", trace, "--legend"]);
     for said in [
         "primary is n",
-        "is primary now, epoch ",
-        "gets joined (view ",
-        "gets kept (position ",
+        "is now primary, epoch ",
+        "receives joined (view ",
+        "receives kept (position ",
         "w witness",
     ] {
         assert!(told.contains(said), "{said}: {told}");

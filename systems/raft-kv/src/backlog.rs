@@ -1,13 +1,13 @@
-//! A state machine that is slow: what it has been given and has not done yet, with the answers that wait for it.
+//! The queue of a slow state machine: entries not yet applied, and the answers that wait for them.
 //!
-//! The core gives out each committed entry with the answer to its proposal; both wait here, in order, as long as a
-//! piece of work takes in this world. Where work takes no time nothing comes here.
+//! The core emits each committed entry with the answer to its proposal. Both wait here, in order, for the simulated
+//! duration of a piece of work. If work takes no time, the backlog is not used.
 
 use super::node::{Ctx, KvNode};
 use raft_core::{Answer, Index, Outcome, Output};
 use std::collections::VecDeque;
 
-/// Entries and answers that wait, oldest first, each with the number of its piece of work.
+/// Pending entries and answers, oldest first, each with the number of its piece of work.
 #[derive(Clone, Debug, Default)]
 pub struct Backlog {
     waiting: VecDeque<(u64, Output)>,
@@ -16,12 +16,12 @@ pub struct Backlog {
 }
 
 impl Backlog {
-    /// Whether nothing waits.
+    /// Returns whether nothing is pending.
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    /// Adds something to the next piece of work.
+    /// Adds an output to the next piece of work.
     pub fn push(&mut self, output: Output) {
         self.waiting.push_back((self.started + 1, output));
     }
@@ -41,7 +41,7 @@ impl Backlog {
 }
 
 impl KvNode {
-    /// Whether this has to wait for the state machine: entries, and the answers that say what became of them.
+    /// Returns whether `output` must wait for the state machine, as entries and the answers to their proposals do.
     pub(super) fn waits(&self, output: &Output) -> bool {
         match output {
             Output::Answer(Answer {
@@ -53,8 +53,7 @@ impl KvNode {
         }
     }
 
-    /// The state machine has done everything up to this piece of work. Gives the last index that it has applied with
-    /// it.
+    /// Processes the backlog up to piece of work `done`. Returns the last index applied, if any.
     pub(super) fn catch_up(&mut self, done: u64, ctx: &mut Ctx<'_>) -> Option<Index> {
         let mut applied = None;
         while let Some(output) = self.backlog.pop(done) {
@@ -67,7 +66,7 @@ impl KvNode {
         applied
     }
 
-    /// A snapshot takes the place of everything that waits: what became of it nobody here can say.
+    /// Drops the backlog, which a snapshot supersedes. The outcomes of its proposals are unknown to this node.
     pub(super) fn give_up_backlog(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(output) = self.backlog.pop(u64::MAX) {
             if let Output::Answer(Answer { id, .. }) = output {

@@ -1,17 +1,17 @@
-//! What a server is booted with, and what upgrades make of it.
+//! A server's boot settings, and how upgrades change them.
 
 use super::bugs::Mutation;
 use raft_core::Config;
 use squall::scenario::{Flip, Flips};
 
-/// What messages between nodes are encoded with: `cluster.codec`.
+/// The encoding of messages between nodes: `cluster.codec`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Codec {
-    /// They travel as values; those that are damaged on their way are encoded all the same.
+    /// Messages travel as values, and are only encoded in order to be corrupted.
     Off,
-    /// Each is encoded by its sender and decoded.
+    /// Every message is encoded and decoded.
     Plain,
-    /// Likewise, and compressed.
+    /// Like `Plain`, with LZ4 compression.
     Lz4,
 }
 
@@ -25,27 +25,27 @@ impl Codec {
     }
 }
 
-/// What a node is booted with.
+/// The settings that a node boots with.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
     /// The settings of the core; its seed is drawn at each boot.
     pub raft: Config,
-    /// What messages are encoded with.
+    /// The encoding of messages between nodes.
     pub codec: Codec,
-    /// The settings that are the other way round in every second version, if any are.
+    /// The settings that are flipped in odd-numbered versions, if any.
     pub flips: Option<Flips>,
     /// Whether reads are served on every node, or on the leader only.
     pub follower_reads: bool,
-    /// Whether each restart takes the disk for one that may have forgotten what it was told to keep.
+    /// Whether every restart assumes that the disk may have lost synced data.
     pub distrust: bool,
-    /// Whether the checkers look on.
+    /// Whether the node reports observations to the checkers.
     pub observe: bool,
     /// The planted bug that is switched on.
     pub(super) bug: Option<Mutation>,
 }
 
 impl NodeConfig {
-    /// The settings of a version: those that are written, and in every second one some of them the other way round.
+    /// Returns the settings for `version`: as configured, with `flips` applied in odd-numbered versions.
     pub(super) fn in_version(&self, version: u32) -> (Config, Codec) {
         let (mut raft, mut codec) = (self.raft.clone(), self.codec);
         let has = |flip| version % 2 == 1 && self.flips.is_some_and(|flips| flips.has(flip));

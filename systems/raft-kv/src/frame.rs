@@ -1,7 +1,6 @@
-//! A message as the frame that it would be on a real wire: its size, and what is left of it when the frame is damaged.
+//! Models a message as a wire frame: its size, and the effect of corruption on it.
 //!
-//! Frames are made only when one is damaged, or when a node's settings name a codec; otherwise messages travel as they
-//! are.
+//! A frame is only built to be corrupted, or if the node's settings name a codec. Otherwise messages travel as values.
 
 use super::config::Codec;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
@@ -9,14 +8,14 @@ use raft_core::{Body, Content, Message};
 use simulator::Stream;
 use std::collections::BTreeSet;
 
-/// Header and fixed fields of a frame, about.
+/// The approximate size of a frame's header and fixed fields.
 const FIXED_BYTES: u64 = 32;
-/// What an entry takes beyond its command, about.
+/// The approximate overhead of an entry, beyond its command.
 const ENTRY_BYTES: u64 = 8;
-/// Most bits that are flipped in one frame.
+/// The maximum number of bits flipped in one frame.
 const FLIPS_MAX: u64 = 32;
 
-/// About how many bytes the frame of a message has, uncompressed.
+/// Estimates the uncompressed size of a message's frame, in bytes.
 pub fn size(message: &Message) -> u64 {
     let command = |content: &Content| match content {
         Content::Command(bytes) => bytes.len() as u64,
@@ -32,8 +31,8 @@ pub fn size(message: &Message) -> u64 {
         }
 }
 
-/// What a receiver reads from the frame of this message, encoded so.
-pub fn passed(message: &Message, codec: Codec) -> Message {
+/// Encodes a message with `codec` and decodes it again.
+pub fn round_trip(message: &Message, codec: Codec) -> Message {
     let compression = match codec {
         Codec::Off | Codec::Plain => Compression::None,
         Codec::Lz4 => Compression::Lz4,
@@ -53,8 +52,8 @@ fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
     frame
 }
 
-/// What a receiver reads from a frame of this message, compressed or not, of which 1 to 32 bits were flipped or the end
-/// is missing; `None` if it notices.
+/// Encodes a message, with or without compression, flips 1 to 32 bits or truncates the frame, and decodes it. Returns
+/// `None` if the decoder detects the damage.
 pub fn damaged(message: &Message, stream: &mut Stream) -> Option<Message> {
     let compression = if stream.below(2) == 0 {
         Compression::None
@@ -75,7 +74,7 @@ fn damage(frame: &mut Vec<u8>, stream: &mut Stream) {
         return;
     }
     let bits = frame.len() as u64 * 8;
-    // As often one bit as many.
+    // Make single-bit errors about as likely as multi-bit ones.
     let most = 1 << stream.below(u64::from(FLIPS_MAX.ilog2()) + 1);
     let flips: BTreeSet<u64> = (0..stream.range(1, most)).map(|_| stream.below(bits)).collect();
     for bit in flips {
@@ -139,7 +138,7 @@ mod tests {
     fn what_is_encoded_is_read_as_it_was() {
         for codec in [Codec::Off, Codec::Plain, Codec::Lz4] {
             for bytes in [0, 1, 40, 600] {
-                assert_eq!(passed(&message(bytes), codec), message(bytes));
+                assert_eq!(round_trip(&message(bytes), codec), message(bytes));
             }
         }
         let compressed = encoded(&message(600), Compression::Lz4);

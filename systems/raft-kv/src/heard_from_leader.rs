@@ -1,11 +1,12 @@
-//! What a message that reaches a node tells it of leaders and candidates. Owns which messages those are; what the node
-//! may make of them is left to the checkers.
+//! Identifies the messages through which a node hears from leaders and candidates. The checkers decide how the node may
+//! react.
 
 use super::members::node_index;
 use checker::properties::Observation;
 use raft_core::{Body, Message, Raft};
 
-/// What the core will hear in `message` when it gets it next, at `clock`. A node whose storage has failed is deaf.
+/// Returns the observation for the core receiving `message` next, at `clock`. A node whose storage has failed hears
+/// nothing.
 pub(super) fn heard(message: &Message, raft: &Raft, clock: u64) -> Option<Observation<'static>> {
     let term = message.term;
     match message.body {

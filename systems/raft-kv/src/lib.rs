@@ -1,9 +1,8 @@
 //! A key-value service with client sessions on `raft-core`.
 //!
-//! A request goes through [`node`] into the core; what is committed goes through [`store`], the state machine; what
-//! must be durable goes through [`storage`] into the [`log_file`] on the disk; and what happens is told to the checkers
-//! by [`observe`]. [`system`](mod@system) says to Squall's engine what it has to know of all this, and [`RaftKv`] is
-//! the system.
+//! Requests enter the core through [`node`]. Committed entries go to [`store`], the state machine. Writes go through
+//! [`storage`] into the [`log_file`] on disk, and [`observe`] reports events to the checkers. [`system`](mod@system)
+//! connects all this to Squall's engine, as the system [`RaftKv`].
 
 mod backlog;
 mod benefits;
@@ -28,41 +27,41 @@ mod traced;
 
 pub use config::{Codec, NodeConfig};
 pub use node::KvNode;
-pub use protocol::{Envelope, Request, Response};
+pub use protocol::{RaftMessage, Request, Response};
 pub use system::{MESSAGE_KINDS, RaftKv};
 
-use squall::scenario::{Builtin, Known, UnknownScenario};
+use squall::scenario::{Builtin, KnownNames, UnknownScenario};
 use squall::system::{Info, PlantedBug, UnknownBug};
 use std::sync::OnceLock;
 
-/// The service as a system of this program: registered with its first use, and known from then on.
+/// Returns the service's entry in the system registry, registering it on first use.
 pub fn info() -> &'static Info {
     static INFO: OnceLock<&'static Info> = OnceLock::new();
     INFO.get_or_init(|| squall::register(RaftKv))
 }
 
-/// What its scenarios may name.
-pub fn known() -> Known {
+/// Returns the names that the service's scenarios may use.
+pub fn known() -> KnownNames {
     info().known
 }
 
-/// Its built-in scenarios, from the gentlest to the harshest.
+/// Returns the built-in scenarios, from the gentlest to the harshest.
 pub fn builtin() -> &'static [Builtin] {
     &info().scenarios
 }
 
-/// The built-in scenario of this name.
+/// Looks up a built-in scenario by name.
 ///
 /// # Errors
-/// With the nearest name, if there is none.
+/// If there is no such scenario. The error suggests the closest name.
 pub fn find(name: &str) -> Result<&'static Builtin, UnknownScenario> {
     info().scenario(name)
 }
 
-/// The planted bug of this id or name.
+/// Looks up a planted bug by id or name.
 ///
 /// # Errors
-/// When there is none of that name in this build.
+/// If this build has no such bug.
 pub fn bug(name: &str) -> Result<&'static PlantedBug, UnknownBug> {
     info().bug(name)
 }

@@ -1,5 +1,5 @@
-//! The limits of the core that keep a leader, its followers and its state machine from drowning each other, as settings
-//! of `[system]`; and what tells that they were reached. A limit that no run reaches is one that nobody has tested.
+//! The core's backpressure limits between a leader, its followers and its state machine, as `[system]` settings, and
+//! the situations that show they were reached. A limit that no run reaches is untested.
 
 use squall::scenario::{Setting, SettingValue, log};
 use squall::situations::Sometimes;
@@ -7,12 +7,12 @@ use squall::situations::Sometimes;
 const KIB: u64 = 1024;
 const MIB: u64 = 1024 * KIB;
 
-/// Most bytes of entries under way to one follower.
+/// The maximum size of the entries in flight to one follower, in bytes.
 pub(super) const MAX_INFLIGHT_BYTES: Setting = Setting::size(
     "max_inflight_bytes",
     MIB,
     (1, 64 * MIB),
-    "most bytes of entries on their way to one follower; a single entry may be larger",
+    "maximum bytes of entries in flight to one follower; a single entry may be larger",
 )
 .drawn(&[
     SettingValue::Number(MIB),
@@ -20,12 +20,12 @@ pub(super) const MAX_INFLIGHT_BYTES: Setting = Setting::size(
     SettingValue::Number(128),
 ]);
 
-/// Most bytes of uncommitted entries that a leader takes on.
+/// The maximum size of a leader's uncommitted entries, in bytes.
 pub(super) const MAX_UNCOMMITTED_BYTES: Setting = Setting::size(
     "max_uncommitted_bytes",
     64 * MIB,
     (1, 1024 * MIB),
-    "a leader refuses updates while so many bytes of its entries are not committed",
+    "a leader refuses updates while this many bytes of its entries are uncommitted",
 )
 .drawn(&[
     SettingValue::Number(64 * MIB),
@@ -33,12 +33,12 @@ pub(super) const MAX_UNCOMMITTED_BYTES: Setting = Setting::size(
     SettingValue::Number(256),
 ]);
 
-/// Most entries that the state machine has before it.
+/// The maximum number of entries queued at the state machine.
 pub(super) const MAX_UNAPPLIED: Setting = Setting::count(
     "max_unapplied",
     4_096,
     (1, 1_000_000),
-    "a state machine is given so many entries at once, and a leader refuses updates while more wait to be applied",
+    "a state machine is given this many entries at once, and a leader refuses updates while more wait to be applied",
 )
 .drawn(&[
     SettingValue::Number(4_096),
@@ -47,12 +47,12 @@ pub(super) const MAX_UNAPPLIED: Setting = Setting::count(
     SettingValue::Number(8),
 ]);
 
-/// How far behind a learner may be that becomes a voter.
+/// The maximum number of entries that a learner may lag when it is promoted.
 pub(super) const MAX_PROMOTION_LAG: Setting = Setting::count(
     "max_promotion_lag",
     64,
     (0, 1_000_000),
-    "a learner becomes a voter only when it is no more than so many entries behind",
+    "a learner becomes a voter only when it is at most this many entries behind",
 )
 .drawn(&[
     SettingValue::Number(64),
@@ -60,12 +60,12 @@ pub(super) const MAX_PROMOTION_LAG: Setting = Setting::count(
     SettingValue::Number(0),
 ]);
 
-/// Most pieces of a snapshot under way to one follower.
+/// The maximum number of snapshot chunks in flight to one follower.
 pub(super) const SNAPSHOT_CHUNKS_INFLIGHT: Setting = Setting::count(
     "snapshot_chunks_inflight",
     4,
     (1, 1_024),
-    "most pieces of a snapshot on their way to one follower",
+    "maximum number of snapshot chunks in flight to one follower",
 )
 .drawn(&[
     SettingValue::Number(4),
@@ -81,7 +81,7 @@ const LIMITS: [Setting; 5] = [
     SNAPSHOT_CHUNKS_INFLIGHT,
 ];
 
-/// The settings of every replicated log, and these.
+/// The settings common to all replicated logs, followed by these limits.
 pub(super) static SETTINGS: [Setting; log::ALL.len() + LIMITS.len()] = {
     let mut all = [LIMITS[0]; log::ALL.len() + LIMITS.len()];
     let mut place = 0;
@@ -96,13 +96,13 @@ pub(super) static SETTINGS: [Setting; log::ALL.len() + LIMITS.len()] = {
     all
 };
 
-/// An update was refused because too much waited.
+/// An update was refused because of backpressure.
 pub(super) const UPDATE_OVER_LIMIT: Sometimes = Sometimes {
     name: "update-over-limit",
     about: "a leader refused an update because too much was uncommitted, or not applied yet",
 };
 
-/// A learner was kept from voting.
+/// A lagging learner was not promoted.
 pub(super) const PROMOTION_REFUSED: Sometimes = Sometimes {
     name: "promotion-refused",
     about: "a learner did not become a voter because it was too far behind",

@@ -1,70 +1,68 @@
-//! The node's file: a sequence of checksummed records, one for each write of the core, and how the durable state is
-//! read back from it.
+//! The node's log file, with one checksummed record per write of the core, and recovery of the durable state from it.
 //!
-//! Each record names the one before it by its place and checksum, so that a record which an earlier incarnation left
-//! behind the end, unsynced but kept, never continues a file that has since been written anew. And each says how far
-//! the file was known to be durable when it was written, and how things stood: term, vote and last index.
+//! Each record identifies its predecessor by position and checksum. So an unsynced record that an earlier incarnation
+//! left past the end is never taken to continue a file that has since been overwritten. Each record also stores how
+//! much of the file was known to be durable when it was written, and the node's metadata: term, vote and last index.
 //!
-//! **What recovery can tell.** It reads up to the first place that does not go on. If nothing says more, that is the
-//! end: a write that was never synced, so never acknowledged, and legal to drop. But when an intact record behind it
-//! says that the place had been durable, or a record stands where it does not belong (its write was misdirected), or a
-//! sector behind it cannot be read, then something durable was lost: the log ends there, and the node must not vote
-//! before it has again what the latest intact record says that it had ([`DurableState::fence`]); term and vote are
-//! taken from that record too. If there is no such record, nobody knows what was promised ([`DurableState::amnesia`]).
-//! This is the distinction of Alagappan and others, *Protocol-Aware Recovery for Consensus-Based Storage* (FAST 2018).
+//! **What recovery can detect.** It reads until the chain of records breaks. Without further evidence, that is the end:
+//! a write that was never synced, hence never acknowledged, and safe to drop. But durable data was lost if a later
+//! intact record says that this position had been durable, if a record is at the wrong offset (a misdirected write), or
+//! if a later sector is unreadable. The log then ends at the break, and the node must not vote until it has regained
+//! the entries that the latest intact record says it had ([`DurableState::fence`]). Term and vote come from that record
+//! too. If there is no such record, the node's promises are unknown ([`DurableState::amnesia`]). This distinction is
+//! from Alagappan et al., *Protocol-Aware Recovery for Consensus-Based Storage* (FAST 2018).
 //!
-//! **What it cannot tell.** Damage to the last thing that was written: nothing vouches for it. So when a node has
-//! nothing to write, it adds an empty record that does ([`LogFile::vouch`]), soon after the last sync. And a disk that
-//! lies: if it forgets the end of the file, the file ends earlier, and that is all there is to see.
+//! **What it cannot detect.** Damage to the last record, because nothing vouches for it. So soon after its last sync,
+//! an idle node appends an empty record that does ([`LogFile::vouch`]). Nor can it detect a lying disk: if the disk
+//! forgets the end of the file, the file just looks shorter.
 //!
-//! After damage, writing goes on behind all that is on the disk, so that nothing which speaks of the loss is
-//! overwritten before the record that remembers it is durable.
+//! After damage, writing continues after all existing data, so that no evidence of the loss is overwritten before the
+//! record that notes the loss is durable.
 //!
-//! **How the file stays small.** Once a snapshot stands for most of what was written, one record is added that holds
-//! all that the file says ([`LogFile::rewrite`]): it goes on like any other, and when it is durable, all before it is
-//! given up. From then on the file begins with it, and that it begins there vouches for it: if it is not intact,
-//! something durable was lost. What is given up may be the only trace of a later write that landed there by mistake. So
-//! before that, everything written is durable, and so is a record that vouches for it; nothing else is written
-//! meanwhile.
+//! **How the file stays small.** Once a snapshot covers most of the file, a checkpoint record with the entire state is
+//! appended ([`LogFile::rewrite`]). It is chained like any other record, and once it is durable, everything before it
+//! is discarded. The file then begins with the checkpoint, which in itself vouches for it: if it is not intact, durable
+//! data was lost. The discarded part may hold the only trace of a later, misdirected write. So before discarding, all
+//! writes must be durable, as must a record that vouches for them; nothing else is written meanwhile.
 
 mod record;
 
 use super::bugs::{Mutation, ServiceBug, mutate};
 use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
-use record::{FileBytes, Header, Read, Record, RecordContent, Standing};
+use record::{DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
 use simulator::DiskImage;
 use std::ops::Range;
 
-/// A file that is smaller is not written anew, in bytes.
+/// The minimum file size for a rewrite, in bytes.
 const REWRITE_MIN: u64 = 64 << 10;
-/// Nor is one that is smaller than so many times the commands and the snapshot that would be left of it: so writing
-/// anew costs about a third of what was written before, at most.
+/// A file is only rewritten if it is at least this many times the size of its live commands and snapshot. So a rewrite
+/// costs at most about a third of what was written before.
 const REWRITE_FACTOR: u64 = 4;
 
-/// A place between two records.
+/// A position between two records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Place {
+pub struct Position {
     /// Where the next record goes.
     end: u64,
     /// Where the last record ends.
     follows: u64,
-    /// Its checksum.
+    /// The checksum of the last record.
     checksum: u32,
-    /// How things stand.
-    standing: Standing,
+    /// The node's metadata as of this position.
+    metadata: Metadata,
 }
 
 /// The writer of the file.
 #[derive(Clone, Debug, Default)]
 pub struct LogFile {
-    /// All before this was given up.
+    /// Everything before this offset was discarded.
     start: u64,
-    place: Place,
+    position: Position,
     /// Everything before this is durable.
-    durable: Place,
-    /// The end of the last record that held more than how things stand.
+    durable: Position,
+    /// The end of the last record that held more than metadata.
     data_end: u64,
-    /// What the last record vouched for.
+    /// The durable offset that the last record vouched for.
     vouched: u64,
     epoch: u32,
     /// Reused for the bytes of each record.
@@ -73,148 +71,149 @@ pub struct LogFile {
     bug: Option<Mutation>,
 }
 
-/// What a file held.
+/// The result of reading a file back.
 pub struct Recovered {
-    /// The writer, at the end of what was recovered.
+    /// The writer, positioned at the end of the recovered data.
     pub file: LogFile,
-    /// What the core restarts from.
+    /// The state that the core restarts from.
     pub state: DurableState,
-    /// Whether bytes stood behind the end that were no record of the file: a write that a crash had torn, or damage.
+    /// Whether stray bytes followed the last record, from a torn write or from corruption.
     pub torn: bool,
-    /// Whether something is gone that had been durable. Then [`LogFile::vouch`] comes before all else.
+    /// Whether durable data was lost. If so, call [`LogFile::vouch`] before anything else.
     pub damaged: bool,
-    /// What came of writing the file anew.
+    /// How far a rewrite of the file had progressed.
     pub rewritten: Rewritten,
 }
 
-/// What a file says of having been written anew.
+/// The evidence of a rewrite in a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Rewritten {
-    /// Nothing.
+    /// The file has no checkpoint record.
     #[default]
     Never,
-    /// A record stands for all before it, and that is still there.
+    /// The file has a checkpoint record, but the data before it has not been discarded.
     Half,
-    /// It begins with a record that stands for all that was before it.
+    /// The file begins with a checkpoint record.
     Done,
 }
 
 impl Recovered {
-    /// Takes the file for one that may have forgotten its end: from now on, term and vote may be forgotten.
+    /// Assumes that the file may have lost its end, and with it the term and vote. The node has amnesia from now on.
     pub fn distrust(&mut self) {
         self.damaged |= !self.state.amnesia;
         self.state.amnesia = true;
-        self.file.place.standing.amnesia = true;
-        self.file.durable = self.file.place;
+        self.file.position.metadata.amnesia = true;
+        self.file.durable = self.file.position;
     }
 }
 
 impl LogFile {
-    /// The bytes of a write and the offset at which they belong; none for a barrier.
+    /// Encodes a write, and returns its offset and bytes. Returns `None` for a barrier.
     pub fn append(&mut self, persist: &Persist) -> Option<(u64, &[u8])> {
         let log_untouched = persist.truncate.is_none() && persist.start.is_none() && persist.entries.is_empty();
         if log_untouched && persist.hard_state.is_none() && persist.snapshot.is_none() {
             return None;
         }
-        let mut standing = self.place.standing;
-        standing.hard_state = persist.hard_state.unwrap_or(standing.hard_state);
+        let mut metadata = self.position.metadata;
+        metadata.hard_state = persist.hard_state.unwrap_or(metadata.hard_state);
         if let Some(from) = persist.truncate {
-            standing.last = standing.last.min(from - 1);
+            metadata.last = metadata.last.min(from - 1);
         }
-        standing.last = standing.last.max(persist.start.map_or(0, |start| start.index));
-        standing.last = persist.entries.last().map_or(standing.last, |entry| entry.index);
-        self.place.standing = standing;
-        let offset = self.put(&Record::of(persist, standing), false);
-        self.data_end = self.place.end;
+        metadata.last = metadata.last.max(persist.start.map_or(0, |start| start.index));
+        metadata.last = persist.entries.last().map_or(metadata.last, |entry| entry.index);
+        self.position.metadata = metadata;
+        let offset = self.put(&Record::of(persist, metadata), false);
+        self.data_end = self.position.end;
         Some((offset, &self.buffer))
     }
 
-    /// The bytes of a record that only says how things stand and how far the file is durable, and their offset.
+    /// Encodes a record with only the metadata and the durable offset, and returns its offset and bytes.
     pub fn vouch(&mut self) -> (u64, &[u8]) {
-        let offset = self.put(&Record::empty(self.place.standing), false);
+        let offset = self.put(&Record::empty(self.position.metadata), false);
         (offset, &self.buffer)
     }
 
-    /// Whether the file is large enough to be written anew.
+    /// Returns whether the file is large enough to be rewritten.
     pub fn is_large(&self) -> bool {
-        self.place.end - self.start >= REWRITE_MIN
+        self.position.end - self.start >= REWRITE_MIN
     }
 
-    /// The bytes of a record that stands for all before it, and their offset: how things stand, and this snapshot and
-    /// log, which are what the records so far amount to. `None` if that would leave too little to give up.
+    /// Encodes a checkpoint record that supersedes all earlier ones, and returns its offset and bytes. It holds the
+    /// metadata, `snapshot` and `log`, which must reflect all records so far. Returns `None` if too little space would
+    /// be freed.
     pub fn rewrite(&mut self, snapshot: Option<&Snapshot>, log: &Log) -> Option<(u64, &[u8])> {
         let entries = log.from(log.start().index + 1);
         let left = entries.map(|entry| entry.content.size() as u64).sum::<u64>()
             + snapshot.map_or(0, |snapshot| snapshot.data.len() as u64);
-        if !self.is_large() || (self.place.end - self.start) / REWRITE_FACTOR < left {
+        if !self.is_large() || (self.position.end - self.start) / REWRITE_FACTOR < left {
             return None;
         }
-        let offset = self.put(&Record::whole(snapshot, log, self.place.standing), true);
-        self.data_end = self.place.end;
+        let offset = self.put(&Record::whole(snapshot, log, self.position.metadata), true);
+        self.data_end = self.position.end;
         Some((offset, &self.buffer))
     }
 
-    /// The record at `offset` stands for all before it, and that is given up.
+    /// Discards everything before the checkpoint record at `offset`.
     ///
     /// # Panics
     ///
-    /// When something is not durable, or no durable record says so of the last one that matters.
-    pub fn give_up_before(&mut self, offset: u64) {
+    /// If any record is not durable, or no durable record vouches for the last one with data.
+    pub fn discard_before(&mut self, offset: u64) {
         assert!(
-            self.durable.end == self.place.end && !self.wants_vouching(),
-            "what is given up may be all that tells of a write that went astray"
+            self.durable.end == self.position.end && !self.wants_vouching(),
+            "the discarded data may hold the only trace of a misdirected write"
         );
         self.start = offset;
     }
 
-    /// Whether everything is durable and no record says so of the last one that matters.
+    /// Returns whether everything is durable but no record vouches for the last one with data.
     pub fn wants_vouching(&self) -> bool {
-        self.durable.end == self.place.end && self.vouched < self.data_end
+        self.durable.end == self.position.end && self.vouched < self.data_end
     }
 
-    /// Adds a record at the end and gives its offset; its bytes are in `buffer`.
+    /// Appends a record and returns its offset. Its bytes are left in `buffer`.
     fn put(&mut self, record: &Record<'_>, whole: bool) -> u64 {
         let header = Header {
-            offset: self.place.end,
-            follows: self.place.follows,
-            chain: self.place.checksum,
+            offset: self.position.end,
+            follows: self.position.follows,
+            chain: self.position.checksum,
             epoch: self.epoch,
             durable: self.durable.end,
             whole,
         };
-        self.place.checksum = record.encode(&header, &mut self.buffer);
+        self.position.checksum = record.encode(&header, &mut self.buffer);
         mutate!(self.bug, CodecLenWrap, () => record::mutant_wrap_length(&mut self.buffer));
-        self.place.end += self.buffer.len() as u64;
-        self.place.follows = self.place.end;
+        self.position.end += self.buffer.len() as u64;
+        self.position.follows = self.position.end;
         self.vouched = header.durable;
         header.offset
     }
 
-    /// Where the next record goes.
-    pub fn place(&self) -> Place {
-        self.place
+    /// Returns the position of the next record.
+    pub fn position(&self) -> Position {
+        self.position
     }
 
-    /// All records before `place` are durable.
-    pub fn synced(&mut self, place: Place) {
-        self.durable = place;
+    /// Marks all records before `position` as durable.
+    pub fn synced(&mut self, position: Position) {
+        self.durable = position;
     }
 
-    /// Goes back to the end of what is durable: what was written behind it is in doubt, and is to be written anew.
+    /// Rewinds to the end of the durable data. Anything written after it is in doubt and must be written again.
     pub fn rewind(&mut self) {
-        self.place = self.durable;
-        self.data_end = self.data_end.min(self.place.end);
+        self.position = self.durable;
+        self.data_end = self.data_end.min(self.position.end);
         self.epoch += 1;
     }
 
-    /// Whether entries were lost that were not all back when that was last asked.
+    /// Returns whether lost entries were still missing at the last check.
     pub fn is_fenced(&self) -> bool {
-        self.place.standing.fence.is_some()
+        self.position.metadata.fence.is_some()
     }
 
-    /// The entries that were lost are all back.
+    /// Records that all lost entries have been recovered.
     pub fn lift_fence(&mut self) {
-        self.place.standing.fence = None;
+        self.position.metadata.fence = None;
     }
 
     /// Reads a file back.
@@ -222,7 +221,7 @@ impl LogFile {
         Self::recover_with(image, None)
     }
 
-    /// As [`recover`](Self::recover), with a planted bug in the reader and the writer.
+    /// Like [`recover`](Self::recover), with a planted bug in the reader and the writer.
     pub(super) fn recover_with(image: &DiskImage<'_>, bug: Option<Mutation>) -> Recovered {
         let bytes = image.to_vec();
         let bytes = FileBytes {
@@ -232,7 +231,7 @@ impl LogFile {
         let mut reader = Reader::new(bytes, bug);
         let (mut state, mut rewritten) = (DurableState::default(), Rewritten::Never);
         loop {
-            let place = reader.place;
+            let position = reader.position;
             let Some(read) = reader.next() else { break };
             if read.header.whole {
                 rewritten = match read.header.offset {
@@ -242,31 +241,31 @@ impl LogFile {
                 state = DurableState::default();
             }
             if replay(&mut state, read.record).is_none() {
-                reader.place = place;
+                reader.position = position;
                 break;
             }
         }
-        let place = reader.place;
+        let position = reader.position;
         let torn = bytes
-            .from(place.end)
+            .from(position.end)
             .is_some_and(|rest| rest.iter().any(|byte| *byte != 0));
-        let unreadable = image.unreadable().any(|sector| sector.end > place.end);
+        let unreadable = image.unreadable().any(|sector| sector.end > position.end);
         let loss = reader.loss(unreadable);
         let loss = mutate!(bug, MidLogCorruptionTruncates, loss => None);
         let mut file = Self {
             start: bytes.start,
-            place,
+            position,
             epoch: reader.epoch_max + 1,
-            data_end: place.end,
+            data_end: position.end,
             bug,
             ..Self::default()
         };
         if let Some(loss) = &loss {
-            file.place.end = bytes.end();
-            file.place.standing = *loss;
+            file.position.end = bytes.end();
+            file.position.metadata = *loss;
             (state.hard_state, state.fence, state.amnesia) = (loss.hard_state, loss.fence, loss.amnesia);
         }
-        file.durable = file.place;
+        file.durable = file.position;
         Recovered {
             file,
             state,
@@ -283,10 +282,10 @@ struct Reader<'a> {
     /// Whether no record was read yet.
     at_start: bool,
     bug: Option<Mutation>,
-    place: Place,
+    position: Position,
     epoch: u32,
     epoch_max: u32,
-    /// Where damage was left behind by earlier incarnations.
+    /// The damaged ranges that earlier incarnations skipped.
     holes: Vec<Range<u64>>,
 }
 
@@ -296,10 +295,10 @@ impl<'a> Reader<'a> {
             bytes,
             at_start: true,
             bug,
-            place: Place {
+            position: Position {
                 end: bytes.start,
                 follows: bytes.start,
-                ..Place::default()
+                ..Position::default()
             },
             epoch: 0,
             epoch_max: 0,
@@ -307,10 +306,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The record that goes on from here: the next one, or one behind damage that an earlier incarnation found.
-    fn next(&mut self) -> Option<Read<'a>> {
-        let Place { end, checksum, .. } = self.place;
-        let goes_on = |(at, read): &(u64, Read<'_>)| {
+    /// Returns the record that continues the chain: the adjacent one, or one after damage that an earlier incarnation
+    /// found.
+    fn next(&mut self) -> Option<DecodedRecord<'a>> {
+        let Position { end, checksum, .. } = self.position;
+        let continues = |(at, read): &(u64, DecodedRecord<'_>)| {
             let header = read.header;
             let begins = self.at_start && header.whole && *at == end;
             let follows = header.follows == end && header.chain == checksum && header.epoch >= self.epoch;
@@ -318,26 +318,26 @@ impl<'a> Reader<'a> {
         };
         let here = mutate!(self.bug, ChecksumSkipped,
             record::read(self.bytes, end) => record::mutant_read(self.bytes, end));
-        let here = here.map(|read| (end, read)).filter(&goes_on);
-        let (at, read) = here.or_else(|| record::find(self.bytes, end..u64::MAX).find(&goes_on))?;
+        let here = here.map(|read| (end, read)).filter(&continues);
+        let (at, read) = here.or_else(|| record::find(self.bytes, end..u64::MAX).find(&continues))?;
         if at > end {
             self.holes.push(end..at);
         }
         self.at_start = false;
         self.epoch = read.header.epoch;
         self.epoch_max = self.epoch;
-        self.place = Place {
+        self.position = Position {
             end: at + read.length,
             follows: at + read.length,
             checksum: read.checksum,
-            standing: read.record.standing,
+            metadata: read.record.metadata,
         };
         Some(read)
     }
 
-    /// How the node stands if something that had been durable is gone.
-    fn loss(&mut self, unreadable: bool) -> Option<Standing> {
-        let end = self.place.end;
+    /// Returns the node's metadata if durable data was lost, and `None` otherwise.
+    fn loss(&mut self, unreadable: bool) -> Option<Metadata> {
+        let end = self.position.end;
         let holes = self.holes.iter().cloned().chain(std::iter::once(end..u64::MAX));
         let found = holes
             .flat_map(|range| record::find(self.bytes, range))
@@ -347,46 +347,46 @@ impl<'a> Reader<'a> {
             .map(|(_, read)| read.header.epoch)
             .fold(self.epoch, u32::max);
         let recent = || found.iter().filter(|(_, read)| read.header.epoch >= self.epoch);
-        // It follows on another record than the one that stands here, which is older then.
+        // The record chains to a different predecessor than the one found here, so the one found here is stale.
         let contradicts = |header: Header| {
             let follows = header.follows == end && header.durable == end;
-            follows && !self.at_start && header.chain != self.place.checksum
+            follows && !self.at_start && header.chain != self.position.checksum
         };
-        let tells = |(at, read): &(u64, Read<'_>)| {
+        let tells = |(at, read): &(u64, DecodedRecord<'_>)| {
             read.header.durable > end || read.header.offset != *at || contradicts(read.header)
         };
-        // What a file begins with was durable before what came before it was given up.
+        // A file's first record was durable before the data preceding it was discarded.
         let begins_with_nothing = self.at_start && self.bytes.start > 0;
         if !unreadable && !begins_with_nothing && !recent().any(tells) {
             return None;
         }
-        // In the place of a beginning that is lost there may be something intact that is older; then only what was
-        // written when that beginning was durable tells how things stand.
-        let is_later = |read: &Read<'_>| !begins_with_nothing || read.header.durable > end;
+        // An older, intact record may sit where the lost first record should be. So only trust the metadata of records
+        // written after that first record was durable.
+        let is_later = |read: &DecodedRecord<'_>| !begins_with_nothing || read.header.durable > end;
         let beyond = recent().filter(|(_, read)| read.header.offset >= end && is_later(read));
         let latest = beyond.max_by_key(|(_, read)| (read.header.epoch, read.header.offset));
-        let standing = latest.map(|(_, read)| read.record.standing);
-        Some(standing.map_or(
-            Standing {
+        let metadata = latest.map(|(_, read)| read.record.metadata);
+        Some(metadata.map_or(
+            Metadata {
                 amnesia: true,
-                ..self.place.standing
+                ..self.position.metadata
             },
-            |standing| Standing {
-                fence: standing.fence.max(Some(standing.last)),
-                ..standing
+            |metadata| Metadata {
+                fence: metadata.fence.max(Some(metadata.last)),
+                ..metadata
             },
         ))
     }
 }
 
-/// Does to the state what the write did; `None` if the record does not follow on it.
+/// Applies a record to `state`. Returns `None` if the record does not follow on from it.
 fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
-    let Standing {
+    let Metadata {
         hard_state,
         fence,
         amnesia,
         ..
-    } = record.standing;
+    } = record.metadata;
     (state.hard_state, state.fence, state.amnesia) = (hard_state, fence, amnesia);
     if record.snapshot.is_some() {
         state.snapshot = record.snapshot;

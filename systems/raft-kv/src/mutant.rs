@@ -1,5 +1,5 @@
-//! The planted bugs of the driver, kept apart from it: what a node does differently when one of them is switched on.
-//! Those of the state machine and of the log file stand there.
+//! The driver's planted bugs, kept separate from the correct code. The bugs of the state machine and the log file are
+//! in their own modules.
 
 use super::bugs::{Mutation, ServiceBug, mutate};
 use super::node::{Ctx, KvNode};
@@ -8,7 +8,7 @@ use raft_core::{Config, ConfigError, DurableState, HardState, Index, Output, Per
 use simulator::{ClientId, Process};
 use squall::operation::{Operation, Reply};
 
-/// The planted bug of a node, and what the node remembers because of it.
+/// A node's planted bug, and the extra state that it needs.
 #[derive(Clone, Debug)]
 pub(super) struct Mutant {
     pub(super) bug: Option<Mutation>,
@@ -19,7 +19,7 @@ pub(super) struct Mutant {
 }
 
 impl Mutant {
-    /// That of a node which starts in `term`.
+    /// Creates the state for a node that starts in `term`.
     pub(super) fn new(bug: Option<Mutation>, term: Term) -> Self {
         Self {
             bug,
@@ -29,7 +29,7 @@ impl Mutant {
     }
 }
 
-/// Starts a core, with the planted bug if that is one of the core.
+/// Starts a core, with the planted bug if it is a core bug.
 #[cfg(feature = "bugs")]
 pub(super) fn restore_core(
     config: Config,
@@ -56,7 +56,7 @@ pub(super) fn restore_core(
 }
 
 impl KvNode {
-    /// An event begins. A node that is to harm its process does so if it leads in a late term.
+    /// Runs at the start of each event. A sabotaging node harms its process if it leads in term 3 or later.
     pub(super) fn mutant_begin(&mut self, ctx: &mut Ctx<'_>) {
         self.mutant_write_delayed(ctx);
         #[cfg(feature = "bugs")]
@@ -64,11 +64,11 @@ impl KvNode {
             && self.is_primary()
             && self.raft.term() >= 3
         {
-            harm.strike();
+            harm.inflict();
         }
     }
 
-    /// A request reaches a node that answers some of them too early.
+    /// Handles a request on a node that answers some requests too early.
     pub(super) fn mutant_request(&mut self, from: ClientId, request: Request, ctx: &mut Ctx<'_>) {
         let sequence = request.sequence;
         let reply = self.mutant_answer_unasked(&request).or_else(|| {
@@ -86,9 +86,9 @@ impl KvNode {
         }
     }
 
-    /// What is answered without the log. `DedupeAtProposeOnly`: a command that was applied before, as far as this node
-    /// knows. `CasAtPropose`: a compare-and-set whose condition does not hold in the leader's state. If it holds, the
-    /// state machine no longer asks.
+    /// Returns a reply that bypasses the log. `DedupeAtProposeOnly`: for a command that this node knows was already
+    /// applied. `CasAtPropose`: for a compare-and-set whose condition fails in the leader's state. If it holds, the
+    /// state machine does not check it again.
     fn mutant_answer_unasked(&self, request: &Request) -> Option<Reply> {
         let repeated = || self.store.answered(request.session, request.sequence);
         let failed_cas = || match &request.operation {
@@ -123,7 +123,7 @@ impl KvNode {
         }
     }
 
-    /// A write reaches a node that does not write it as it is, or not now.
+    /// Handles a write on a node that alters or delays its writes.
     pub(super) fn mutant_write(&mut self, mut persist: Persist, ctx: &mut Ctx<'_>) {
         self.mutant_write_delayed(ctx); // Writes stay in their order.
         let last_term = self.raft.log().last().term;
@@ -141,8 +141,8 @@ impl KvNode {
         }
     }
 
-    /// `TornTermVote`: a vote is written before the term in which it was given, and a crash may keep the one without
-    /// the other.
+    /// `TornTermVote`: a vote is written before the term in which it was cast, so a crash may keep one without the
+    /// other.
     fn mutant_write_vote(&mut self, persist: &Persist, ctx: &mut Ctx<'_>) {
         let Some(HardState { term, voted_for }) = persist.hard_state else {
             return;
@@ -165,7 +165,7 @@ impl KvNode {
         }
     }
 
-    /// `LeaderSendsBeforePersist`: the write that an earlier event has delayed begins now.
+    /// `LeaderSendsBeforePersist`: starts the write that an earlier event delayed.
     fn mutant_write_delayed(&mut self, ctx: &mut Ctx<'_>) {
         if let Some(persist) = self.mutant.delayed.take() {
             self.storage.write(persist, ctx);

@@ -1,5 +1,5 @@
-//! One server of the key-value service: the driver around the core. It gives the core what happens, and carries out
-//! what the core says, in the order in which it says it.
+//! One server of the key-value service: the driver around the core. It feeds inputs to the core and executes its
+//! outputs in order.
 
 use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
@@ -8,7 +8,7 @@ use super::frame;
 use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
 use super::observe::Observer;
-use super::protocol::{Envelope, Request, Response};
+use super::protocol::{RaftMessage, Request, Response};
 use super::storage::Storage;
 use super::store::{Command, Store};
 use super::traced::Traced;
@@ -18,10 +18,10 @@ use raft_core::{
 use simulator::trace::events::Apply;
 use simulator::{ClientId, Context, DiskError, DiskImage, LocalTime, Process, SyncToken};
 use squall::operation::{Operation, Reply};
-use squall::situations::Sign;
+use squall::situations::ServiceSignal;
 use std::collections::BTreeMap;
 
-/// One server.
+/// One server of the key-value service.
 #[derive(Clone, Debug)]
 pub struct KvNode {
     pub(super) raft: Raft,
@@ -32,17 +32,17 @@ pub struct KvNode {
     /// Requests that wait for the core's answer.
     pub(super) pending: BTreeMap<u64, Pending>,
     next_request: u64,
-    /// Replies of commands that were just applied, by log index, until their answers are given.
+    /// The replies to just-applied commands, by log index, kept until the core's answers are processed.
     replies: BTreeMap<u64, Option<Reply>>,
-    /// What the core said, reused.
+    /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
     pub(super) observer: Observer,
     pub(super) mutant: Mutant,
     follower_reads: bool,
     codec: Codec,
-    /// What the state machine has not done yet.
+    /// Work that the state machine has not finished yet.
     pub(super) backlog: Backlog,
-    /// What the trace has said so far.
+    /// The state already reported in the trace.
     traced: Traced,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct Pending {
     pub(super) client: ClientId,
     pub(super) sequence: u64,
     pub(super) operation: Operation,
-    /// When it came, on the node's own clock.
+    /// The arrival time, on the node's own clock.
     since: LocalTime,
 }
 
@@ -59,7 +59,7 @@ pub(super) type Ctx<'a> = Context<'a, KvNode>;
 
 impl Process for KvNode {
     type Config = NodeConfig;
-    type Message = Envelope;
+    type Message = RaftMessage;
     type Request = Request;
     type Response = Response;
 
@@ -89,7 +89,7 @@ impl Process for KvNode {
         }
         observer.booted(&raft);
         let traced = Traced::booted(&raft, applied, ctx);
-        // Requests are named apart from those of other nodes and of earlier incarnations.
+        // Keep request ids distinct from those of other nodes and earlier incarnations.
         let next_request = raft.config().seed;
         let node = Self {
             mutant: Mutant::new(bug, raft.term()),
@@ -111,7 +111,7 @@ impl Process for KvNode {
         node
     }
 
-    fn on_message(&mut self, _from: simulator::NodeId, message: Envelope, ctx: &mut Ctx<'_>) {
+    fn on_message(&mut self, _from: simulator::NodeId, message: RaftMessage, ctx: &mut Ctx<'_>) {
         self.observer.clock(now(ctx).0);
         self.observer.received(&message.0, &self.raft);
         self.input(Input::Message(message.0), ctx);
@@ -163,7 +163,7 @@ impl Process for KvNode {
 }
 
 impl KvNode {
-    /// A client's request, or an operator's.
+    /// Handles a request from a client or an operator.
     pub(super) fn request(&mut self, from: ClientId, request: Request, ctx: &mut Ctx<'_>) {
         let id = RequestId(self.next_request);
         self.next_request = self.next_request.wrapping_add(1);
@@ -210,33 +210,33 @@ impl KvNode {
 }
 
 impl KvNode {
-    /// For how many nanoseconds the oldest request has waited for an answer of the core; 0 if none waits.
+    /// Returns how long the oldest pending request has waited for the core, in nanoseconds; 0 if there is none.
     pub(super) fn longest_wait(&self) -> u64 {
         let oldest = self.pending.values().next();
         oldest.map_or(0, |oldest| self.observer.latest_clock().saturating_sub(oldest.since.0))
     }
 
-    /// The core.
+    /// Returns the node's Raft core.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// The state machine.
+    /// Returns the node's state machine.
     pub fn store(&self) -> &Store {
         &self.store
     }
 
-    /// Index of the last entry that the state machine has applied, or that the snapshot stood for which it took over.
+    /// Returns the last index that the state machine has applied or restored from a snapshot.
     pub fn applied(&self) -> u64 {
         self.applied
     }
 
-    /// What the checkers may see.
+    /// Returns the observer that reports to the checkers.
     pub fn observer(&mut self) -> &mut Observer {
         &mut self.observer
     }
 
-    /// What the core is told of a request; `None` if this node does not serve it.
+    /// Converts a request into an input for the core. Returns `None` if this node does not serve it.
     fn input_of(&self, id: RequestId, request: &Request) -> Option<Input> {
         if let Some(command) = Command::of(request) {
             return Some(Input::Propose {
@@ -247,8 +247,8 @@ impl KvNode {
         let ids = |list: &[u16]| list.iter().map(|id| NodeId(u64::from(*id))).collect();
         match &request.operation {
             Operation::Read { .. } | Operation::Call { .. } => {
-                // A group that has gone quiet must hear of every request, also of one that would be turned away: nobody
-                // else tells it that its leader is gone.
+                // A quiet group must see every request, even one that would be turned away. Otherwise it would not
+                // notice that its leader is gone.
                 let serves = self.follower_reads || self.is_primary() || self.raft.status().quiet;
                 serves.then_some(Input::Read { id })
             }
@@ -269,7 +269,7 @@ impl KvNode {
         }
     }
 
-    /// The members that this node knows, with one of them a voter, a learner, or none any more.
+    /// Builds a membership change from this node's configuration that makes `node` a voter or a learner, or removes it.
     fn one_member(&self, id: RequestId, node: u16, learner: Option<bool>) -> Input {
         let node = NodeId(u64::from(node));
         let now = self.raft.configuration().1;
@@ -286,7 +286,7 @@ impl KvNode {
         Input::ChangeMembership { id, members }
     }
 
-    /// Gives one input to the core and carries out all that comes of it.
+    /// Passes one input to the core and executes all resulting outputs.
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         self.mutant_begin(ctx);
         self.observer.clock(now(ctx).0);
@@ -351,10 +351,10 @@ impl KvNode {
         self.observer.sent(&message);
         let message = match self.codec {
             Codec::Off => message,
-            codec => frame::passed(&message, codec),
+            codec => frame::round_trip(&message, codec),
         };
         let to = simulator::NodeId(u16::try_from(message.to.0).expect("nodes are numbered from 0 by the world"));
-        ctx.send(to, Envelope(message));
+        ctx.send(to, RaftMessage(message));
     }
 
     /// Applies a committed entry and returns its index.
@@ -377,7 +377,7 @@ impl KvNode {
         index
     }
 
-    /// Takes over the state of a snapshot and returns its index.
+    /// Restores the state machine from a snapshot and returns its index.
     fn restore(&mut self, snapshot: &Snapshot) -> u64 {
         let store = Store::decode(&snapshot.data).expect("what a node of this service sent");
         self.store = store.with_bug(self.mutant.bug);
@@ -398,7 +398,7 @@ impl KvNode {
             Outcome::Committed { .. } if pending.operation.changes_members() => Reply::Done,
             Outcome::Committed { index, .. } => match self.replies.remove(&index).expect("applied just before") {
                 Some(reply) => reply,
-                None => return, // the session has moved on: nobody waits
+                None => return, // the session has moved on: no client is waiting
             },
             Outcome::Readable { index } => match pending.operation {
                 Operation::Read { key } => {
@@ -437,15 +437,15 @@ impl KvNode {
     }
 }
 
-/// Tells what a node that starts again has found in its file.
+/// Reports what a restarting node found in its file.
 fn found(observer: &mut Observer, torn: bool, rewritten: Rewritten) {
     if torn {
-        observer.found(Sign::TornTail);
+        observer.found(ServiceSignal::TornTail);
     }
     match rewritten {
         Rewritten::Never => {}
-        Rewritten::Half => observer.found(Sign::RewriteCutShort),
-        Rewritten::Done => observer.found(Sign::RewrittenLog),
+        Rewritten::Half => observer.found(ServiceSignal::RewriteCutShort),
+        Rewritten::Done => observer.found(ServiceSignal::RewrittenLog),
     }
 }
 

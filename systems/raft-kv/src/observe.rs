@@ -12,8 +12,8 @@ use raft_core::{
     Term,
 };
 use squall::operation::Operation;
-use squall::situations::{Sign, Sometimes};
-use squall::system::Tell;
+use squall::situations::{ServiceSignal, Sometimes};
+use squall::system::Reporter;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The observations of one node since they were last taken.
@@ -24,7 +24,7 @@ pub struct Observer {
     seen: Seen,
     notes: Vec<Note>,
     /// What a node that started again found on its disk; comes first of all.
-    found: Vec<Sign>,
+    found: Vec<ServiceSignal>,
     /// Set at a boot; comes before `notes`.
     boot: Option<Boot>,
     /// The leaders' snapshots that were installed and whose writes are not durable yet.
@@ -41,7 +41,7 @@ pub struct Observer {
 #[derive(Clone, Debug)]
 enum Note {
     Plain(Observation<'static>),
-    Sign(Sign),
+    ServiceSignal(ServiceSignal),
     Sometimes(Sometimes),
     Configuration {
         index: u64,
@@ -112,9 +112,9 @@ impl Observer {
     }
 
     /// A node has started again, not for the first time, and found this on its disk.
-    pub(super) fn found(&mut self, sign: Sign) {
+    pub(super) fn found(&mut self, signal: ServiceSignal) {
         if self.on {
-            self.found.push(sign);
+            self.found.push(signal);
         }
     }
 
@@ -133,8 +133,8 @@ impl Observer {
     ///
     /// # Errors
     /// The first error of `tell`; the rest is then forgotten too.
-    pub fn tell<T: Tell>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
-        self.found.drain(..).for_each(|sign| tell.sign(sign));
+    pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        self.found.drain(..).for_each(|signal| tell.signal(signal));
         if let Some(Boot {
             term,
             voted_for,
@@ -151,8 +151,8 @@ impl Observer {
         }
         let told = self.notes.iter().try_for_each(|note| match note {
             Note::Plain(observation) => tell.observation(observation),
-            Note::Sign(sign) => {
-                tell.sign(*sign);
+            Note::ServiceSignal(signal) => {
+                tell.signal(*signal);
                 Ok(())
             }
             Note::Sometimes(sometimes) => {
@@ -187,9 +187,9 @@ impl Observer {
     }
 
     /// Something that only who counts situations wants to know.
-    pub(super) fn sign(&mut self, sign: Sign) {
+    pub(super) fn signal(&mut self, signal: ServiceSignal) {
         if self.on {
-            self.notes.push(Note::Sign(sign));
+            self.notes.push(Note::ServiceSignal(signal));
         }
     }
 
@@ -237,13 +237,15 @@ impl Observer {
         let is_over = message.term < raft.term();
         match message.body {
             Body::TimeoutNow if !is_over => self.note(Observation::TransferReceived { term: message.term }),
-            Body::VoteReply { granted: true } => self.sign(Sign::Vote {
+            Body::VoteReply { granted: true } => self.signal(ServiceSignal::Vote {
                 from: node_index(message.from),
                 term: message.term,
             }),
-            Body::AppendEntries { .. } | Body::InstallSnapshot { .. } if is_over => self.sign(Sign::StaleAppend),
+            Body::AppendEntries { .. } | Body::InstallSnapshot { .. } if is_over => {
+                self.signal(ServiceSignal::StaleAppend)
+            }
             Body::InstallSnapshot { last, .. } if last.index > self.seen.commit => {
-                self.sign(Sign::SnapshotChunk { term: message.term });
+                self.signal(ServiceSignal::SnapshotChunk { term: message.term });
             }
             _ => {}
         }
@@ -264,7 +266,7 @@ impl Observer {
 
     /// A leader is given the order `id` to hand over.
     pub(super) fn transfer_asked(&mut self, id: RequestId) {
-        self.sign(Sign::TransferStarted);
+        self.signal(ServiceSignal::TransferStarted);
         // A second order is refused, and changes nothing.
         if self.on && self.transfer.is_none() {
             self.transfer = Some(id);
@@ -412,7 +414,7 @@ impl Observer {
         let candidate = match message.body {
             Body::VoteReply { granted: true } => message.to,
             Body::RequestVote { .. } => message.from,
-            Body::ReadIndex { .. } => return self.sign(Sign::ReadForwarded),
+            Body::ReadIndex { .. } => return self.signal(ServiceSignal::ReadForwarded),
             Body::PreVoteReply { granted: true } => {
                 let (term, clock) = (message.term, self.clock);
                 return self.note(Observation::PreVoteGranted { term, clock });
@@ -481,22 +483,22 @@ impl Observer {
                 reply,
             });
         } else {
-            self.sign(Sign::StaleCommand);
+            self.signal(ServiceSignal::StaleCommand);
         }
     }
 
     /// A request is refused.
     pub(super) fn refused(&mut self, operation: &Operation, refusal: &Refusal) {
         match (operation, refusal) {
-            (Operation::Read { .. }, _) => self.sign(Sign::ReadRefused),
-            (Operation::Transfer { .. }, Refusal::TransferTimedOut) => self.sign(Sign::TransferAborted),
+            (Operation::Read { .. }, _) => self.signal(ServiceSignal::ReadRefused),
+            (Operation::Transfer { .. }, Refusal::TransferTimedOut) => self.signal(ServiceSignal::TransferAborted),
             (operation, refusal) if operation.changes_members() => {
-                self.sign(Sign::ChangeRefused);
+                self.signal(ServiceSignal::ChangeRefused);
                 if *refusal == Refusal::NotCaughtUp {
                     self.sometimes(limits::PROMOTION_REFUSED);
                 }
             }
-            (_, Refusal::Transferring) => self.sign(Sign::UpdateHeldUp),
+            (_, Refusal::Transferring) => self.signal(ServiceSignal::UpdateHeldUp),
             (_, Refusal::TooManyUncommitted | Refusal::TooManyUnapplied) => self.sometimes(limits::UPDATE_OVER_LIMIT),
             _ => {}
         }

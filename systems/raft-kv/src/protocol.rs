@@ -33,9 +33,9 @@ pub struct Response {
 /// A Raft message on the simulated wire.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(transparent)]
-pub struct Envelope(pub Message);
+pub struct RaftMessage(pub Message);
 
-impl Payload for Envelope {
+impl Payload for RaftMessage {
     fn kind(&self) -> &'static str {
         self.0.body.name()
     }
@@ -283,7 +283,7 @@ mod tests {
             Body::ReadIndexReply { read: 0, index: None },
         ];
         let kind = |body| {
-            Envelope(Message {
+            RaftMessage(Message {
                 from: NodeId(0),
                 to: NodeId(1),
                 term: 1,

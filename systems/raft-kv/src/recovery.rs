@@ -1,4 +1,5 @@
-//! The service after the faults: who leads, what keeps the members from being alike, and which nodes it can do without.
+//! Recovery after the fault phase: which node leads, what keeps the members from converging, and which nodes the
+//! service can afford to lose.
 
 #[cfg(test)]
 mod tests;
@@ -12,9 +13,9 @@ use squall::scenario::{Flip, log};
 use squall::system::{Cluster, Obstacle, Survivors};
 use std::collections::BTreeSet;
 
-/// How long the members that are furthest behind need to catch up, beyond the time that a scenario allows for recovery:
-/// one round trip and one write for each window of entries that they lack, at their slowest. What upgrades flip they
-/// may have left flipped.
+/// Returns the time that the most lagging members need to catch up, on top of the scenario's recovery time: one
+/// worst-case round trip and write for each window of missing entries. Assumes that upgrades may have left settings
+/// flipped.
 pub fn catch_up_allowance(all: &Survivors<'_, KvNode>, cluster: &Cluster<'_>) -> Duration {
     let Cluster { scenario, draw, .. } = *cluster;
     let last = |(_, process): (NodeId, Option<&KvNode>)| process.map_or(0, |node| node.raft().status().last_index);
@@ -28,15 +29,15 @@ pub fn catch_up_allowance(all: &Survivors<'_, KvNode>, cluster: &Cluster<'_>) ->
     Duration((longest - shortest).div_ceil(window) * round_trip)
 }
 
-/// How many entries, none larger than so many bytes, can be under way to a member at once, whichever node sends them
-/// and whichever of the settings that upgrades flip may be left flipped.
+/// Returns how many entries of at most `largest` bytes can be in flight to a member at once, whichever node sends them
+/// and whichever settings upgrades have left flipped.
 fn window(cluster: &Cluster<'_>, largest: u64) -> u64 {
     let is_flipped = |flip| cluster.flips.is_some_and(|flips| flips.has(flip));
-    // The flip of a setting above 1 is 1.
+    // Flipping a setting above 1 sets it to 1.
     let at_least = |flip, drawn: u64| if is_flipped(flip) { 1 } else { drawn };
     let of_node = |node| {
         let cluster = cluster.at(NodeId(node));
-        // One that is too large goes alone.
+        // An oversized entry is sent alone.
         let that_fit = cluster.number(log::MAX_BYTES_PER_APPEND.name) / largest.max(1);
         let batch = cluster.number(log::MAX_ENTRIES_PER_APPEND.name).min(that_fit.max(1));
         let by_count = at_least(Flip::Batches, batch) * at_least(Flip::Window, cluster.number(log::MAX_INFLIGHT.name));
@@ -53,7 +54,7 @@ pub fn leader<'w>(survivors: &Survivors<'w, KvNode>) -> Option<(NodeId, &'w KvNo
         .max_by_key(|(_, node)| node.raft().term())
 }
 
-/// Why the members are not all in the leader's state; `None` if they are.
+/// Returns why the members have not all converged on the leader's state, or `None` if they have.
 pub fn obstacle(survivors: &Survivors<'_, KvNode>) -> Option<Obstacle> {
     let (place, sentence) = unlike_leader(survivors)?;
     Some(Obstacle {
@@ -66,13 +67,13 @@ pub fn obstacle(survivors: &Survivors<'_, KvNode>) -> Option<Obstacle> {
 /// Obstacles that keep no client waiting.
 const LATE: [&str; 4] = ["node-down", "not-converged", "state-differs", "request-unanswered"];
 
-/// Election timeouts within which a node has an answer for every request, or refuses it.
+/// The number of election timeouts within which a node must answer or refuse every request.
 const ANSWERED_WITHIN: u64 = 10;
 
-/// What keeps a cluster from having recovered: a short name and a sentence.
-type Named = (&'static str, String);
+/// An obstacle to recovery: a short name and a sentence.
+type NamedObstacle = (&'static str, String);
 
-fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<Named> {
+fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<NamedObstacle> {
     let Some((leader, of_leader)) = leader(survivors) else {
         return Some(("no-leader", "no node leads".to_owned()));
     };
@@ -100,7 +101,7 @@ fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<Named> {
                 return Some(("node-down", format!("{node} is down")));
             };
             let differs = || {
-                let message = format!("{node} and leader {leader} have applied the same and differ");
+                let message = format!("{node} and leader {leader} have applied the same entries but differ in state");
                 (process.store().hash() != of_leader.store().hash()).then_some(("state-differs", message))
             };
             unlike(node, &process.raft().status(), leader, &want)
@@ -109,9 +110,9 @@ fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<Named> {
         })
 }
 
-/// Whether a member has a request for which it neither has an answer nor gives it up. Who is no member any more may
-/// never learn what became of it.
-fn silent(node: NodeId, process: &KvNode) -> Option<Named> {
+/// Checks for a request that a member has neither answered nor abandoned. Former members are exempt, since they may
+/// never learn the outcome.
+fn silent(node: NodeId, process: &KvNode) -> Option<NamedObstacle> {
     let waits = process.longest_wait();
     let is_long = waits > ANSWERED_WITHIN * process.raft().config().election_timeout_max;
     is_long.then(|| {
@@ -120,7 +121,7 @@ fn silent(node: NodeId, process: &KvNode) -> Option<Named> {
     })
 }
 
-fn unlike(node: NodeId, have: &Status, leader: NodeId, want: &Status) -> Option<Named> {
+fn unlike(node: NodeId, have: &Status, leader: NodeId, want: &Status) -> Option<NamedObstacle> {
     let same = (have.term, have.last_index, have.applied) == (want.term, want.last_index, want.applied);
     (!same).then(|| {
         let message = format!(
@@ -131,60 +132,59 @@ fn unlike(node: NodeId, have: &Status, leader: NodeId, want: &Status) -> Option<
     })
 }
 
-/// A node that stays, as far as elections are concerned.
+/// The state of a surviving node that matters for elections.
 #[derive(Clone, Debug)]
-struct Standing {
+struct Elector {
     id: raft_core::NodeId,
-    /// It is sure of what it has promised.
+    /// Whether it can vote: it is not lost, and is sure of its promises.
     votes: bool,
-    /// What its log ends with.
+    /// The last entry of its log.
     last: EntryId,
-    /// The members that it acts under; empty until it has heard of any.
+    /// Its active configuration; empty until it has received one.
     members: Configuration,
 }
 
-/// Whether every configuration that some node acts under, or that an operator has asked for, still has a quorum of
-/// nodes that can vote without the lost ones, and one of them can win.
+/// Returns whether, without the `lost` nodes, every configuration that is active on some node or requested by an
+/// operator still has a quorum able to vote, and one of those nodes can win.
 ///
-/// A majority of the voters that is alive can always elect one of them, as long as the members do not change: whose log
-/// is the newest wins. In the middle of a change it need not be so. A learner of the old members that is to vote among
-/// the new ones, and does not know it yet, stands for no election; and it gives its vote to nobody whose log is older
-/// than its own. So those who stay must have somebody among them who can win as their logs are.
-pub fn can_go_on_without(
+/// With fixed membership, a live majority of voters can always elect the one with the newest log. During a change this
+/// need not hold. A learner that is being promoted but does not know it yet does not campaign, and also refuses to vote
+/// for any node with an older log. So the survivors must include a node that can win with the logs as they are.
+pub fn can_continue_without(
     all: &Survivors<'_, KvNode>,
     lost: &BTreeSet<NodeId>,
     asked: &BTreeSet<Vec<u16>>,
     scripted: &[Operation],
 ) -> bool {
-    let standing = |(node, process): (NodeId, Option<&KvNode>)| {
+    let elector = |(node, process): (NodeId, Option<&KvNode>)| {
         let raft = process?.raft();
         let status = raft.status();
-        Some(Standing {
+        Some(Elector {
             id: status.id,
             votes: !lost.contains(&node) && !status.fenced && !status.failed && !status.amnesia,
             last: raft.log().last(),
             members: raft.configuration().1.clone(),
         })
     };
-    let standings: Vec<Standing> = all.each().filter_map(standing).collect();
-    let scripted = sets_after_scripted_orders(scripted, &standings);
+    let electors: Vec<Elector> = all.each().filter_map(elector).collect();
+    let scripted = sets_after_scripted_commands(scripted, &electors);
     let mut asked = asked.iter().chain(&scripted);
     let named = |voters: &Vec<u16>| -> Vec<raft_core::NodeId> {
         let id = |voter: &u16| raft_core::NodeId(u64::from(*voter));
         voters.iter().map(id).collect()
     };
-    asked.all(|voters| is_majority(&standings, &named(voters), |_| true)) && can_elect(&standings)
+    asked.all(|voters| is_majority(&electors, &named(voters), |_| true)) && can_elect(&electors)
 }
 
-/// The sets of voters that orders at given times may still make of those that somebody acts under, in whatever order
-/// they are carried out.
-fn sets_after_scripted_orders(orders: &[Operation], standings: &[Standing]) -> BTreeSet<Vec<u16>> {
+/// Returns the sets of voters that scripted commands may still produce from any node's active configuration, in any
+/// order of execution.
+fn sets_after_scripted_commands(orders: &[Operation], electors: &[Elector]) -> BTreeSet<Vec<u16>> {
     if orders.is_empty() {
         return BTreeSet::new();
     }
     let number = |id: &raft_core::NodeId| u16::try_from(id.0).expect("nodes are numbered from 0 by the world");
-    let voters = |standing: &Standing| standing.members.voters.iter().map(number).collect::<BTreeSet<_>>();
-    let mut sets: BTreeSet<BTreeSet<u16>> = standings.iter().map(voters).filter(|set| !set.is_empty()).collect();
+    let voters = |elector: &Elector| elector.members.voters.iter().map(number).collect::<BTreeSet<_>>();
+    let mut sets: BTreeSet<BTreeSet<u16>> = electors.iter().map(voters).filter(|set| !set.is_empty()).collect();
     loop {
         let mut more = sets.clone();
         for (set, order) in sets.iter().flat_map(|set| orders.iter().map(move |order| (set, order))) {
@@ -206,32 +206,32 @@ fn sets_after_scripted_orders(orders: &[Operation], standings: &[Standing]) -> B
     }
 }
 
-/// Whether most of `voters` are sure of their promises and as `is_for` wants them.
-fn is_majority(standings: &[Standing], voters: &[raft_core::NodeId], is_for: impl Fn(&Standing) -> bool) -> bool {
+/// Returns whether a majority of `voters` can vote and satisfy `is_for`.
+fn is_majority(electors: &[Elector], voters: &[raft_core::NodeId], is_for: impl Fn(&Elector) -> bool) -> bool {
     let votes = |id: &&raft_core::NodeId| {
-        let of_voter = |standing: &Standing| standing.id == **id && standing.votes && is_for(standing);
-        standings.iter().any(of_voter)
+        let of_voter = |elector: &Elector| elector.id == **id && elector.votes && is_for(elector);
+        electors.iter().any(of_voter)
     };
     2 * voters.iter().filter(votes).count() > voters.len()
 }
 
-fn is_quorum(standings: &[Standing], members: &Configuration, is_for: impl Fn(&Standing) -> bool) -> bool {
+fn is_quorum(electors: &[Elector], members: &Configuration, is_for: impl Fn(&Elector) -> bool) -> bool {
     let old = &members.outgoing;
-    is_majority(standings, &members.voters, &is_for) && (old.is_empty() || is_majority(standings, old, &is_for))
+    is_majority(electors, &members.voters, &is_for) && (old.is_empty() || is_majority(electors, old, &is_for))
 }
 
-/// Whether all members that somebody acts under have a quorum that votes, and somebody can win an election.
-fn can_elect(standings: &[Standing]) -> bool {
-    let mut founded = standings
+/// Returns whether every node's active configuration has a quorum able to vote, and some node can win an election.
+fn can_elect(electors: &[Elector]) -> bool {
+    let mut founded = electors
         .iter()
-        .filter(|standing| !standing.members.voters.is_empty())
+        .filter(|elector| !elector.members.voters.is_empty())
         .peekable();
     if founded.peek().is_none() {
         return true;
     }
-    let has_quorum = |standing: &Standing| is_quorum(standings, &standing.members, |_| true);
-    let can_win = |one: &Standing| {
-        one.votes && one.members.is_voter(one.id) && is_quorum(standings, &one.members, |voter| voter.last <= one.last)
+    let has_quorum = |elector: &Elector| is_quorum(electors, &elector.members, |_| true);
+    let can_win = |one: &Elector| {
+        one.votes && one.members.is_voter(one.id) && is_quorum(electors, &one.members, |voter| voter.last <= one.last)
     };
     founded.clone().all(has_quorum) && founded.any(can_win)
 }

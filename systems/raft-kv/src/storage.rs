@@ -1,67 +1,69 @@
-//! The node's side of its disk: which writes are on their way, and what is done when one of them fails.
+//! The node's disk handling: tracks in-flight writes and deals with their failures.
 //!
-//! After a failed sync nothing that it covered can be relied on, whatever a later sync says. When there was no space,
-//! the node waits and writes everything anew that was not known to be durable; after an I/O error it stops, and starts
-//! again from what the disk really has. Either way the core takes no part meanwhile. When there is nothing to write, a
-//! record is added that vouches for the last one; and when a snapshot stands for most of the file, it is written anew,
-//! and the old part given up: see `log_file` for both.
+//! After a failed sync, nothing that it covered can be trusted, whatever a later sync reports. If the disk was full,
+//! the node waits and then repeats every write not known to be durable. After an I/O error it stops, and restarts from
+//! the disk's actual contents. Either way, the core does not participate meanwhile.
+//!
+//! An idle node appends a record that vouches for the last one. When a snapshot covers most of the file, the file is
+//! rewritten and the old part discarded. See `log_file` for both.
 
-use super::log_file::{LogFile, Place, Recovered};
-use super::node::KvNode;
+use super::log_file::{LogFile, Position, Recovered};
+use super::node::Ctx;
 use raft_core::{Log, Persist, Snapshot, WriteId};
 use serde_json::json;
-use simulator::{Context, DiskError, Duration, LocalTime, SyncToken};
+use simulator::{DiskError, Duration, LocalTime, SyncToken};
 use std::collections::VecDeque;
 
-/// How long nothing is written before a record vouches for the last one; short beside the age at which disks decay.
+/// The idle time before a record is added to vouch for the last one. It is short compared with the age at which disk
+/// data decays.
 const VOUCH_AFTER: Duration = Duration::from_millis(100);
-/// From a write that found no space to the next attempt.
+/// The delay before retrying a write that ran out of space.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// From an I/O error to the stop, so that those who wait are told, and from there to the start.
+/// The delay from an I/O error to stopping, which lets waiting clients be answered, and then from stopping to
+/// restarting.
 const STOP_AFTER: Duration = Duration::from_millis(100);
 const RESTART_AFTER: Duration = Duration::from_millis(200);
-/// A sync's token is the number of the attempt above these bits, and the write's id below; between them, a number that
-/// keeps the syncs under way apart.
+/// A sync token holds the write id in its low `ID_BITS` and the attempt number above `ATTEMPT_SHIFT`. The bits in
+/// between distinguish concurrent syncs.
 const ID_BITS: u32 = 40;
 const ATTEMPT_SHIFT: u32 = 48;
 
-/// The log file with its writes under way.
+/// The log file and its in-flight writes.
 #[derive(Clone, Debug)]
 pub struct Storage {
     file: LogFile,
-    /// Not durable yet, oldest first.
+    /// Writes that are not durable yet, oldest first.
     writes: VecDeque<Write>,
     last_id: WriteId,
     /// How many records were put into the file.
     records: u64,
-    /// The syncs under way, each with the number of the last record that it covers.
+    /// The in-flight syncs, each with the number of the last record that it covers.
     syncs: Vec<(SyncToken, u64)>,
-    /// Counts the failures: what syncs of an earlier attempt say does not count.
+    /// The number of failures so far. Results of syncs from earlier attempts are ignored.
     attempt: u64,
-    /// A durable record begins here that stands for all before it, which is to be given up as soon as everything
-    /// written is durable and vouched for.
-    giving_up: Option<u64>,
-    /// What waits for that, oldest first.
+    /// The offset of a durable checkpoint record. The data before it is discarded once all writes are durable and
+    /// vouched for.
+    pending_discard: Option<u64>,
+    /// Writes held back until that discard, oldest first.
     held: Vec<Persist>,
-    /// Whether a snapshot was taken or the log cut since it was last considered to write the file anew; also after a
-    /// start.
+    /// Whether a snapshot was taken or the log compacted since a rewrite was last considered. Also set at startup.
     compacted: bool,
-    /// What failed last, until it is tried again.
-    trouble: Option<DiskError>,
-    /// When there is something to do.
+    /// The latest error, until the retry.
+    last_error: Option<DiskError>,
+    /// When the next vouching record, retry or restart is due.
     wakes: Option<LocalTime>,
 }
 
 #[derive(Clone, Debug)]
 struct Write {
-    /// Number of its record.
+    /// The sequence number of its record.
     record: u64,
-    /// None for a record of the file's own.
+    /// `None` for a vouching or checkpoint record.
     persist: Option<Persist>,
-    /// Where its record begins, if that stands for all before it.
+    /// The offset of its record, if that is a checkpoint.
     whole: Option<u64>,
     /// The end of its record.
-    place: Place,
+    position: Position,
 }
 
 impl Write {
@@ -70,23 +72,21 @@ impl Write {
             record: 0,
             persist,
             whole: None,
-            place: Place::default(),
+            position: Position::default(),
         }
     }
 }
 
-/// What a sync is about.
+/// The writes that a sync covers.
 #[derive(Clone, Copy, Debug)]
 pub struct Synced {
-    /// The last write, for the core.
+    /// The id of the last write, to report to the core.
     pub id: WriteId,
     record: u64,
 }
 
-type Ctx<'a> = Context<'a, KvNode>;
-
 impl Storage {
-    /// Goes on with a file. Where something is lost, that is remembered before all else.
+    /// Resumes writing to a recovered file. If data was lost, that is recorded first.
     pub fn new(recovered: &Recovered, ctx: &mut Ctx<'_>) -> Self {
         let mut storage = Self {
             file: recovered.file.clone(),
@@ -95,10 +95,10 @@ impl Storage {
             records: 0,
             syncs: Vec::new(),
             attempt: 0,
-            giving_up: None,
+            pending_discard: None,
             held: Vec::new(),
             compacted: true,
-            trouble: None,
+            last_error: None,
             wakes: recovered.file.wants_vouching().then(|| ctx.now() + VOUCH_AFTER),
         };
         if recovered.damaged {
@@ -107,18 +107,18 @@ impl Storage {
         storage
     }
 
-    /// When [`wake`](Self::wake) is to be called.
+    /// Returns when [`wake`](Self::wake) should be called.
     pub fn wakes(&self) -> Option<LocalTime> {
         self.wakes
     }
 
     /// Starts a write.
     pub fn write(&mut self, persist: Persist, ctx: &mut Ctx<'_>) {
-        if self.giving_up.is_some() {
+        if self.pending_discard.is_some() {
             return self.held.push(persist);
         }
         let write = Write::new(Some(persist));
-        if self.trouble.is_some() {
+        if self.last_error.is_some() {
             return self.writes.push_back(write);
         }
         self.wakes = None;
@@ -128,8 +128,8 @@ impl Storage {
 
     /// The planted bug `TornTermVote`: a write without a sync of its own.
     pub(super) fn mutant_write_unsynced(&mut self, persist: &Persist, ctx: &mut Ctx<'_>) {
-        if self.trouble.is_none()
-            && self.giving_up.is_none()
+        if self.last_error.is_none()
+            && self.pending_discard.is_none()
             && let Some((offset, bytes)) = self.file.append(persist)
         {
             ctx.write(offset, bytes);
@@ -142,14 +142,14 @@ impl Storage {
         self.sync(ctx);
     }
 
-    /// Whether it is time to consider writing the file anew.
+    /// Returns whether it is time to consider rewriting the file.
     pub fn is_rewrite_due(&self) -> bool {
-        let is_under_way = || self.writes.iter().any(|write| write.whole.is_some());
-        let may = self.trouble.is_none() && self.giving_up.is_none();
-        self.compacted && self.file.is_large() && may && !is_under_way()
+        let is_in_flight = || self.writes.iter().any(|write| write.whole.is_some());
+        let may = self.last_error.is_none() && self.pending_discard.is_none();
+        self.compacted && self.file.is_large() && may && !is_in_flight()
     }
 
-    /// Writes the file anew if that is worth it. `snapshot` and `log` are what all writes so far amount to.
+    /// Rewrites the file if that is worthwhile. `snapshot` and `log` must reflect all writes so far.
     pub fn rewrite(&mut self, snapshot: Option<&Snapshot>, log: &Log, ctx: &mut Ctx<'_>) {
         self.compacted = false;
         let Some((offset, bytes)) = self.file.rewrite(snapshot, log) else {
@@ -165,16 +165,16 @@ impl Storage {
         self.sync(ctx);
     }
 
-    /// Gives up the old part of the file, once nothing that was written can have its only trace there.
-    fn give_up(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(offset) = self.giving_up.filter(|_| self.writes.is_empty()) else {
+    /// Discards the old part of the file, once it cannot hold the only trace of any write.
+    fn discard_prefix(&mut self, ctx: &mut Ctx<'_>) {
+        let Some(offset) = self.pending_discard.filter(|_| self.writes.is_empty()) else {
             return;
         };
         if self.file.wants_vouching() {
             return self.vouch(ctx);
         }
-        self.giving_up = None;
-        self.file.give_up_before(offset);
+        self.pending_discard = None;
+        self.file.discard_before(offset);
         ctx.discard(offset);
         if !self.held.is_empty() {
             for persist in std::mem::take(&mut self.held) {
@@ -199,23 +199,27 @@ impl Storage {
         self.queue(write);
     }
 
-    /// Notes a write whose record has just been put at the end of the file.
+    /// Tracks a write whose record has just been appended to the file.
     fn queue(&mut self, write: Write) {
-        let place = self.file.place();
+        let position = self.file.position();
         self.records += 1;
         let record = self.records;
-        self.writes.push_back(Write { record, place, ..write });
+        self.writes.push_back(Write {
+            record,
+            position,
+            ..write
+        });
     }
 
     fn sync(&mut self, ctx: &mut Ctx<'_>) {
         let token = |number: u64| SyncToken(self.attempt << ATTEMPT_SHIFT | number << ID_BITS | self.last_id.0);
         let is_free = |token: &SyncToken| self.syncs.iter().all(|(other, _)| other != token);
-        let token = (0u64..).map(token).find(is_free).expect("few syncs are under way");
+        let token = (0u64..).map(token).find(is_free).expect("few syncs are in flight");
         self.syncs.push((token, self.records));
         ctx.sync(token);
     }
 
-    /// What a sync that has ended is about; none if it does not count any more.
+    /// Returns the writes that a finished sync covers, or `None` if the sync is obsolete.
     pub fn synced(&mut self, token: SyncToken) -> Option<Synced> {
         let at = self.syncs.iter().position(|(other, _)| *other == token)?;
         let (_, record) = self.syncs.swap_remove(at);
@@ -226,8 +230,8 @@ impl Storage {
     /// The next write that this sync has made durable.
     pub fn pop_durable(&mut self, synced: Synced) -> Option<Persist> {
         while let Some(write) = self.writes.pop_front_if(|write| write.record <= synced.record) {
-            self.file.synced(write.place);
-            self.giving_up = self.giving_up.or(write.whole);
+            self.file.synced(write.position);
+            self.pending_discard = self.pending_discard.or(write.whole);
             if write.persist.is_some() {
                 return write.persist;
             }
@@ -235,24 +239,24 @@ impl Storage {
         None
     }
 
-    /// All that is durable has been dealt with: soon somebody must vouch for it. `fenced`: whether entries are still
-    /// lost; asked only if some were.
+    /// Finishes up after all durable writes have been processed, and schedules a vouching record. `fenced` returns
+    /// whether entries are still missing, and is only called if some were.
     pub fn settle(&mut self, fenced: impl FnOnce() -> bool, ctx: &mut Ctx<'_>) {
         if self.file.is_fenced() && !fenced() {
             self.file.lift_fence();
         }
-        if self.trouble.is_none() {
-            self.give_up(ctx);
+        if self.last_error.is_none() {
+            self.discard_prefix(ctx);
             self.wakes = self.file.wants_vouching().then(|| ctx.now() + VOUCH_AFTER);
         }
     }
 
-    /// A sync failed: gives the write that failed, for the core.
+    /// Handles a failed sync, and returns the failed write to report to the core.
     pub fn failed(&mut self, token: SyncToken, error: DiskError, ctx: &Ctx<'_>) -> Option<WriteId> {
         let Synced { id, .. } = self.synced(token)?;
         self.attempt += 1;
         self.syncs.clear();
-        self.trouble = Some(error);
+        self.last_error = Some(error);
         let pause = match error {
             DiskError::NoSpace => RETRY_AFTER,
             DiskError::Io => STOP_AFTER,
@@ -261,17 +265,17 @@ impl Storage {
         Some(id)
     }
 
-    /// Does what is due.
+    /// Vouches, retries or restarts, if that is due.
     pub fn wake(&mut self, ctx: &mut Ctx<'_>) {
         if self.wakes.is_none_or(|at| at > ctx.now()) {
             return;
         }
         self.wakes = None;
-        match self.trouble {
+        match self.last_error {
             None => self.vouch(ctx),
             Some(DiskError::Io) => ctx.restart(RESTART_AFTER),
             Some(DiskError::NoSpace) => {
-                self.trouble = None;
+                self.last_error = None;
                 self.file.rewind();
                 for write in std::mem::take(&mut self.writes) {
                     self.compacted |= write.whole.is_some();

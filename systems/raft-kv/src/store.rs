@@ -1,11 +1,11 @@
-//! The state machine: a map of texts, a map of other objects, and the table of client sessions (thesis, section 6.3),
-//! with a hash of the whole that is kept up to date at each change.
+//! The state machine: a map of strings, a map of other objects, and the client session table (thesis, section 6.3),
+//! with an incrementally updated hash of all three.
 
 use super::bugs::{Mutation, ServiceBug, mutate};
 use super::protocol::Request;
 use raft_core::sessions::{Admission, Sessions};
 use serde::{Deserialize, Serialize};
-use squall::operation::objects::{Answer, Call, Object};
+use squall::operation::objects::{Call, CallResult, Object};
 use squall::operation::{Key, Operation, Reply, Value};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use std::fmt;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A command as it stands in the replicated log.
+/// A command as stored in the replicated log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Command<'a> {
     session: u32,
@@ -31,7 +31,7 @@ enum Update<'a> {
 }
 
 impl<'a> Command<'a> {
-    /// The command of a request; none for reads and orders, which are not commands.
+    /// Returns the command for a request, or `None` for reads and operator requests.
     pub fn of(request: &'a Request) -> Option<Self> {
         let update = match &request.operation {
             Operation::Read { .. }
@@ -58,23 +58,23 @@ impl<'a> Command<'a> {
         })
     }
 
-    /// Its bytes in the log.
+    /// Encodes the command for the log.
     pub fn encode(&self) -> Arc<[u8]> {
         postcard::to_allocvec(self)
             .expect("a command of texts and numbers can be encoded")
             .into()
     }
 
-    /// Reads it back.
+    /// Decodes a command from a log entry.
     ///
     /// # Errors
-    /// When the bytes are no command; they came out of the replicated log, so it is damaged.
+    /// If the bytes are not a command, which means that the replicated log is corrupt.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, BadCommand> {
         postcard::from_bytes(bytes).map_err(|_| BadCommand { bytes: bytes.len() })
     }
 }
 
-/// A log entry that holds no command.
+/// The error for a log entry that is not a valid command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BadCommand {
     bytes: usize,
@@ -92,7 +92,7 @@ impl fmt::Display for BadCommand {
 
 impl std::error::Error for BadCommand {}
 
-/// A snapshot that holds no store.
+/// The error for a snapshot that is not a valid store.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BadSnapshot {
     bytes: usize,
@@ -112,7 +112,7 @@ pub struct Store {
     values: BTreeMap<Key, Value>,
     objects: BTreeMap<Key, Object>,
     sessions: Sessions<Reply>,
-    /// The exclusive or of a hash of each value, each object and each session.
+    /// The XOR of the hashes of all values, objects and sessions.
     hash: u64,
     /// The planted bug that is switched on.
     #[serde(skip)]
@@ -123,18 +123,20 @@ pub struct Store {
     pub(super) mutant_clock: u64,
 }
 
-/// What became of a command.
+/// The result of applying a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Applied {
-    /// The answer, that of the first time for a repetition; `None` if the session has moved on and nobody waits for it.
+    /// The reply, which for a duplicate is the original one. `None` if the session has moved on and no client is
+    /// waiting.
     pub reply: Option<Reply>,
-    /// Whether it took effect now.
+    /// Whether the command took effect this time.
     pub effect: bool,
 }
 
 impl Default for Store {
     fn default() -> Self {
-        // Sessions live as long as the simulated clients, who never come back after a pause without end.
+        // Sessions never expire: they live as long as the simulated clients, which never return from an unbounded
+        // pause.
         Self {
             values: BTreeMap::new(),
             objects: BTreeMap::new(),
@@ -147,12 +149,12 @@ impl Default for Store {
 }
 
 impl Store {
-    /// The same store with a planted bug that is switched on.
+    /// Enables a planted bug in the store.
     pub(super) fn with_bug(self, bug: Option<Mutation>) -> Self {
         Self { bug, ..self }
     }
 
-    /// Applies the command of the entry at `index`, exactly once: a repetition changes nothing.
+    /// Applies the command in the entry at `index` exactly once: a duplicate changes nothing.
     pub fn apply(&mut self, command: &Command<'_>, index: u64) -> Applied {
         let (session, sequence) = (u64::from(command.session), command.sequence);
         if sequence == 1 {
@@ -176,7 +178,7 @@ impl Store {
                 };
             }
             Admission::New => {}
-            // The client has given up its first operation before any attempt at it arrived: its session begins here.
+            // The client abandoned its first operation before any attempt arrived, so its session begins here.
             Admission::Unknown => self.sessions.open(session, index),
         }
         let reply = self.update(&command.update);
@@ -191,7 +193,7 @@ impl Store {
         }
     }
 
-    /// `DedupeReturnsFresh`: a repeated compare-and-set is compared anew instead of getting its first `reply`.
+    /// `DedupeReturnsFresh`: a repeated compare-and-set is compared again instead of getting its first `reply`.
     fn mutant_fresh(&self, update: &Update<'_>, reply: Reply) -> Reply {
         match *update {
             Update::Cas { key, from, .. } => Reply::Swapped {
@@ -219,7 +221,7 @@ impl Store {
         }
     }
 
-    /// The answer that an operation of a session got, if it is the session's latest.
+    /// Returns the reply to a session's operation, if it is the session's latest.
     pub(super) fn answered(&self, session: u32, sequence: u64) -> Option<Reply> {
         let (latest, reply) = self.sessions.latest(u64::from(session))?;
         (latest == sequence).then(|| reply.clone())
@@ -258,7 +260,7 @@ impl Store {
         }
     }
 
-    fn call(&mut self, key: Key, call: &Call) -> Answer {
+    fn call(&mut self, key: Key, call: &Call) -> CallResult {
         let seed = u64::from(key) + (1 << 32);
         if let Some(object) = self.objects.get(&key) {
             self.hash ^= object.hash(seed);
@@ -269,8 +271,8 @@ impl Store {
         answer
     }
 
-    /// What an object answers to a call that leaves it as it is.
-    pub fn query(&self, key: Key, call: &Call) -> Answer {
+    /// Returns an object's answer to a read-only call.
+    pub fn query(&self, key: Key, call: &Call) -> CallResult {
         match self.objects.get(&key) {
             Some(object) => object.query(call),
             None => Object::new(call).query(call),
@@ -282,7 +284,7 @@ impl Store {
         self.values.get(&key).cloned().unwrap_or_else(|| Value::from(""))
     }
 
-    /// The whole, sessions included, for a snapshot.
+    /// Encodes the whole store, including sessions, for a snapshot.
     pub fn encode(&self) -> Arc<[u8]> {
         mutate!(self.bug, SnapshotWithoutSessions, () => return self.mutant_without_sessions().encode());
         postcard::to_allocvec(self)
@@ -290,7 +292,7 @@ impl Store {
             .into()
     }
 
-    /// `SnapshotWithoutSessions`: what such a snapshot holds.
+    /// `SnapshotWithoutSessions`: returns a copy of the store without its sessions.
     fn mutant_without_sessions(&self) -> Self {
         Self {
             sessions: Sessions::new(None),
@@ -299,16 +301,16 @@ impl Store {
         }
     }
 
-    /// Reads a snapshot back.
+    /// Decodes a store from a snapshot.
     ///
     /// # Errors
-    /// When the bytes are no store.
+    /// If the bytes are not a valid store.
     pub fn decode(bytes: &[u8]) -> Result<Self, BadSnapshot> {
         postcard::from_bytes(bytes).map_err(|_| BadSnapshot { bytes: bytes.len() })
     }
 
-    /// All that is in it, by name, for people.
-    pub fn told(&self) -> BTreeMap<String, String> {
+    /// Returns the contents in human-readable form, keyed by name.
+    pub fn describe(&self) -> BTreeMap<String, String> {
         let values = self
             .values
             .iter()
@@ -325,7 +327,7 @@ impl Store {
         values.chain(objects).chain(sessions).collect()
     }
 
-    /// Hash of values and sessions.
+    /// Returns the hash of all values, objects and sessions.
     pub fn hash(&self) -> u64 {
         self.hash
     }
@@ -343,7 +345,7 @@ fn hash_session(id: u32, sequence: u64, reply: &Reply) -> u64 {
     xxh3_64_with_seed(&bytes, 0)
 }
 
-/// A number for each answer that a command can get.
+/// Returns a numeric code for a command's reply.
 pub fn code(reply: &Reply) -> u64 {
     match reply {
         Reply::Swapped { swapped } => 1 + u64::from(*swapped),

@@ -1,4 +1,4 @@
-//! What Squall's engine has to know of the service.
+//! Connects the service to Squall's engine.
 
 use super::bugs;
 use super::config::{Codec, NodeConfig};
@@ -6,19 +6,21 @@ use super::node::KvNode;
 use super::protocol::{Request, Response};
 use super::{benefits, limits, recovery, scenarios};
 use checker::properties::PROPERTIES;
-use raft_core::{Config, NodeId as Id};
+use raft_core::Config;
 use simulator::{Duration, LocalTime, NodeId};
 use squall::operation::Operation;
 use squall::scenario::{Model, Setting, log};
 use squall::situations::{Situation, Sometimes};
-use squall::system::{Advance, Answer, Attempt, Cluster, NotPlanted, Obstacle, PlantedBug, Survivors, System, Tell};
+use squall::system::{
+    Answer, Attempt, Cluster, NodeProgress, NotPlanted, Obstacle, PlantedBug, Reporter, Survivors, System,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A key-value service with client sessions on `raft-core`, and beside texts eleven types of objects.
+/// A key-value service with client sessions on `raft-core`. It stores strings and eleven types of objects.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RaftKv;
 
-/// The kinds of messages between nodes, as a `hold` names them.
+/// The kinds of messages between nodes, as named in a `hold`.
 pub const MESSAGE_KINDS: [&str; 13] = [
     "pre-vote",
     "pre-vote-reply",
@@ -35,7 +37,7 @@ pub const MESSAGE_KINDS: [&str; 13] = [
     "read-index-reply",
 ];
 
-/// What this service reaches beside what every replicated log may.
+/// The situations specific to this service, in addition to those of any replicated log.
 const SITUATIONS: [Sometimes; 11] = [
     limits::UPDATE_OVER_LIMIT,
     limits::PROMOTION_REFUSED,
@@ -77,9 +79,9 @@ impl System for RaftKv {
         let Cluster { scenario, draw, .. } = *cluster;
         let id = node.0;
         let founders = if id < draw.nodes { draw.nodes } else { 0 };
-        let voters = (0..founders).map(|id| Id(id.into())).collect();
+        let voters = (0..founders).map(|id| raft_core::NodeId(id.into())).collect();
         let size = |number: u64| usize::try_from(number).expect("bounded by the scenario format");
-        let mut raft = Config::new(Id(id.into()), voters, 0);
+        let mut raft = Config::new(raft_core::NodeId(id.into()), voters, 0);
         raft.election_timeout_min = scenario.cluster.election.min_ns;
         raft.election_timeout_max = scenario.cluster.election.max_ns;
         raft.heartbeat_interval = scenario.cluster.heartbeat_ns;
@@ -164,10 +166,10 @@ impl System for RaftKv {
     }
 
     fn state(&self, process: &KvNode) -> BTreeMap<String, String> {
-        process.store().told()
+        process.store().describe()
     }
 
-    fn observe<T: Tell>(&self, process: &mut KvNode, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, process: &mut KvNode, tell: &mut T) -> Result<(), T::Stop> {
         process.observer().tell(tell)
     }
 
@@ -191,9 +193,9 @@ impl System for RaftKv {
         recovery::obstacle(survivors)
     }
 
-    fn advance(&self, process: &KvNode) -> Advance {
+    fn progress(&self, process: &KvNode) -> NodeProgress {
         let status = process.raft().status();
-        Advance {
+        NodeProgress {
             has: status.last_index,
             applied: status.applied,
             decided: status.commit,
@@ -215,6 +217,6 @@ impl System for RaftKv {
         all: &Survivors<'_, KvNode>,
         (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
     ) -> bool {
-        recovery::can_go_on_without(all, lost, asked, scripted)
+        recovery::can_continue_without(all, lost, asked, scripted)
     }
 }

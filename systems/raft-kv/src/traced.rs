@@ -7,8 +7,8 @@
 use super::node::Ctx;
 use raft_core::{Configuration, EntryId, HardState, Index, Log, Output, Raft, Role};
 use simulator::trace::events::{
-    Append, Commit, Compact, Configured, Install, Lease, LogHeld, LogMark, Part, Recovered, Snapshot, Stand, Truncate,
-    Vote, spans,
+    Append, Commit, Compact, Configured, Install, Lease, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
+    TracedRole, Truncate, Vote, spans,
 };
 
 /// What the trace has said of a core so far.
@@ -52,7 +52,7 @@ impl Traced {
         // A node begins as a follower; that goes without saying, and whatever else it takes itself for does not.
         if raft.role() != Role::Follower {
             let role = part(raft.role());
-            ctx.tell(|| Stand { role, term });
+            ctx.tell(|| RoleChanged { role, term });
         }
         configured(raft, ctx);
         Self::of(raft)
@@ -65,7 +65,7 @@ impl Traced {
         let HardState { term, voted_for } = after.hard_state;
         if (after.role, term) != (before.role, before.hard_state.term) {
             let role = part(after.role);
-            ctx.tell(|| Stand { role, term });
+            ctx.tell(|| RoleChanged { role, term });
         }
         let is_entered = term != before.hard_state.term;
         // That a vote is none in a new term goes without saying.
@@ -164,18 +164,18 @@ fn mark(EntryId { term, index }: EntryId) -> LogMark {
     LogMark { index, term }
 }
 
-fn held(log: &Log) -> LogHeld {
-    LogHeld::new(
+fn held(log: &Log) -> RetainedLog {
+    RetainedLog::new(
         mark(log.start()),
         log.from(log.start().index + 1).map(|entry| entry.term),
     )
 }
 
-fn part(role: Role) -> Part {
+fn part(role: Role) -> TracedRole {
     match role {
-        Role::Follower => Part::Follower,
-        Role::PreCandidate => Part::PreCandidate,
-        Role::Candidate => Part::Candidate,
-        Role::Leader => Part::Leader,
+        Role::Follower => TracedRole::Follower,
+        Role::PreCandidate => TracedRole::PreCandidate,
+        Role::Candidate => TracedRole::Candidate,
+        Role::Leader => TracedRole::Leader,
     }
 }

@@ -1,21 +1,21 @@
-//! Which client a process is: its number, or one that is given to its name.
+//! Maps Jepsen processes, numbered or named, to client numbers.
 
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
-/// Who acts in an event.
+/// The `:process` of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Process<'f> {
     Number(i64),
     Name(&'f str),
-    /// A keyword, which may be the name of a client or of what disturbs them.
+    /// A keyword, which may name a client or a nemesis.
     Keyword(&'f str),
-    /// Nobody says.
+    /// The event has no `:process`.
     Unnamed,
 }
 
-/// The clients of a file. A number is that client's number; a name gets the number that it ends in, or the next that is
-/// free.
+/// The clients of a file. A numbered process keeps its number. A named process gets the number its name ends in, or
+/// else the lowest free one.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     named: HashMap<String, u32, FxBuildHasher>,
@@ -23,13 +23,13 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// `None`: the number is none of a client.
+    /// Returns the client number, or `None` if the process is unnamed or its number is out of range.
     pub(super) fn number(&mut self, process: Process<'_>) -> Option<u32> {
         match process {
             Process::Number(number) => {
                 let number = u32::try_from(number).ok()?;
                 if !self.named.is_empty() && self.named.values().any(|&taken| taken == number) {
-                    // A name has it already, so it counts as a name of its own.
+                    // A named process already has this number, so treat the number as a name.
                     return Some(self.named(&number.to_string(), None));
                 }
                 if self.taken.len() < NUMBERS_KEPT_MAX {
@@ -47,7 +47,7 @@ impl Clients {
         self.named.contains_key(name)
     }
 
-    /// The names that do not end in the number that they were given, by number.
+    /// Returns the names that do not end in their assigned number, sorted by number.
     pub(super) fn names(&self) -> Vec<(u32, String)> {
         let named = self.named.iter().map(|(name, &number)| (number, name.clone()));
         let mut names: Vec<(u32, String)> = named
@@ -71,11 +71,11 @@ impl Clients {
     }
 }
 
-/// The number that a name ends in.
+/// Parses the numeric suffix of `name`.
 fn own_number(name: &str) -> Option<u32> {
     let start = name.trim_end_matches(|end: char| end.is_ascii_digit()).len();
     name[start..].parse().ok()
 }
 
-/// Most numbers of processes that are kept, so that a name does not get one of them.
+/// The maximum number of process numbers remembered to avoid assigning them to names.
 const NUMBERS_KEPT_MAX: usize = 1 << 20;

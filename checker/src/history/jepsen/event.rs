@@ -1,47 +1,47 @@
-//! What one map of a file says: who, what, and how far it has come; and where in it something is wrong.
+//! Parses a single Jepsen event, and locates errors within it.
 
 use super::clients::Process;
 use crate::history::edn::{Form, Reader};
 use crate::history::format::place_after;
 use crate::history::{HistoryError, Place};
 
-/// One event of a client.
+/// A client's invocation or completion.
 pub(super) struct Event<'f> {
     pub(super) process: Process<'f>,
     pub(super) kind: &'f str,
     pub(super) function: Option<&'f str>,
     pub(super) key: &'f Form<'f>,
     pub(super) value: &'f Form<'f>,
-    /// Its number, and its time in nanoseconds, where the file has them.
+    /// The event's `:index` and its `:time` in nanoseconds, if present.
     pub(super) index: Option<i64>,
     pub(super) time: Option<i64>,
-    /// Whether a failed compare-and-set has found another value, and a read of `nil` none, as in old logs; elsewhere
-    /// both say nothing.
+    /// Whether, as in old logs, a failed compare-and-set means a mismatch and a read of `nil` means no value. Otherwise
+    /// both are uninformative.
     pub(super) is_exact: bool,
 }
 
-/// What one map is about.
-pub(super) enum Line<'f> {
+/// An event from either a client or the nemesis.
+pub(super) enum ParsedEvent<'f> {
     Client(Event<'f>),
-    /// What the nemesis did, if it says.
+    /// A nemesis event, with its `:f` if present.
     Nemesis(Option<&'f str>),
 }
 
-/// The fields of a map that say what it is about.
+/// The fields that define an event.
 const FIELDS: [&str; 4] = ["process", "type", "f", "value"];
 
-/// Fields that every event of Jepsen has besides.
+/// Other standard fields of Jepsen events.
 const USUAL: [&str; 3] = ["key", "index", "time"];
 
-/// What is wrong with an event, and where in it.
+/// An error in an event, with its location inside the event.
 #[derive(Debug)]
 pub(crate) struct Problem {
     what: String,
-    /// The place of a field in [`FIELDS`]; `None`: the event as a whole.
+    /// An index into [`FIELDS`], or `None` for the event as a whole.
     field: Option<usize>,
-    /// Places of items within its value, from the outside to the inside.
+    /// The indices of nested items within the field's value, outermost first.
     path: Vec<usize>,
-    /// The process, of events that do not pair up.
+    /// The process, if this is a pairing error.
     unpaired: Option<i64>,
 }
 
@@ -62,7 +62,7 @@ impl Problem {
         }
     }
 
-    /// In the item at `place`.
+    /// Nests the location inside the item at index `place`.
     pub(super) fn inside(mut self, place: usize) -> Self {
         self.path.insert(0, place);
         self
@@ -75,7 +75,7 @@ impl Problem {
         }
     }
 
-    /// The error, of an event that is the map at `offset`.
+    /// Builds the error for an event written as a map at `offset`.
     pub(super) fn of_map(self, reader: &Reader<'_>, offset: usize) -> HistoryError {
         let place = self.field.and_then(|field| {
             let mut inside = reader.clone();
@@ -95,13 +95,13 @@ impl Problem {
         self.at(reader, place.unwrap_or(offset))
     }
 
-    /// The error, of an event whose fields begin at `offsets`.
+    /// Builds the error for an event whose fields begin at `offsets`.
     pub(super) fn of_fields(self, reader: &Reader<'_>, offsets: [usize; 4]) -> HistoryError {
         let offset = offsets[self.field.unwrap_or(0)];
         self.at(reader, offset)
     }
 
-    /// The error, of an event of which no more than its place is known.
+    /// Builds the error at `place`, without narrowing the location further.
     fn at_start(self, place: Place) -> HistoryError {
         match self.unpaired {
             Some(process) => HistoryError::Pairing {
@@ -113,7 +113,7 @@ impl Problem {
         }
     }
 
-    /// The error, of an event that is the object `text` of JSON, which stands at `start`.
+    /// Builds the error for an event written as the JSON object `text`, which begins at `start`.
     pub(crate) fn in_json(self, text: &str, start: Place) -> HistoryError {
         let offset = self.field.and_then(|field| {
             let name = format!("\"{}\"", FIELDS[field]);
@@ -136,7 +136,7 @@ impl Problem {
     }
 }
 
-/// Where the item `place` of the sequence at `offset` begins.
+/// Returns the offset of item `place` of the sequence at `offset`.
 fn item_at(reader: &Reader<'_>, offset: usize, place: usize) -> Option<usize> {
     let mut inside = reader.clone();
     inside.skip_to(offset);
@@ -149,7 +149,7 @@ fn item_at(reader: &Reader<'_>, offset: usize, place: usize) -> Option<usize> {
     Some(inside.offset())
 }
 
-/// A keyword, or a text that stands for one, as in JSON.
+/// Returns the name of a keyword, or of a string used as one in JSON.
 pub(super) fn word<'f>(form: &'f Form<'_>) -> Option<&'f str> {
     match form {
         Form::Keyword(word) => Some(word),
@@ -162,7 +162,7 @@ fn no_event() -> Problem {
     Problem::whole("an event is a map {:process …, :type …, :f …, :value …}")
 }
 
-/// Who a process is, by the way it is written; `None`: nobody, or the nemesis.
+/// Parses a process. Returns `None` for the nemesis and for forms that cannot name a process.
 pub(super) fn process_of<'f>(form: &'f Form<'_>) -> Option<Process<'f>> {
     let named = |name: &'f str| match name.parse() {
         Ok(number) => Process::Number(number),
@@ -173,19 +173,19 @@ pub(super) fn process_of<'f>(form: &'f Form<'_>) -> Option<Process<'f>> {
         Form::Keyword(name) if !name.contains("nemesis") => Some(Process::Keyword(name)),
         Form::Text(name) if name.contains("nemesis") => None,
         Form::Text(name) => Some(name.strip_prefix(':').map_or_else(|| named(name), Process::Keyword)),
-        // A symbol: as names stand in logs.
+        // Logs write names as symbols.
         Form::Other(name) if name.starts_with(char::is_alphabetic) && !name.contains("nemesis") => Some(named(name)),
         _ => None,
     }
 }
 
-/// The event `[process type function value]`.
-fn vector_event<'f>(fields: &'f [Form<'f>]) -> Result<Line<'f>, Problem> {
+/// Parses an event written as `[process type function value]`.
+fn vector_event<'f>(fields: &'f [Form<'f>]) -> Result<ParsedEvent<'f>, Problem> {
     match fields {
         [process, Form::Keyword(kind), Form::Keyword(function), value @ ..]
             if value.len() <= 1 && process_of(process).is_some() =>
         {
-            Ok(Line::Client(Event {
+            Ok(ParsedEvent::Client(Event {
                 process: process_of(process).expect("it is one"),
                 kind,
                 function: Some(function),
@@ -196,13 +196,13 @@ fn vector_event<'f>(fields: &'f [Form<'f>]) -> Result<Line<'f>, Problem> {
                 is_exact: false,
             }))
         }
-        [Form::Keyword(_), Form::Keyword(_), Form::Keyword(function), ..] => Ok(Line::Nemesis(Some(function))),
+        [Form::Keyword(_), Form::Keyword(_), Form::Keyword(function), ..] => Ok(ParsedEvent::Nemesis(Some(function))),
         _ => Err(no_event()),
     }
 }
 
-/// The event that `form` is.
-pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
+/// Parses an event written as a map or a vector.
+pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<ParsedEvent<'f>, Problem> {
     let entries = match form {
         Form::Map(entries) => entries,
         Form::Sequence(fields) => return vector_event(fields),
@@ -218,13 +218,13 @@ pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
         Form::Nil if field("type").is_some() => Process::Unnamed,
         Form::Nil => return Err(Problem::whole("`:process` is missing")),
         process => match process_of(process) {
-            // Who says nothing of how far it has come is no client.
+            // Client events always have a `:type`.
             Some(Process::Keyword(_)) if field("type").is_none() => {
-                return Ok(Line::Nemesis(field("f").and_then(word)));
+                return Ok(ParsedEvent::Nemesis(field("f").and_then(word)));
             }
             Some(process) => process,
             None if matches!(process, Form::Keyword(_) | Form::Text(_)) => {
-                return Ok(Line::Nemesis(field("f").and_then(word)));
+                return Ok(ParsedEvent::Nemesis(field("f").and_then(word)));
             }
             None => {
                 let what = "`:process` is a number or a name, or a keyword such as :nemesis";
@@ -241,7 +241,7 @@ pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
         Some(kind) => word(kind).ok_or_else(|| {
             Problem::of(
                 "type",
-                "`:type` is no keyword; it is one of :invoke, :ok, :fail and :info",
+                "`:type` is not a keyword; it is one of :invoke, :ok, :fail and :info",
             )
         })?,
     };
@@ -250,7 +250,7 @@ pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
         Some(function) => Some(word(function).ok_or_else(|| {
             Problem::of(
                 "f",
-                "`:f` is no keyword; it names the operation, as :read, :write and :cas do",
+                "`:f` is not a keyword; it names the operation, as :read, :write and :cas do",
             )
         })?),
     };
@@ -258,7 +258,7 @@ pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
         Some(Form::Integer(number)) => Some(*number),
         _ => None,
     };
-    Ok(Line::Client(Event {
+    Ok(ParsedEvent::Client(Event {
         process,
         kind,
         function,
@@ -270,14 +270,14 @@ pub(super) fn event_of<'f>(form: &'f Form<'f>) -> Result<Line<'f>, Problem> {
     }))
 }
 
-/// Calls `pass` with the name of each field that nobody looks at.
-pub(super) fn passed_over(form: &Form<'_>, mut pass: impl FnMut(&str)) {
+/// Calls `pass` with the name of each ignored field.
+pub(super) fn ignored_fields(form: &Form<'_>, mut pass: impl FnMut(&str)) {
     if let Form::Map(entries) = form {
         for (key, _) in entries {
             match word(key) {
                 Some(name) if FIELDS.contains(&name) || USUAL.contains(&name) => {}
                 Some(name) => pass(name),
-                None => pass("(a key that is no keyword)"),
+                None => pass("(a key that is not a keyword)"),
             }
         }
     }

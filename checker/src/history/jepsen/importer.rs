@@ -1,9 +1,9 @@
-//! Makes operations of events: each invocation and what completes it, process by process.
+//! Builds operations by pairing each process's invocations with their completions.
 
 use std::collections::BTreeMap;
 
 use super::clients::{Clients, Process};
-use super::event::{Event, Line, Problem, event_of, passed_over, process_of, word};
+use super::event::{Event, ParsedEvent, Problem, event_of, ignored_fields, process_of, word};
 use super::values::{
     accesses, filled_in, has_null, is_transaction, items, pair, registers, transfer, value_of, with_hints,
 };
@@ -16,33 +16,32 @@ use crate::history::{
     Atom, History, HistoryError, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, OwnedValue, Value, disturbance,
 };
 
-/// Reads events one after another.
+/// Builds a history from a stream of events.
 #[derive(Default)]
 pub(crate) struct Importer {
     history: History,
-    /// For each operation: whether it is one, or was dropped.
+    /// Whether each operation is kept or dropped.
     keep: Vec<bool>,
-    /// What each client has in flight, drains apart.
+    /// Each client's in-flight operation, excluding drains.
     pending: BTreeMap<u32, OperationId>,
     drains: BTreeMap<u32, Drain>,
     clients: Clients,
-    /// Events so far.
+    /// The number of events so far.
     time: u64,
     /// The version in the value of the latest event.
     version: Option<i64>,
-    /// The number of the latest event that has one.
+    /// The most recent `:index`.
     index: Option<i64>,
     shape: Shape,
 }
 
-/// A client that is to take all that a queue holds.
+/// An in-flight `:drain`, which removes every element from a queue.
 struct Drain {
-    /// When that was called.
+    /// The invocation time.
     call: u64,
-    /// When it, or the last dequeue of its own, was under way last.
+    /// The time at which its latest dequeue completed, or else its invocation time.
     since: u64,
-    /// Whether each element that it takes is a dequeue with events of its own, as in Jepsen's tests of RabbitMQ and
-    /// Disque.
+    /// Whether each removal is logged as a separate dequeue, as in Jepsen's RabbitMQ and Disque tests.
     has_dequeues: bool,
 }
 
@@ -77,21 +76,21 @@ impl Importer {
         Ok(self.history)
     }
 
-    /// Takes the event that the map `form` is.
+    /// Imports the event `form`.
     pub(crate) fn form(&mut self, form: &Form<'_>) -> Result<(), Problem> {
         self.time += 1;
-        passed_over(form, |name| self.history.import.pass(name));
+        ignored_fields(form, |name| self.history.import.pass(name));
         match event_of(form)? {
-            Line::Client(event) => self.event(&event),
-            Line::Nemesis(name) => {
+            ParsedEvent::Client(event) => self.event(&event),
+            ParsedEvent::Nemesis(name) => {
                 self.disturb(name);
                 Ok(())
             }
         }
     }
 
-    /// Takes the event of a line of a log: process, type, function and value. What is none is passed over. `is_exact`:
-    /// see [`Event`].
+    /// Imports a log line's process, type, function and value, skipping lines that are not events. See [`Event`] for
+    /// `is_exact`.
     pub(super) fn log_fields(&mut self, fields: &[Form<'_>; 4], is_exact: bool) -> Result<(), Problem> {
         let [process, kind, function, value] = fields;
         self.time += 1;
@@ -123,13 +122,13 @@ impl Importer {
         }
     }
 
-    /// Refuses events that do not stand in their order: the order of a file is that in which everything happened.
+    /// Rejects out-of-order events, because file order is taken as real-time order.
     fn in_order(&mut self, event: &Event<'_>) -> Result<(), Problem> {
         if let Some((before, index)) = self.index.zip(event.index)
             && index < before
         {
             return Err(Problem::whole(format!(
-                "this event has the :index {index} and stands behind that of :index {before}; sort the events by :index"
+                "this event has :index {index} but comes after :index {before}; sort the events by :index"
             )));
         }
         self.index = event.index.or(self.index);
@@ -139,7 +138,7 @@ impl Importer {
         Ok(())
     }
 
-    /// Whether the event is one of a client: keywords also name what disturbs them, which invokes none of their
+    /// Returns whether the event comes from a client. A keyword may also name a nemesis, which never invokes client
     /// operations.
     fn is_of_client(&self, event: &Event<'_>) -> bool {
         let Process::Keyword(keyword) = event.process else {
@@ -192,14 +191,14 @@ impl Importer {
         }
         let Some(id) = self.pending.remove(&client) else {
             return Err(pairing(
-                "completes an operation that it did not invoke; check that the file is whole",
+                "completes an operation that it did not invoke; check that the file is complete",
             ));
         };
         let asked = self.history.operation(id).op;
         let is_same = event.function.is_none_or(|function| name(function) == asked.name());
         if !is_same && !matches!(asked, Op::Txn { .. }) {
             return Err(pairing(
-                "completes another :f than it invoked; check the order of the events",
+                "completes a different :f than it invoked; check the order of the events",
             ));
         }
         match event.kind {
@@ -219,8 +218,8 @@ impl Importer {
         Ok(())
     }
 
-    /// The client of an event that names none: one that has nothing in flight, or the last that asked for what is
-    /// completed.
+    /// Picks the client for an event without a process: an idle one for an invocation, or the latest one with a
+    /// matching request for a completion.
     fn unnamed(&self, event: &Event<'_>) -> u32 {
         if event.kind == "invoke" {
             let is_free = |client: &u32| !self.pending.contains_key(client) && !self.drains.contains_key(client);
@@ -247,7 +246,7 @@ impl Importer {
         in_flight.max().map_or(0, |(.., client)| client)
     }
 
-    /// The key and the value of an event: what stands in `:value`, taken apart.
+    /// Splits an event's `:value` into its key and value.
     fn key_and_value<'f>(&mut self, event: &Event<'f>) -> Result<(&'f Form<'f>, &'f Form<'f>), Problem> {
         let (mut key, mut value) = (event.key, event.value);
         if self.shape.has_keys {
@@ -257,7 +256,7 @@ impl Importer {
                 None if items(value).is_some_and(|items| items.len() == 3) => {
                     key = &items(value).expect("it has three")[0];
                 }
-                // Some tell what was read without its key.
+                // Some tests report the result of a read without its key.
                 None if event.kind == "ok" && event.function.map(name) == Some("read") => {}
                 None if event.kind == "invoke" || event.kind == "ok" => {
                     return Err(Problem::of(
@@ -309,7 +308,7 @@ impl Importer {
         Ok(())
     }
 
-    /// The arguments that `value` has for the operation of a row of [`OPERATIONS`].
+    /// Extracts from `value` the arguments of the operation at `row` in [`OPERATIONS`].
     fn arguments(&self, row: usize, event: &Event<'_>, value: &Form<'_>) -> Result<Vec<OwnedValue>, Problem> {
         let OpInfo { name, arguments, .. } = OPERATIONS[row];
         Ok(match (arguments, value) {
@@ -331,10 +330,10 @@ impl Importer {
         })
     }
 
-    /// Where the invocation did not know an argument yet, and has nil, the completion tells it in `value`.
+    /// Fills in arguments that were nil at invocation from the completion's `value`.
     fn fill_in(&mut self, id: OperationId, event: &Event<'_>, value: &Form<'_>) -> Result<(), Problem> {
         let asked = self.history.operation(id).op;
-        // These are answered where the others have their arguments.
+        // For these operations, the completion's value is the response rather than the arguments.
         let is_answered = matches!(asked, Op::Contains { .. } | Op::Release { .. } | Op::Guard { .. });
         let has_nil = |atom| has_null(self.history.value(atom));
         if *value == Form::Nil || is_answered || !asked.arguments().any(has_nil) {
@@ -347,7 +346,7 @@ impl Importer {
         let arguments: Vec<_> = known.zip(told).map(|(known, told)| filled_in(known, told)).collect();
         let key = OwnedValue::from(self.history.value(asked.key()));
         let op = op(asked.index(), &key, &arguments);
-        self.history.try_ask_instead(id, op).ok_or_else(full)
+        self.history.try_replace_op(id, op).ok_or_else(full)
     }
 
     fn add(&mut self, client: u32, call: u64, op: Op<Value<'_>>) -> Result<OperationId, Problem> {
@@ -384,12 +383,12 @@ impl Importer {
                 if let Some(hinted) = with_hints(self.history.value(asked), completed.as_value()) {
                     let key = OwnedValue::from(self.history.value(key));
                     let op = Op::txn(key.as_value(), hinted.as_value());
-                    self.history.try_ask_instead(id, op).ok_or_else(full)?;
+                    self.history.try_replace_op(id, op).ok_or_else(full)?;
                 }
                 answer = OwnedValue::List(read);
                 Output::Value(answer.as_value())
             }
-            // Whoever gets a lock without a token has it, and that is all.
+            // The lock was acquired without a fencing token.
             Op::Acquire { .. } if matches!(value, Form::Nil | Form::Boolean(true)) => Output::Done(true),
             _ if info.answers_ok => Output::Ok,
             _ if info.answers_value => {
@@ -402,10 +401,11 @@ impl Importer {
         self.history.try_complete(id, self.time, output).ok_or_else(full)
     }
 
-    /// What took all of a queue took each element of it at some time in between, and found none in the end.
+    /// Expands a completed drain into one dequeue per element, at any time during the drain, plus one that finds the
+    /// queue empty.
     fn drained(&mut self, client: u32, drain: &Drain, event: &Event<'_>) -> Result<(), Problem> {
         let is_exhausted = |value| word(value) == Some("exhausted");
-        // Where the keys are in the values, this alone may go without one.
+        // `:exhausted` is the only value that may omit its key.
         let (key, value) = match event.value {
             value if is_exhausted(value) => (event.key, value),
             _ => self.key_and_value(event)?,
@@ -433,7 +433,7 @@ impl Importer {
         }
     }
 
-    /// A drain has ended: the queue held nothing at some time since `call`.
+    /// Records the end of a drain: the queue was empty at some time since `call`.
     fn found_empty(&mut self, client: u32, call: u64, key: &OwnedValue) -> Result<(), Problem> {
         let id = self.add(client, call, Op::dequeue(key.as_value()))?;
         let output = Output::Value(Value::Null);
@@ -441,7 +441,7 @@ impl Importer {
     }
 }
 
-/// The operation of a row of [`OPERATIONS`].
+/// Builds the operation at `row` in [`OPERATIONS`].
 fn op<'v>(row: usize, key: &'v OwnedValue, given: &'v [OwnedValue]) -> Op<Value<'v>> {
     let mut arguments = [Value::Null; ARGUMENTS_MAX];
     for (argument, given) in arguments.iter_mut().zip(given) {
@@ -460,13 +460,13 @@ fn unknown_function(function: &str) -> Problem {
     Problem::of(
         "f",
         format!(
-            "`:{function}` is none of the operations that can be imported, :read, :write, :cas, :append, :add, :enqueue, :dequeue, :txn and so \
+            "`:{function}` is not an operation that can be imported: :read, :write, :cas, :append, :add, :enqueue, :dequeue, :txn and so \
              on (`squall list operations`){near}"
         ),
     )
 }
 
-/// The name of an operation that goes by another one in a file.
+/// Resolves an alias to the operation's canonical name.
 fn name(function: &str) -> &str {
     match function {
         "get" | "r" => "read",
@@ -481,7 +481,7 @@ fn name(function: &str) -> &str {
     }
 }
 
-/// What a function that counts by itself adds: up or down.
+/// Returns 1 for an increment, -1 for a decrement, and 0 otherwise.
 fn steps(function: Option<&str>) -> i64 {
     match function {
         Some("increment" | "inc") => 1,
@@ -490,7 +490,7 @@ fn steps(function: Option<&str>) -> i64 {
     }
 }
 
-/// So many steps of `value`, or of one where it is nil.
+/// Returns `steps` times `value`, treating nil as 1.
 fn stepped(steps: i64, value: &Form<'_>) -> Result<OwnedValue, Problem> {
     match value {
         Form::Nil => Ok(OwnedValue::Integer(steps)),

@@ -5,19 +5,22 @@
 //!  {:process 0, :type :ok, :f :cas, :value [1 2]}]
 //! ```
 //!
-//! A vector, a list, or one map after another; an event may also be a vector, `[0 :invoke :read nil]`. Without
-//! `:process` a completion belongs to the latest invocation in flight that asked for the same. A process is a number or
-//! a name; the nemesis is no client, nor is a keyword that invokes none of the operations: what they did is kept as
-//! [disturbances](History::disturbances), `:start…` until `:stop…`. `:fail` means that the operation did not happen: it
-//! is dropped, a failed `:cas` included. `:info` is an unknown outcome, as is an invocation that the file never
-//! completes. A completed read of `nil` says nothing and is dropped; within a transaction it has found what was there
-//! at the start, as in Elle. What is dropped is counted in [`History::import`]. There is one key, null, unless the
-//! values are `[key value]` ([`Keys`]), and the times are the positions of the events. Other fields (`:time`, `:index`,
-//! `:error`) are not looked at.
+//! The events may be in a vector, in a list, or at the top level. An event may also be a vector,
+//! `[0 :invoke :read nil]`. A completion without `:process` belongs to the latest matching invocation in flight. A
+//! process is a number or a name. The nemesis is not a client, nor is a keyword process that invokes no known
+//! operation: their events become [disturbances](History::disturbances), lasting from `:start…` to `:stop…`.
 //!
-//! Owns how events stand in a file: `event` has what one of them says, `importer` pairs them up, `values` has what
-//! their values mean, and `clients` who is a client. The syntax is in [`edn`](super::edn); events written as JSON come
-//! through [`jsonl`].
+//! `:fail` means that the operation did not happen, so it is dropped, even if it is a `:cas`. The outcome is unknown
+//! for `:info` and for invocations that never complete. A completed read of `nil` is uninformative and is dropped,
+//! except within a transaction, where it observes the initial state as in Elle. [`History::import`] counts everything
+//! that is dropped.
+//!
+//! There is a single key, null, unless the values are `[key value]` ([`Keys`]). Times are event positions. Other fields
+//! (`:time`, `:index`, `:error`) do not affect the operations.
+//!
+//! This module finds the events in a file. `event` parses each one, `importer` pairs them up, `values` interprets their
+//! values, and `clients` numbers the clients. [`edn`](super::edn) handles the syntax, and [`jsonl`] reads events
+//! written as JSON.
 
 mod clients;
 mod event;
@@ -28,19 +31,19 @@ use std::io::{BufRead, Read};
 
 use super::edn::{Form, Reader};
 use super::format::place_after;
-use super::independent::{Evidence, Shape};
+use super::independent::{Shape, ShapeDetector};
 use super::jsonl::{self, LINE_BYTES_MAX};
 use super::stream::Stream;
 use super::{Format, History, HistoryError, Keys, OwnedValue, Place};
 
-use event::{Line, event_of, process_of};
+use event::{ParsedEvent, event_of, process_of};
 pub(super) use importer::Importer;
 
-/// Reads a history from the bytes of a file, whose beginning tells where the keys are.
+/// Parses a history from the bytes of a file, detecting the key layout from its start.
 ///
 /// # Errors
 ///
-/// See [`HistoryError`]; reading stops at the first.
+/// Returns the first [`HistoryError`] encountered.
 pub fn parse(mut bytes: &[u8]) -> Result<History, HistoryError> {
     let shape = shape(bytes, Format::JepsenEdn, Keys::Auto);
     read_shaped(&mut bytes, shape)
@@ -50,25 +53,25 @@ pub fn parse(mut bytes: &[u8]) -> Result<History, HistoryError> {
 ///
 /// # Errors
 ///
-/// See [`HistoryError`]; reading stops at the first.
+/// Returns the first [`HistoryError`] encountered.
 pub fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {
     read_shaped(source, Shape::default())
 }
 
-/// How the values of a file that begins as `head` are put together.
+/// Detects the value layout of a file that begins with `head`.
 pub(super) fn shape(head: &[u8], format: Format, keys: Keys) -> Shape {
-    let mut evidence = Evidence::default();
-    // What is wrong with the file is said when it is read.
+    let mut detector = ShapeDetector::default();
+    // The parser will report any error.
     let _ = match format {
         Format::JsonLines | Format::JsonArray | Format::Porcupine => Ok(()),
         Format::JsonEvents => {
-            jsonl::look(head, &mut evidence);
+            jsonl::look(head, &mut detector);
             Ok(())
         }
-        Format::JepsenEdn => look(head, &mut evidence),
-        Format::JepsenLog | Format::JepsenText => look_log(head, &mut evidence),
+        Format::JepsenEdn => look(head, &mut detector),
+        Format::JepsenLog | Format::JepsenText => look_log(head, &mut detector),
     };
-    let shape = evidence.shape();
+    let shape = detector.shape();
     Shape {
         has_keys: keys != Keys::None && shape.has_keys || keys == Keys::InValue,
         has_versions: keys != Keys::None && shape.has_versions,
@@ -76,7 +79,7 @@ pub(super) fn shape(head: &[u8], format: Format, keys: Keys) -> Shape {
     }
 }
 
-fn look(head: &[u8], evidence: &mut Evidence) -> Result<(), HistoryError> {
+fn look(head: &[u8], detector: &mut ShapeDetector) -> Result<(), HistoryError> {
     let mut reader = Reader::of(valid_text(head), Place::START)?;
     let mut frame = Frame::Before;
     loop {
@@ -84,7 +87,7 @@ fn look(head: &[u8], evidence: &mut Evidence) -> Result<(), HistoryError> {
             Next::Frame(Frame::Over) => return Ok(()),
             Next::Frame(next) => frame = next,
             Next::Form(_, form) => {
-                if look_at(&form, evidence) {
+                if look_at(&form, detector) {
                     return Ok(());
                 }
             }
@@ -92,17 +95,17 @@ fn look(head: &[u8], evidence: &mut Evidence) -> Result<(), HistoryError> {
     }
 }
 
-/// Looks at one event; whether nothing more has to be looked at.
-pub(super) fn look_at(form: &Form<'_>, evidence: &mut Evidence) -> bool {
+/// Examines one event, and returns whether the layout is now known.
+pub(super) fn look_at(form: &Form<'_>, detector: &mut ShapeDetector) -> bool {
     match event_of(form) {
-        Ok(Line::Client(event)) if event.kind == "invoke" => {
-            evidence.invocation(event.function.unwrap_or("txn"), event.value)
+        Ok(ParsedEvent::Client(event)) if event.kind == "invoke" => {
+            detector.invocation(event.function.unwrap_or("txn"), event.value)
         }
         _ => false,
     }
 }
 
-fn look_log(head: &[u8], evidence: &mut Evidence) -> Result<(), HistoryError> {
+fn look_log(head: &[u8], detector: &mut ShapeDetector) -> Result<(), HistoryError> {
     for line in valid_text(head).lines() {
         let mut fields = Reader::of(line, Place::START)?;
         let Some((start, _)) = logged(&fields) else { continue };
@@ -110,7 +113,7 @@ fn look_log(head: &[u8], evidence: &mut Evidence) -> Result<(), HistoryError> {
         let (process, kind, function) = (fields.read()?, fields.read()?, fields.read()?);
         if let (Some(_), Form::Keyword("invoke"), Form::Keyword(function)) = (process_of(&process), kind, function)
             && fields.peek()?.is_some()
-            && evidence.invocation(function, &fields.read()?)
+            && detector.invocation(function, &fields.read()?)
         {
             break;
         }
@@ -125,14 +128,14 @@ fn valid_text(head: &[u8]) -> &str {
     }
 }
 
-/// Whether a line has nothing but an event: process, type, function and value.
+/// Returns whether `line` is a bare event: process, type, function and value.
 pub(super) fn is_event(line: &str) -> bool {
     let mut words = line.split_whitespace();
     words.next().is_some() && matches!(words.next(), Some(":invoke" | ":ok" | ":fail" | ":info"))
 }
 
-/// What the map `text`, as Jepsen's `results.edn` and `test.edn` hold one, has under the keyword `name`; a map in it is
-/// a list of pairs.
+/// Looks up the keyword `name` in the EDN map `text`, such as Jepsen's `results.edn` or `test.edn`. Nested maps become
+/// lists of pairs.
 pub fn field(text: &str, name: &str) -> Option<OwnedValue> {
     let mut reader = Reader::of(text, Place::START).ok()?;
     let Form::Map(entries) = reader.read().ok()? else {
@@ -142,11 +145,11 @@ pub fn field(text: &str, name: &str) -> Option<OwnedValue> {
     values::value_of(value).ok()
 }
 
-/// Where the event of a line begins, and whether the line is of an old log, `INFO  jepsen.util - 0 :ok …`. Today's have
-/// `jepsen.util: 0 :ok …`, or `- jepsen.util 0 :ok …` where it went to a terminal. What else stands in a log is no
-/// event, whatever it looks like.
+/// Returns the offset of the event in a log line, and whether the line has the old format,
+/// `INFO  jepsen.util - 0 :ok …`. Modern logs have `jepsen.util: 0 :ok …`, or `- jepsen.util 0 :ok …` on a terminal.
+/// Other log lines are not events, even if they resemble one.
 fn logged(line: &Reader<'_>) -> Option<(usize, bool)> {
-    // Behind a byte order mark.
+    // Skip any byte order mark.
     let text = &line.text()[line.offset()..];
     let is_level_and_name = |before: &str| before.split_whitespace().count() <= 2;
     let old = text.split_once(" - ").filter(|(before, _)| is_level_and_name(before));
@@ -158,7 +161,7 @@ fn logged(line: &Reader<'_>) -> Option<(usize, bool)> {
             event.strip_prefix(':').unwrap_or(event).trim_start()
         }
     };
-    // Some write the time before the event: `[ 1350999542 ] 2 :invoke :read nil`.
+    // Some logs put the time before the event: `[ 1350999542 ] 2 :invoke :read nil`.
     let is_time = |time: &str| time.trim().bytes().all(|byte| byte.is_ascii_digit());
     let event = match event.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
         Some((time, event)) if is_time(time) => event,
@@ -167,7 +170,7 @@ fn logged(line: &Reader<'_>) -> Option<(usize, bool)> {
     is_event(event).then(|| (line.text().len() - event.len(), old.is_some() && !is_event(text)))
 }
 
-/// As [`read`], where the values are put together so.
+/// Like [`read`], but with the given value layout.
 pub(super) fn read_shaped(source: &mut impl BufRead, shape: Shape) -> Result<History, HistoryError> {
     let mut stream = Stream::new(source);
     let mut import = Importer::new(shape);
@@ -180,7 +183,7 @@ pub(super) fn read_shaped(source: &mut impl BufRead, shape: Shape) -> Result<His
     }
 }
 
-/// Imports the forms that are whole in what `stream` has at hand; how many bytes they take.
+/// Imports the complete forms buffered in `stream`, and returns the number of bytes consumed.
 fn import_pieces<R: BufRead>(
     stream: &Stream<'_, R>,
     frame: &mut Frame,
@@ -190,7 +193,7 @@ fn import_pieces<R: BufRead>(
     loop {
         let start = reader.offset();
         let next = frame.next(&mut reader);
-        // What ends where the piece does may go on behind, and what is wrong may only be cut.
+        // A form that ends with the buffer may continue in the next chunk, and an error may be due to truncation.
         let may_go_on = match &next {
             Ok(_) => reader.is_at_end(),
             Err(HistoryError::Truncated { .. }) => true,
@@ -212,16 +215,16 @@ fn import_pieces<R: BufRead>(
     }
 }
 
-/// Where in a file the reader is.
+/// The parser's position in the top-level structure of a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Frame {
-    /// Nothing was seen.
+    /// At the start of the file.
     Before,
-    /// Among maps that stand one after another.
+    /// In a sequence of top-level events.
     Bare,
-    /// In a vector or a list that this ends.
+    /// In a vector or list that is closed by this character.
     In(char),
-    /// Behind that.
+    /// After the closing bracket.
     After,
     /// At the end of the file.
     Over,
@@ -230,7 +233,7 @@ enum Frame {
 /// What comes next in a file.
 enum Next<'t> {
     Frame(Frame),
-    /// A form, and at which byte it begins.
+    /// A form and its byte offset.
     Form(usize, Form<'t>),
 }
 
@@ -247,7 +250,7 @@ impl Frame {
         let next = reader.peek()?;
         let brackets = [('[', ']'), ('(', ')')];
         Ok(match (self, next) {
-            // An event that is a vector, `[0 :invoke :read nil]`, is no vector of events.
+            // Do not mistake a vector event, `[0 :invoke :read nil]`, for a vector of events.
             (Frame::Before, Some('[')) if is_vector_event(reader) => Next::Frame(Frame::Bare),
             (Frame::Before, Some(next)) => match brackets.iter().find(|(begin, _)| *begin == next) {
                 Some(&(begin, end)) => {
@@ -279,19 +282,18 @@ impl Frame {
     }
 }
 
-/// Reads a history from a log, one line in memory at a time: lines that end in process, type, function and value, apart
-/// by tabs or spaces. Lines without such an event behind the name of who wrote it are skipped. In old logs
-/// (`INFO  jepsen.util - 0 :ok …`) a failed compare-and-set without an error has found another value, and a read of
-/// `nil` none.
+/// Reads a history from a log, one line at a time. An event is a process, type, function and value, separated by tabs
+/// or spaces, after the logger's name; other lines are skipped. In old logs (`INFO  jepsen.util - 0 :ok …`), a failed
+/// compare-and-set without an error means a mismatch, and a read of `nil` means no value.
 ///
 /// # Errors
 ///
-/// See [`HistoryError`]; reading stops at the first.
+/// Returns the first [`HistoryError`] encountered.
 pub fn read_log(source: &mut impl BufRead) -> Result<History, HistoryError> {
     read_log_shaped(source, Shape::default())
 }
 
-/// As [`read_log`], where the values are put together so.
+/// Like [`read_log`], but with the given value layout.
 pub(super) fn read_log_shaped(source: &mut impl BufRead, shape: Shape) -> Result<History, HistoryError> {
     let mut import = Importer::new(shape);
     let mut bytes = Vec::new();
@@ -334,7 +336,7 @@ fn log_line(import: &mut Importer, mut fields: Reader<'_>) -> Result<(), History
             *form = fields.read()?;
         }
     }
-    // Behind the value stands the error, as it was printed: it need not be a form.
+    // Any text after the value is an error message, which need not be valid EDN.
     let has_error = !fields.text()[fields.offset()..].trim().is_empty();
     import
         .log_fields(&forms, is_old && !has_error)

@@ -1,10 +1,10 @@
-//! What the values of events mean: values of our own, transactions, transfers.
+//! Converts the `:value` of an event to a plain value, a transaction or a transfer.
 
 use super::event::{Problem, word};
 use crate::history::edn::Form;
 use crate::history::{LIST_DEPTH_MAX, OwnedValue, Value};
 
-/// The two items of a vector of two.
+/// Returns the items of a two-element vector.
 pub(super) fn pair<'f>(form: &'f Form<'f>) -> Option<(&'f Form<'f>, &'f Form<'f>)> {
     match form {
         Form::Sequence(items) => match &items[..] {
@@ -15,7 +15,7 @@ pub(super) fn pair<'f>(form: &'f Form<'f>) -> Option<(&'f Form<'f>, &'f Form<'f>
     }
 }
 
-/// What an access of a transaction does, by the names that recorders use.
+/// Returns the canonical name of a transaction access.
 fn access(name: &str) -> Option<&'static str> {
     match name {
         "r" | "read" | "get" => Some("r"),
@@ -25,7 +25,7 @@ fn access(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether `value` is a vector of accesses: then it is a transaction, whatever `:f` calls it.
+/// Returns whether `value` is a vector of accesses, which makes it a transaction regardless of `:f`.
 pub(super) fn is_transaction(value: &Form<'_>) -> bool {
     let is_access = |form: &Form<'_>| match form {
         Form::Sequence(parts) => match &parts[..] {
@@ -39,7 +39,7 @@ pub(super) fn is_transaction(value: &Form<'_>) -> bool {
     matches!(value, Form::Sequence(forms) if !forms.is_empty() && forms.iter().all(is_access))
 }
 
-/// The accesses of a transaction, reads without their values, and the values of the reads.
+/// Splits a transaction into its accesses, with read results removed, and those results.
 pub(super) fn accesses(value: &Form<'_>) -> Result<(OwnedValue, Vec<OwnedValue>), Problem> {
     const WHAT: &str = "a transaction is a vector of [:r key value], [:w key value] and [:append key value]";
     let problem = || Problem::of("value", WHAT);
@@ -72,8 +72,8 @@ pub(super) fn accesses(value: &Form<'_>) -> Result<(OwnedValue, Vec<OwnedValue>)
     Ok((OwnedValue::List(asked), read))
 }
 
-/// The accesses of an invocation with the hints of its completion, since only that can know them; `None` if neither has
-/// any.
+/// Returns the invocation's accesses with the hints from the completion, which alone can know them. Returns `None` if
+/// neither has hints.
 pub(super) fn with_hints(asked: Value<'_>, completed: Value<'_>) -> Option<OwnedValue> {
     const HINTS: usize = 3;
     let (Value::List(asked), Value::List(completed)) = (asked, completed) else {
@@ -95,8 +95,8 @@ pub(super) fn with_hints(asked: Value<'_>, completed: Value<'_>) -> Option<Owned
     Some(OwnedValue::List(asked.iter().enumerate().map(hinted).collect()))
 }
 
-/// The accesses and the answers of a read or write of several registers at once, as a map {register value}; `None`: it
-/// is none.
+/// Parses a multi-register read or write, given as a map {register value}, into accesses and results. Returns `None`
+/// for any other operation.
 pub(super) fn registers(
     function: Option<&str>,
     value: &Form<'_>,
@@ -121,7 +121,7 @@ pub(super) fn registers(
     }))
 }
 
-/// A transfer of money as `[from to amount]`, or as `{:from …, :to …, :amount …}`.
+/// Parses a transfer written as `[from to amount]` or `{:from …, :to …, :amount …}`.
 pub(super) fn transfer(value: &Form<'_>) -> Result<OwnedValue, Problem> {
     let Form::Map(entries) = value else {
         return value_of(value);
@@ -147,7 +147,7 @@ pub(super) fn items<'f>(value: &'f Form<'f>) -> Option<&'f [Form<'f>]> {
     }
 }
 
-/// Whether `value` is null, or has one somewhere.
+/// Returns whether `value` is or contains null.
 pub(super) fn has_null(value: Value<'_>) -> bool {
     match value {
         Value::Null => true,
@@ -156,7 +156,7 @@ pub(super) fn has_null(value: Value<'_>) -> bool {
     }
 }
 
-/// What was asked, with what was told where it has null.
+/// Replaces each null in `asked` with the corresponding part of `told`.
 pub(super) fn filled_in(asked: OwnedValue, told: OwnedValue) -> OwnedValue {
     match (asked, told) {
         (OwnedValue::Null, told) => told,
@@ -168,8 +168,8 @@ pub(super) fn filled_in(asked: OwnedValue, told: OwnedValue) -> OwnedValue {
     }
 }
 
-/// The value that `form` is. Of what has no type here (a float, a boolean, a character) two are the same where they are
-/// written the same. The items of sets and the entries of maps are in one order, whatever that of the file is.
+/// Converts a form to a value. Types that values do not support (floats, booleans, characters) compare by their text.
+/// Sets and maps are sorted, so their order in the file does not matter.
 pub(super) fn value_of(form: &Form<'_>) -> Result<OwnedValue, Problem> {
     nested_value_of(form, 0)
 }
@@ -195,7 +195,7 @@ fn nested_value_of(form: &Form<'_>, depth: usize) -> Result<OwnedValue, Problem>
             }
             Ok(OwnedValue::List(items))
         }
-        // The balances of a bank, say: as a list of pairs.
+        // A map, such as a bank's balances, becomes a list of pairs.
         Form::Map(entries) => {
             let entry = |(key, value): &(Form<'_>, Form<'_>)| {
                 let pair = [nested_value_of(key, depth + 1)?, nested_value_of(value, depth + 1)?];

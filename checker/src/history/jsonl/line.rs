@@ -1,4 +1,4 @@
-//! One line of the format: its fields, what an operation takes of them, and what is said about a line that is wrong.
+//! Parses and validates one JSON Lines record.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -13,18 +13,17 @@ use crate::history::op::ARGUMENTS_MAX;
 use crate::history::value::integer;
 use crate::history::{History, HistoryError, LIST_DEPTH_MAX, OPERATIONS, Op, OpInfo, Output, OwnedValue, Place, Value};
 
-/// Where a line, or an object of an array, stands, for its errors.
+/// The position of a line or array element, for error messages.
 #[derive(Clone, Copy)]
 pub(super) struct Origin {
     pub(super) line: u64,
-    /// Byte in the line at which it begins, from 1.
+    /// The 1-based byte offset in the line.
     pub(super) column: u64,
-    /// Byte in the file at which it begins.
+    /// The byte offset in the file.
     pub(super) byte: u64,
 }
 
 impl Origin {
-    /// Where it begins.
     pub(super) fn start(self) -> Place {
         Place {
             line: self.line,
@@ -33,7 +32,7 @@ impl Origin {
         }
     }
 
-    /// A byte of `text`, which stands here.
+    /// Returns the position of byte `offset` of `text`, which begins at this origin.
     fn place(self, text: &[u8], offset: usize) -> Place {
         place_after(self.start(), &text[..offset.min(text.len())])
     }
@@ -46,7 +45,7 @@ impl Origin {
     }
 }
 
-/// One line, as it is written.
+/// The fields of one line, before validation.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Line<'l> {
     pub(super) client: u32,
@@ -59,7 +58,7 @@ pub(super) struct Line<'l> {
     pub(super) ok: Option<bool>,
     pub(super) call: u64,
     pub(super) returned: Option<u64>,
-    /// Names of fields that say nothing about an operation.
+    /// The names of ignored fields.
     pub(super) passed: Vec<Cow<'l, str>>,
 }
 
@@ -105,9 +104,7 @@ impl<'de> Visitor<'de> for LineVisitor {
             }?;
         }
         let missing = |field: &'static str| match nearest(field, passed.iter().map(|name| &**name)) {
-            Some(name) => A::Error::custom(format!(
-                "missing field `{field}`; there is `{name}`, which no operation has"
-            )),
+            Some(name) => A::Error::custom(format!("missing field `{field}`; found unknown field `{name}`")),
             None => A::Error::missing_field(field),
         };
         Ok(Line {
@@ -133,7 +130,7 @@ fn once<T, E: de::Error>(name: &'static str, field: &mut Option<T>, value: T) ->
     }
 }
 
-/// A text that is not copied where it has no escapes.
+/// A string that is borrowed unless it contains escapes.
 struct Name<'l>(Cow<'l, str>);
 
 impl<'de: 'l, 'l> Deserialize<'de> for Name<'l> {
@@ -158,7 +155,7 @@ impl<'de: 'l, 'l> Deserialize<'de> for Name<'l> {
     }
 }
 
-/// A key or value of a line. A text without escapes is not copied.
+/// A key or value in a line. Strings are borrowed unless they contain escapes.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Field<'l> {
     Text(Cow<'l, str>),
@@ -180,12 +177,13 @@ impl<'de: 'l, 'l> Deserialize<'de> for Field<'l> {
     }
 }
 
-/// Whether `number` is no integer beyond 64 bits, of which the parser of JSON takes different ones for the same.
+/// Returns whether `number` is within the 64-bit range. Outside it, the JSON parser rounds distinct integers to the
+/// same float.
 pub(in crate::history) fn is_exact(number: f64) -> bool {
     number > -9_223_372_036_854_775_808.0 && number < 18_446_744_073_709_551_616.0
 }
 
-/// A moment on the clock of the file.
+/// A timestamp on the file's clock.
 struct Time(u64);
 
 impl<'de> Deserialize<'de> for Time {
@@ -208,7 +206,7 @@ impl<'de> Deserialize<'de> for Time {
     }
 }
 
-/// Reads a value at this depth of lists.
+/// Reads a value nested in `depth` lists.
 #[derive(Clone, Copy)]
 struct FieldVisitor {
     depth: usize,
@@ -237,7 +235,7 @@ impl<'de> Visitor<'de> for FieldVisitor {
         Ok(Field::Other(OwnedValue::Other(value.to_string())))
     }
 
-    /// One without a fraction is the integer that it equals.
+    /// Converts a float with no fractional part to an integer.
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<Field<'de>, E> {
         if !is_exact(number) {
             return Err(E::invalid_value(de::Unexpected::Float(number), &self));
@@ -281,7 +279,7 @@ impl<'de> Visitor<'de> for FieldVisitor {
         Ok(Field::Other(OwnedValue::List(list)))
     }
 
-    /// As a list of pairs in one order, whatever that of the file is: the balances of a bank, say.
+    /// Reads an object, such as a bank's balances, as a sorted list of pairs.
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Field<'de>, A::Error> {
         if self.depth + 1 >= LIST_DEPTH_MAX {
             return Err(de::Error::custom(format!(
@@ -301,7 +299,8 @@ impl<'de> Visitor<'de> for FieldVisitor {
     }
 }
 
-/// The name of a field as a value: an integer where it is written as one, since JSON has no other names than texts.
+/// Converts a field name to a value. JSON only allows strings as names, so one that spells an integer becomes that
+/// integer.
 fn name_value(name: &str) -> OwnedValue {
     match name.parse::<i64>() {
         Ok(integer) if integer.to_string() == name => OwnedValue::Integer(integer),
@@ -309,7 +308,7 @@ fn name_value(name: &str) -> OwnedValue {
     }
 }
 
-/// The value that `text` writes as JSON does, or what is wrong with it.
+/// Parses `text` as a JSON value.
 pub(crate) fn value(text: &str) -> Result<OwnedValue, String> {
     match serde_json::from_str(text) {
         Ok(Field::Other(value)) => Ok(value),
@@ -318,7 +317,7 @@ pub(crate) fn value(text: &str) -> Result<OwnedValue, String> {
     }
 }
 
-/// Adds the operation of one line, the newline included, to `history`.
+/// Parses `line`, including its newline, and adds the operation to `history`.
 pub(super) fn read(history: &mut History, line: &[u8], origin: Origin) -> Result<(), HistoryError> {
     let not_text = |at: usize| HistoryError::NotText {
         place: origin.place(line, at),
@@ -327,7 +326,7 @@ pub(super) fn read(history: &mut History, line: &[u8], origin: Origin) -> Result
     let text = std::str::from_utf8(line).map_err(|error| not_text(error.valid_up_to()))?;
     let parsed = match quick::line(text).map_or_else(|| serde_json::from_str(text), Ok) {
         Ok(parsed) => parsed,
-        // JSON has no zero byte outside of its escapes, so one that is there has made the parser stumble.
+        // A raw zero byte is never valid JSON, so report it as the cause if there is one.
         Err(error) => {
             return Err(line
                 .iter()
@@ -389,7 +388,7 @@ fn json_error(error: &serde_json::Error, text: &str, origin: Origin) -> HistoryE
     }
 }
 
-/// The byte of `text` at which `error` was found.
+/// Returns the byte offset of `error` in `text`.
 pub(super) fn offset_of(error: &serde_json::Error, text: &str) -> usize {
     let lines = text.split_inclusive('\n');
     let before: usize = lines.take(error.line().saturating_sub(1)).map(str::len).sum();
@@ -407,7 +406,7 @@ impl<'l> Line<'l> {
         ];
         for (name, field) in given {
             if field.is_some() && !info.arguments.contains(&name) {
-                return Err(alien(name, info, origin));
+                return Err(unexpected_field(name, info, origin));
             }
         }
         let mut arguments = [Value::Null; ARGUMENTS_MAX];
@@ -425,15 +424,13 @@ impl<'l> Line<'l> {
         Ok(Op::of(row, self.key.as_value(), arguments))
     }
 
-    /// The field that was perhaps meant to be `name`, in words.
+    /// Returns a hint that names an ignored field resembling `name`, or an empty string.
     fn instead(&self, name: &str) -> String {
         let passed = self.passed.iter().map(|name| &**name);
-        nearest(name, passed).map_or_else(String::new, |near| {
-            format!("; there is `{near}`, which no operation has")
-        })
+        nearest(name, passed).map_or_else(String::new, |near| format!("; found unknown field `{near}`"))
     }
 
-    /// `None` for an unknown outcome.
+    /// Returns the response, or `None` if the outcome is unknown.
     fn output(&self, info: &OpInfo, origin: Origin) -> Result<Option<Output<Value<'_>>>, HistoryError> {
         let output = self.output.as_ref().map(Field::as_value);
         for (name, is_given, takes) in [
@@ -441,7 +438,7 @@ impl<'l> Line<'l> {
             ("ok", self.ok.is_some(), info.answers_done),
         ] {
             if is_given && !takes {
-                return Err(alien(name, info, origin));
+                return Err(unexpected_field(name, info, origin));
             }
         }
         if self.returned.is_none() {
@@ -465,8 +462,8 @@ impl<'l> Line<'l> {
     }
 }
 
-/// The field `name` is given, and the operation does not take it.
-fn alien(name: &str, info: &OpInfo, origin: Origin) -> HistoryError {
+/// Builds the error for a field that the operation does not take.
+fn unexpected_field(name: &str, info: &OpInfo, origin: Origin) -> HistoryError {
     let mut takes = info.arguments.to_vec();
     takes.extend(info.answers_value.then_some("output"));
     takes.extend(info.answers_done.then_some("ok"));
@@ -487,7 +484,7 @@ mod tests {
     use super::super::quick;
     use super::Line;
 
-    /// What the two parsers make of a line.
+    /// Parses `text` with both the fast and the general parser.
     fn both(text: &str) -> (Option<Line<'_>>, Option<Line<'_>>) {
         (quick::line(text), serde_json::from_str(text).ok())
     }
@@ -510,7 +507,8 @@ mod tests {
     }
 
     proptest! {
-        /// A few characters of the usual line are bent: never is a line taken that is none, and never differently.
+        /// Mutates a few characters of a typical line. Any line that the fast parser accepts must be valid and parse
+        /// identically.
         #[test]
         fn the_quick_parser_takes_no_line_that_means_something_else(
             edits in proptest::collection::vec((0..USUAL.len(), proptest::sample::select(br#"{}[]",:\0123456789-+.eE ntrufalsclvk"#.to_vec()), 0..3u8), 0..4)

@@ -8,17 +8,17 @@
 //! {"client":0,"op":"append","key":"0","value":"x","call":2,"return":3}
 //! ```
 //!
-//! [`OPERATIONS`](super::OPERATIONS) has the names of all operations, the arguments of each (`value`, or `from` and
-//! `to`) and how it may be answered: with a value (`output`), with yes or no (`ok`), or with neither.
+//! [`OPERATIONS`](super::OPERATIONS) lists every operation, its arguments (`value`, or `from` and `to`) and its
+//! possible responses: a value (`output`), a boolean (`ok`), or neither.
 //!
-//! `return: null` is an unknown outcome; `output` and `ok` are then left out. Keys and values are any JSON; an object
-//! is a list of pairs in the order of their names, and a number is the same however it is written. A client may go on
-//! after an unknown outcome, but has one operation in flight at a time: an overlap is an error, because it nearly
-//! always means that a recorder mixed up two sessions, and then no verdict is worth anything. Fields that say nothing
-//! of an operation are passed over, and counted in [`History::import`].
+//! `return: null` marks an unknown outcome, in which case `output` and `ok` are omitted. Keys and values may be any
+//! JSON. An object becomes a list of pairs sorted by name, and numbers compare by value. A client may continue after an
+//! unknown outcome, but has only one operation in flight at a time. An overlap is an error, because it nearly always
+//! means that the recorder mixed up two sessions, which would make any verdict meaningless. Unknown fields are ignored
+//! and counted in [`History::import`].
 //!
-//! The same objects may stand in an array, or over several lines each. Objects with `type` and `process` are events as
-//! Jepsen records them, `{"type":"invoke","process":"c1","f":"read","value":null}`, and read as such.
+//! The objects may also be in an array, or span several lines each. Objects with `type` and `process` are read as
+//! Jepsen events: `{"type":"invoke","process":"c1","f":"read","value":null}`.
 
 mod line;
 mod quick;
@@ -31,7 +31,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::edn::Form;
 use super::format::place_after;
-use super::independent::{Evidence, Shape};
+use super::independent::{Shape, ShapeDetector};
 use super::jepsen::{Importer, look_at};
 use super::objects::{self, Objects};
 use super::{History, HistoryError, OperationId, Place};
@@ -42,14 +42,14 @@ pub use write::write;
 
 use line::Origin;
 
-/// Longest line, in bytes.
+/// The maximum length of a line, in bytes.
 pub const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// Reads a history, one line in memory at a time.
 ///
 /// # Errors
 ///
-/// See [`HistoryError`]; reading stops at the first.
+/// Returns the first [`HistoryError`] encountered.
 pub fn read(reader: &mut impl BufRead) -> Result<History, HistoryError> {
     let mut history = History::new();
     let mut origins: Vec<Origin> = Vec::new();
@@ -102,11 +102,11 @@ pub fn read(reader: &mut impl BufRead) -> Result<History, HistoryError> {
     Ok(history)
 }
 
-/// Reads a history of the same objects in an array, or over several lines each.
+/// Like [`read`], but the objects may be in an array or span several lines each.
 ///
 /// # Errors
 ///
-/// See [`HistoryError`]; reading stops at the first.
+/// Returns the first [`HistoryError`] encountered.
 pub fn read_objects(source: &mut impl BufRead) -> Result<History, HistoryError> {
     let mut history = History::new();
     let mut origins: Vec<Origin> = Vec::new();
@@ -142,30 +142,29 @@ pub(super) fn read_events(source: &mut impl BufRead, shape: Shape) -> Result<His
     importer.finish()
 }
 
-/// Looks at the events that `head` begins with, to tell how their values are put together. What is wrong with them is
-/// said when they are read.
-pub(super) fn look(mut head: &[u8], evidence: &mut Evidence) {
+/// Examines the events in `head` to detect their value layout. Errors are left for the parser to report.
+pub(super) fn look(mut head: &[u8], detector: &mut ShapeDetector) {
     let mut objects = Objects::new(&mut head);
     while let Ok(Some((place, object))) = objects.next() {
         let Ok(text) = event_text(place, object) else { return };
         let Ok(form) = objects::form(text) else { return };
-        if look_at(&form, evidence) {
+        if look_at(&form, detector) {
             return;
         }
     }
 }
 
-/// The first object of a file.
-pub(super) struct First {
+/// The features of a file's first object that determine its format.
+pub(super) struct FirstObject {
     /// Whether it is an event rather than an operation.
     pub(super) is_event: bool,
-    /// Whether it is an operation as Porcupine keeps them.
+    /// Whether it is a Porcupine operation.
     pub(super) is_of_porcupine: bool,
     pub(super) is_on_one_line: bool,
 }
 
-/// The first object of a file that begins as `head`, if it ends in that.
-pub(super) fn first_object(mut head: &[u8]) -> Option<First> {
+/// Examines the first object in `head`. Returns `None` if it is incomplete.
+pub(super) fn first_object(mut head: &[u8]) -> Option<FirstObject> {
     let mut objects = Objects::new(&mut head);
     let (place, object) = objects.next().ok()??;
     let form = event_text(place, object).ok().and_then(|text| objects::form(text).ok());
@@ -173,7 +172,7 @@ pub(super) fn first_object(mut head: &[u8]) -> Option<First> {
         Some(Form::Map(entries)) => entries.iter().any(|(key, _)| *key == Form::Text(name.into())),
         _ => false,
     };
-    Some(First {
+    Some(FirstObject {
         is_event: has("type") && has("process") && !has("op"),
         is_of_porcupine: ["Input", "Output", "Call"].iter().all(|name| has(name))
             || ["input", "output", "call"].iter().all(|name| has(name)) && !has("op"),
@@ -213,7 +212,7 @@ fn refuse_overlaps(history: &History, origins: &[Origin]) -> Result<(), HistoryE
     Ok(())
 }
 
-/// Whether each client's operations stand one after another, as they nearly always do.
+/// Returns whether each client's operations are sorted and do not overlap, which is the common case.
 fn is_in_order(history: &History) -> bool {
     let mut free_from: HashMap<u32, u64, FxBuildHasher> = HashMap::default();
     history.operations().all(|operation| {

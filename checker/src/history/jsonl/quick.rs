@@ -1,17 +1,16 @@
-//! The usual line, read without ceremony: fields in any order, integers, texts without escapes, lists of these.
+//! A fast parser for typical lines: fields in any order, holding integers, strings without escapes, or lists of these.
 //!
-//! Owns no error: whatever is unusual or wrong is `None`, and the line is read again by the parser of all JSON, which
-//! has the words for it. So the two must never disagree on a line that this one takes (the tests hold one against the
-//! other).
+//! It reports no errors. On unusual or invalid input it returns `None`, and the general JSON parser takes over. The two
+//! must therefore agree on every line that this one accepts, which the tests check.
 
 use std::borrow::Cow;
 
 use super::line::{Field, Line};
 use crate::history::{LIST_DEPTH_MAX, OwnedValue};
 
-/// The line in `text`, if it is a usual one.
+/// Parses `text`, or returns `None` if it needs the general parser.
 pub(super) fn line(text: &str) -> Option<Line<'_>> {
-    let mut rest = Rest { text, at: 0 };
+    let mut rest = LineCursor { text, at: 0 };
     let (mut client, mut op, mut key, mut call, mut returned) = (None, None, None, None, None);
     let (mut value, mut output, mut from, mut to, mut ok) = (None, None, None, None, None);
     let mut passed = Vec::new();
@@ -57,23 +56,23 @@ pub(super) fn line(text: &str) -> Option<Line<'_>> {
     })
 }
 
-/// `None` when the field was there before.
+/// Sets `field`. Returns `None` if it was already set.
 fn once<T>(field: &mut Option<T>, value: T) -> Option<()> {
     field.replace(value).is_none().then_some(())
 }
 
-/// What is left of a line.
-struct Rest<'l> {
+/// A cursor into a line.
+struct LineCursor<'l> {
     text: &'l str,
     at: usize,
 }
 
-impl<'l> Rest<'l> {
+impl<'l> LineCursor<'l> {
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    /// The next byte that is not space.
+    /// Consumes the next non-whitespace byte.
     fn next(&mut self) -> Option<u8> {
         loop {
             let byte = self.peek()?;
@@ -92,7 +91,7 @@ impl<'l> Rest<'l> {
         self.text.as_bytes()[self.at..].iter().all(|&byte| is_space(byte))
     }
 
-    /// A text without escapes.
+    /// Parses a string without escapes.
     fn text(&mut self) -> Option<&'l str> {
         self.expect(b'"')?;
         self.text_after_quote()
@@ -137,7 +136,8 @@ impl<'l> Rest<'l> {
         }
     }
 
-    /// A number of which `first` is the first digit; whatever makes it none, or no integer, stands behind it.
+    /// Parses an integer whose first digit is `first`. Any suffix, such as a fraction, is left for the caller to
+    /// reject.
     fn digits(&mut self, first: u8) -> Option<u64> {
         let mut number = digit(first)?;
         while let Some(next) = self.peek().and_then(digit) {

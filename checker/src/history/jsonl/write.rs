@@ -1,4 +1,4 @@
-//! Writing the format.
+//! Writes histories as JSON Lines.
 
 use std::io::{self, Write};
 
@@ -8,25 +8,25 @@ use super::line::is_exact;
 use crate::history::value::integer;
 use crate::history::{History, Operation, Output, Value};
 
-/// Writes `history`, one line per operation, in its own order; [`read`](super::read) gives the same history back.
+/// Writes `history` in order, one operation per line. The output round-trips through [`read`](super::read).
 ///
 /// # Errors
 ///
 /// When `writer` fails.
 pub fn write(history: &History, writer: &mut impl Write) -> io::Result<()> {
     for operation in history.operations() {
-        serde_json::to_writer(&mut *writer, &Line(history, &operation))?;
+        serde_json::to_writer(&mut *writer, &OutputLine(history, &operation))?;
         writer.write_all(b"\n")?;
     }
     Ok(())
 }
 
-/// A line to be written; fields in the order of the format.
-struct Line<'h>(&'h History, &'h Operation);
+/// Serializes an operation with its fields in canonical order.
+struct OutputLine<'h>(&'h History, &'h Operation);
 
-impl Serialize for Line<'_> {
+impl Serialize for OutputLine<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Line(history, operation) = *self;
+        let OutputLine(history, operation) = *self;
         let value = |atom| Plain(history.value(atom));
         let info = operation.op.info();
         let mut line = serializer.serialize_map(None)?;
@@ -67,7 +67,7 @@ impl Serialize for Plain<'_> {
     }
 }
 
-/// What has no type of its own in a history, as JSON writes it; what that has not either becomes a text.
+/// Serializes a [`Value::Other`] as a JSON boolean or number if possible, and as a string otherwise.
 fn other<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     if let Ok(value) = text.parse() {
         return serializer.serialize_bool(value);

@@ -1,10 +1,10 @@
-//! What is said of a list that was read: an item that it lacks, one that nobody appended, another order than before.
+//! Sentences about list reads: a missing item, an item that was never appended, or a changed order.
 
 use super::Case;
 use crate::history::{Atom, Op, OperationId, Output};
 
 impl Case<'_> {
-    /// A list was read without an item that was in it, with one that was not, or in another order than before.
+    /// Detects a list read that lacks an item, has an extra one, or disagrees with another read about the order.
     pub(super) fn wrong_list(&self) -> Option<String> {
         let read = self.read_list(self.stuck)?;
         if self

@@ -1,11 +1,10 @@
-//! What is said of an element that was taken from a queue, a stack or a priority queue.
+//! Sentences about removals from a queue, a stack or a priority queue.
 
 use super::Case;
 use crate::history::{Atom, Op, Operation, OperationId, Output};
 
 impl Case<'_> {
-    /// An element was taken from a queue, stack or priority queue that was not there, or there was one and none was
-    /// found.
+    /// Detects the removal of an absent element, or an empty result from a non-empty collection.
     pub(super) fn wrong_take(&self) -> Option<String> {
         let operation = self.operation(self.stuck);
         let taken = taken(&operation)?;
@@ -15,7 +14,7 @@ impl Case<'_> {
         };
         let stuck = self.said(self.stuck);
         if taken == Atom::Null {
-            // Whoever takes without an answer might have emptied it.
+            // A removal of unknown outcome might have emptied the collection.
             let emptied = |value: Atom| {
                 self.by_then().any(|id| {
                     let operation = self.operation(id);
@@ -58,7 +57,7 @@ impl Case<'_> {
         self.out_of_turn(&operation, taken)
     }
 
-    /// An element was taken while another was there that had to leave before it.
+    /// Detects an element that was removed ahead of one that had to leave first.
     fn out_of_turn(&self, operation: &Operation, taken: Atom) -> Option<String> {
         let (stuck, end) = (self.said(self.stuck), self.end());
         let stayed = |value: Atom| {
@@ -67,7 +66,7 @@ impl Case<'_> {
                 is_take(&operation) && (operation.output.is_none() || taken_by(&operation, value))
             })
         };
-        // The first of those that are shown and were there all the while.
+        // Finds the first shown element that was present throughout.
         let inside = |is_next: &dyn Fn(OperationId, Atom) -> bool| {
             let mut shown = self.shown().into_iter();
             shown.find_map(|id| {
@@ -110,7 +109,7 @@ impl Case<'_> {
     }
 }
 
-/// The element that went into a collection.
+/// Returns the element that `operation` inserts.
 fn put(operation: &Operation) -> Option<Atom> {
     match operation.op {
         Op::Enqueue { value, .. } | Op::Push { value, .. } | Op::Insert { value, .. } => Some(value),
@@ -122,7 +121,7 @@ fn is_take(operation: &Operation) -> bool {
     matches!(operation.op, Op::Dequeue { .. } | Op::Pop { .. } | Op::PopMin { .. })
 }
 
-/// What a take answered.
+/// Returns the result of a removal.
 pub(super) fn taken(operation: &Operation) -> Option<Atom> {
     match operation.output {
         Some(Output::Value(value)) if is_take(operation) => Some(value),

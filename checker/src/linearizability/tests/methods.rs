@@ -1,4 +1,4 @@
-//! Each fast method against the general search, alone, on random histories that are larger than brute force could take.
+//! Tests each fast method in isolation against the general search, on random histories too large for brute force.
 
 use proptest::prelude::*;
 
@@ -10,15 +10,15 @@ use super::super::{Method, Options, Witness, check, items, settling, zones};
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
 use crate::models::{CasRegister, Kind, Model};
 
-/// A client's turn: how long until it, how long it takes, what it does, with which values, and how it ends.
+/// A client's turn: the preceding pause, the duration, the kind of operation, its values, and its outcome.
 type Turn = (u64, u64, u8, u8, u8, u8);
 
 fn turns(count: usize) -> impl Strategy<Value = Vec<Turn>> {
     prop::collection::vec((0..4u64, 0..6u64, 0..8u8, 0..4u8, 0..4u8, 0..24u8), 1..count)
 }
 
-/// Clients in turn, each with one operation in flight; operations take effect at a moment of their own. One answer in
-/// twenty-four is wrong, and as many never come.
+/// Builds a history in which clients take turns, each with one operation in flight that takes effect atomically. One
+/// response in 24 is wrong, and as many are lost.
 fn history_of(turns: &[Turn], clients: usize, distinct: bool) -> History {
     let mut free_at = vec![0; clients];
     let mut drawn = Vec::new();
@@ -111,7 +111,7 @@ fn searched(history: &History, model: &CasRegister, ids: &[OperationId]) -> bool
     }
 }
 
-/// Holds both methods for registers against the search; which of them decided.
+/// Checks both register methods against the search, and returns which of them decided.
 fn hold(history: &History) -> Result<[bool; 2], TestCaseError> {
     let model = CasRegister::default();
     let ids: Vec<OperationId> = history.ids().collect();
@@ -157,7 +157,7 @@ proptest! {
     }
 }
 
-/// A refused compare-and-set may need a write of unknown outcome that nobody saw, and two of them need two.
+/// A failed compare-and-set may need an unobserved write of unknown outcome, and two of them need two.
 #[test]
 fn refused_compare_and_sets_find_the_lost_writes_that_excuse_them() {
     let misses = |lost: i64| {

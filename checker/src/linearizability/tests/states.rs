@@ -1,4 +1,5 @@
-//! The sweep over few states against the search, on transactions of few values that are too many for brute force.
+//! Tests the state sweep against the search, on transaction histories with few values that are too long for brute
+//! force.
 
 use proptest::prelude::*;
 
@@ -11,10 +12,10 @@ use super::super::{Witness, items};
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
 use crate::models::{Model, Transactions};
 
-/// An access: which of two registers, and the value that is written unless it is read.
+/// One of two registers, and the value written or `None` for a read.
 type Access = (u8, Option<u8>);
 
-/// A client's turn: how long until it, how long it takes, when in that it takes effect, what it does, and how it ends.
+/// A client's turn: the preceding pause, the duration, the linearization point, the accesses, and the outcome.
 type Turn = (u64, u64, u64, Vec<Access>, u8);
 
 fn turns() -> impl Strategy<Value = Vec<Turn>> {
@@ -29,7 +30,7 @@ fn list(items: Vec<OwnedValue>) -> OwnedValue {
     OwnedValue::List(items)
 }
 
-/// One answer in sixteen is wrong, and as many never come.
+/// One response in sixteen is wrong, and as many are lost.
 fn history_of(turns: &[Turn], clients: usize) -> History {
     let mut free_at = vec![0; clients];
     let mut drawn = Vec::new();
@@ -88,7 +89,7 @@ fn history_of(turns: &[Turn], clients: usize) -> History {
     history
 }
 
-/// Whether the sweep told, once what it says was held against the search.
+/// Checks the sweep against the search, and returns whether the sweep decided.
 fn hold(history: &History) -> Result<bool, TestCaseError> {
     let model = Transactions::default();
     let ids: Vec<OperationId> = history.ids().collect();

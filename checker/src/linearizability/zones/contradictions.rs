@@ -1,18 +1,18 @@
-//! Which operations contradict each other where the blocks can't be put in order, as few of them as the case needs.
+//! Extracts a small set of contradicting operations when the blocks cannot be ordered.
 
 use super::{Block, Zones};
-use crate::linearizability::lower::{NEVER, NONE, What};
+use crate::linearizability::lower::{NEVER, NONE, RegisterOp};
 use crate::linearizability::portfolio::Contradiction;
 
 impl Zones<'_> {
-    /// `op`, and what brought the values that it needs.
+    /// Adds `op` and the writers of the values that it depends on.
     pub(super) fn add_with_origin(&self, contradiction: &mut Contradiction, op: u32) {
         contradiction.add(op, self.op(op).returned);
         let mut needed = match self.op(op).what {
-            What::Read(value) | What::Cas(value, _) => Some(value),
-            What::Write(_) | What::Miss(_) => None,
+            RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
+            RegisterOp::Write(_) | RegisterOp::Miss(_) => None,
         };
-        // No longer than there are operations: a circle ends at what is there already.
+        // This terminates: a cycle ends at an operation that was already added.
         while let Some(value) = needed {
             let writer = self.clusters[value as usize].writer;
             if writer == NONE || contradiction.contains(writer) {
@@ -20,7 +20,7 @@ impl Zones<'_> {
             }
             contradiction.add_context(writer);
             needed = match self.op(writer).what {
-                What::Cas(from, _) => Some(from),
+                RegisterOp::Cas(from, _) => Some(from),
                 _ => None,
             };
         }
@@ -31,7 +31,7 @@ impl Zones<'_> {
         }
     }
 
-    /// Completed operations that show that `value` was there.
+    /// Adds completed operations that prove that the register held `value`.
     pub(super) fn add_witness(&self, contradiction: &mut Contradiction, value: u32) {
         let mut value = value;
         loop {
@@ -58,11 +58,11 @@ impl Zones<'_> {
         }
     }
 
-    /// `index` had returned when `earlier`, which comes first in their block, was called.
+    /// Returns the contradiction that `index` returned before `earlier`, which precedes it in their block, was called.
     pub(super) fn too_late(&self, earlier: u32, index: u32) -> Contradiction {
         let mut contradiction = Contradiction::default();
         self.add_with_origin(&mut contradiction, index);
-        if matches!(self.op(earlier).what, What::Read(_)) {
+        if matches!(self.op(earlier).what, RegisterOp::Read(_)) {
             self.add_with_origin(&mut contradiction, earlier);
         } else {
             contradiction.add_context(earlier);
@@ -70,8 +70,8 @@ impl Zones<'_> {
         contradiction
     }
 
-    /// Each of the two blocks must precede the other: in each, of the operations called after the other's first return,
-    /// the one that returned first shows it.
+    /// Returns the contradiction of two blocks that must each precede the other. The evidence in each is the first
+    /// operation to return among those called after the other block's first return.
     pub(super) fn entangled(&self, one: u32, other: u32) -> Contradiction {
         let mut contradiction = Contradiction::default();
         for (block, other) in [(one, other), (other, one)] {
@@ -97,14 +97,15 @@ impl Zones<'_> {
         contradiction
     }
 
-    /// A value was there that nobody wrote, or that only came about by itself.
+    /// Returns the contradiction of an observed value that was never written, or was written only by a cycle that
+    /// depends on it.
     pub(super) fn unwritten(&self) -> Contradiction {
         let mut placed = vec![false; self.cells.ops.len()];
         self.sequence.iter().for_each(|&op| placed[op as usize] = true);
-        // Of what was not placed, the first that needs a value without a writer; or else a circle.
+        // Find the first unplaced operation that needs a value with no writer; otherwise there is a cycle.
         let mut circle = None;
         for (index, op) in self.cells.ops.iter().enumerate() {
-            let (What::Read(value) | What::Cas(value, _)) = op.what else {
+            let (RegisterOp::Read(value) | RegisterOp::Cas(value, _)) = op.what else {
                 continue;
             };
             if placed[index] || op.returned == NEVER {
@@ -125,7 +126,7 @@ impl Zones<'_> {
         contradiction
     }
 
-    /// The place of each operation in the blocks, one after another; [`NONE`] for those that are in none.
+    /// Returns each operation's index in the concatenated blocks, or [`NONE`] if it is in no block.
     pub(in crate::linearizability) fn places(&self) -> Vec<u32> {
         let mut places = vec![NONE; self.cells.ops.len()];
         for (place, &op) in (0..).zip(&self.sequence) {
@@ -134,10 +135,10 @@ impl Zones<'_> {
         places
     }
 
-    /// Three operations between which the missed value was there throughout the miss, if there are; `places` as of
-    /// [`places`](Self::places).
+    /// Returns three operations, if there are any, that prove that the register held the expected value throughout
+    /// `miss`. `places` comes from [`places`](Self::places).
     pub(in crate::linearizability) fn miss_within(&self, miss: u32, places: &[u32]) -> Option<Contradiction> {
-        let What::Miss(value) = self.op(miss).what else {
+        let RegisterOp::Miss(value) = self.op(miss).what else {
             unreachable!("only a miss misses")
         };
         let is_initial = value == self.cells.initial;
@@ -152,7 +153,7 @@ impl Zones<'_> {
         let place = *places.get(any as usize).filter(|&&place| place != NONE)?;
         let block = &self.blocks[self.blocks.partition_point(|block| block.end <= place)];
         let sequence = &self.sequence[block.start as usize..block.end as usize];
-        // The operations that leave one value stand together, its writer first.
+        // The operations on one value are contiguous, starting with its writer.
         let first = if is_initial { 0 } else { (place - block.start) as usize };
         let is_of = |&&op: &&u32| self.op(op).what.leaves() == Some(value);
         let last = first + sequence[first..].iter().take_while(is_of).count() - 1;

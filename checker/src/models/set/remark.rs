@@ -1,26 +1,26 @@
-//! What is plainly wrong with the answer of a set: elements that are lost, and such as nobody can have put there.
+//! Explains obvious errors in a set's responses, such as lost elements and elements that were never added.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{Atom, History, Op, Operation, Output};
 
-/// What was asked of an element until a read returned.
+/// A summary of the operations on one element that were invoked before a read returned.
 #[derive(Clone, Copy, Default)]
-struct Asked {
+struct ElementSummary {
     /// Whether an addition had returned before the read began.
     is_kept: bool,
-    /// When the last addition returned; the latest time for one that never did.
+    /// The response time of the last addition, or `u64::MAX` if one never returned.
     added_until: Option<u64>,
     is_removed: bool,
-    /// When the last removal was called that had returned before the read began.
+    /// The invocation time of the last removal that returned before the read began.
     removed_from: Option<u64>,
 }
 
-/// Most elements that a remark names.
+/// The maximum number of elements named in a remark.
 const ELEMENTS_NAMED_MAX: usize = 5;
 
-/// What is wrong with the answer of `operation`, if it can be said of each element alone. `called`: as in
-/// [`Model::remark`](crate::models::Model::remark).
+/// Explains what is wrong with the response of `operation`, if individual elements show it. See
+/// [`Model::remark`](crate::models::Model::remark) for `called`.
 pub(super) fn remark(
     history: &History,
     operation: &Operation,
@@ -34,7 +34,7 @@ pub(super) fn remark(
         _ => &[],
     };
     let read: BTreeSet<Atom> = listed.iter().copied().collect();
-    let mut asked: BTreeMap<Atom, Asked> = BTreeMap::new();
+    let mut asked: BTreeMap<Atom, ElementSummary> = BTreeMap::new();
     for other in called {
         let returned = other.returned.unwrap_or(u64::MAX);
         let is_before = returned < operation.call;
@@ -119,7 +119,7 @@ pub(super) fn remark(
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-/// The element that `operation` shows to be in (`true`) or not to be in.
+/// Returns the element that `operation` observed, and whether it was present.
 fn shown(operation: &Operation) -> Option<(Atom, bool)> {
     match (operation.op, operation.output) {
         (Op::Contains { value, .. } | Op::Remove { value, .. }, Some(Output::Done(is_in))) => Some((value, is_in)),
@@ -128,7 +128,7 @@ fn shown(operation: &Operation) -> Option<(Atom, bool)> {
     }
 }
 
-/// As [`remark`], of an operation on one element: what was last done to it, before `operation` began, says otherwise.
+/// Like [`remark`], for a single-element operation that contradicts the last change made before it began.
 fn of_element(history: &History, operation: &Operation, called: &mut dyn Iterator<Item = Operation>) -> Option<String> {
     let (element, is_in) = shown(operation)?;
     let (mut made, mut undone): (Vec<Operation>, Vec<Operation>) = (Vec::new(), Vec::new());
@@ -140,7 +140,7 @@ fn of_element(history: &History, operation: &Operation, called: &mut dyn Iterato
             Op::Remove { value, .. } if value == element => false,
             _ => continue,
         };
-        // One that says that it changed nothing has left the element as it was.
+        // Skip operations that reported no change.
         if other.output != Some(Output::Done(false)) {
             let of = if adds == is_in { &mut made } else { &mut undone };
             of.push(other);

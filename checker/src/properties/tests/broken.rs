@@ -1,7 +1,7 @@
 //! One stream for each rule of each property, which breaks that rule and nothing before it.
 //!
-//! Here: logs, commits and state. Terms, votes and roles are in `elections`, configurations and snapshots in
-//! `membership`, leases, reads and sessions in `clients`, and what leaders do for their members and these for them in
+//! This file covers logs, commits and state. Terms, votes and roles are in `elections`; configurations and snapshots in
+//! `membership`; leases, reads and sessions in `clients`; and the duties of leaders and members to each other in
 //! `leaders`.
 
 mod clients;
@@ -20,7 +20,7 @@ fn led() -> Feed {
     feed
 }
 
-/// As [`led`], with entries 1 to `last` of term 1 on the disks of nodes 0 and 1, committed by node 0.
+/// Like [`led`], with entries 1 to `last` of term 1 on the disks of nodes 0 and 1, committed by node 0.
 pub(super) fn committed(last: u64) -> Feed {
     let mut feed = led();
     for index in 1..=last {
@@ -263,7 +263,7 @@ fn committed_durable_copies_lost() {
     feed.properties
         .at_rest(At::default())
         .expect("two of three disks hold both entries");
-    // The disk alone forgets: the node's memory never removed the entry.
+    // Only the disk loses the entry; it was never removed from memory.
     feed.ok(1, Observation::DurableTruncated { from: 2 });
     let violation = feed
         .properties

@@ -1,4 +1,4 @@
-//! Correct clusters under arbitrary schedules break nothing; with one guard taken out, the properties notice.
+//! Correct clusters violate nothing under arbitrary schedules, and the properties notice when one safeguard is removed.
 
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any, proptest};
@@ -28,7 +28,7 @@ fn run(size: u32, flaw: Flaw, steps: impl Iterator<Item = (u8, u8, u16)>) -> Res
     Ok(cluster.committed())
 }
 
-/// What `flaw` breaks in some runs, each once.
+/// Returns the distinct signatures that `flaw` causes over `runs` runs.
 fn noticed(flaw: Flaw, runs: u64) -> Vec<String> {
     let mut signatures: Vec<String> = (0..runs)
         .filter_map(|seed| run(3 + seed as u32 % 3, flaw, schedule(seed, 3_000)).err())

@@ -1,19 +1,19 @@
-//! A small correct Raft that tells the properties what it does.
+//! A small, correct Raft that reports what it does to the properties.
 //!
-//! Written for schedules, not for speed: an election, a message or a sync is one step that the test picks. Messages
-//! stay in a bag for ever, so they arrive late, twice, out of order, and in other terms than they left in. A disk keeps
-//! its writes in order, and a crash keeps any prefix of those that were not yet synced. `Flaw` takes one guard out, so
-//! that the properties can be seen to notice.
+//! It is built for controllable schedules rather than speed: each election, message or sync is one step that the test
+//! picks. Messages stay in a pool forever, so they arrive late, duplicated, reordered and in later terms. A disk keeps
+//! its writes in order, and a crash preserves an arbitrary prefix of the unsynced ones. `Flaw` removes one safeguard,
+//! to show that the properties notice.
 
-use super::{At, EntryMark, Observation, Properties, Role, Verdict};
+use super::{At, EntryMark, Observation, Properties, PropertyResult, Role};
 
-/// A guard of the algorithm that can be taken out.
+/// A safeguard of the algorithm that a test can remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
     None,
     /// A voter does not compare logs.
     VotesForAnyLog,
-    /// The vote leaves before it is durable.
+    /// A vote is sent before it is durable.
     VotesBeforeSync,
     /// A follower acknowledges entries before they are durable.
     AcksBeforeSync,
@@ -21,9 +21,9 @@ pub enum Flaw {
     CommitsAnyTerm,
     /// A follower does not look at the entry before the first new one.
     AppendsUnverified,
-    /// A follower cuts its log behind the last entry of any message.
+    /// A follower truncates its log after the last entry of every message.
     TruncatesAlways,
-    /// An entry changes the state by the number of the node.
+    /// The effect of an entry depends on the node's number.
     AppliesNodeNumber,
 }
 
@@ -87,7 +87,7 @@ struct Server {
     applied: u64,
     state: u64,
     granted: Vec<bool>,
-    /// As the leader knows it: up to where each server's disk holds its log.
+    /// The leader's match index for each server.
     stored: Vec<u64>,
     disk: Disk,
     unsynced: Vec<Write>,
@@ -158,8 +158,8 @@ impl Cluster {
         self.properties.committed()
     }
 
-    /// What holds at the end of a run.
-    pub fn at_rest(&self) -> Verdict {
+    /// Runs the end-of-run checks.
+    pub fn at_rest(&self) -> PropertyResult {
         self.properties.at_rest(At {
             event: self.events,
             time: 0,
@@ -167,7 +167,7 @@ impl Cluster {
     }
 
     /// One step: `choice` picks what happens, `node` where, `detail` how.
-    pub fn step(&mut self, choice: u8, node: u8, detail: u16) -> Verdict {
+    pub fn step(&mut self, choice: u8, node: u8, detail: u16) -> PropertyResult {
         self.events += 1;
         let (node, detail) = (u32::from(node) % self.servers.len() as u32, usize::from(detail));
         let server = self.server(node);
@@ -183,7 +183,7 @@ impl Cluster {
             (144..=159, _) => self.apply(node),
             _ if self.messages.is_empty() => Ok(()),
             _ => {
-                // Mostly one of the latest messages, now and then any.
+                // Usually pick a recent message, but occasionally any.
                 let reach = if choice > 250 {
                     self.messages.len()
                 } else {
@@ -199,7 +199,7 @@ impl Cluster {
         &mut self.servers[node as usize]
     }
 
-    fn tell(&mut self, node: u32, observation: Observation<'_>) -> Verdict {
+    fn tell(&mut self, node: u32, observation: Observation<'_>) -> PropertyResult {
         self.properties.observe(
             At {
                 event: self.events,
@@ -210,7 +210,7 @@ impl Cluster {
         )
     }
 
-    fn boot(&mut self, node: u32) -> Verdict {
+    fn boot(&mut self, node: u32) -> PropertyResult {
         let server = self.server(node);
         let Disk { term, voted_for, log } = server.disk.clone();
         (server.up, server.role) = (true, Role::Follower);
@@ -228,7 +228,7 @@ impl Cluster {
         )
     }
 
-    fn crash(&mut self, node: u32, detail: usize) -> Verdict {
+    fn crash(&mut self, node: u32, detail: usize) -> PropertyResult {
         let server = self.server(node);
         server.up = false;
         server.held.clear();
@@ -239,8 +239,8 @@ impl Cluster {
         self.tell(node, Observation::Crashed)
     }
 
-    /// Syncs some or all writes; what waited for them leaves after the last.
-    fn sync(&mut self, node: u32, detail: usize) -> Verdict {
+    /// Syncs some or all writes. Held messages are sent after the last one.
+    fn sync(&mut self, node: u32, detail: usize) -> PropertyResult {
         let server = self.server(node);
         let some = if detail.is_multiple_of(4) {
             detail / 4 % (server.unsynced.len() + 1)
@@ -268,7 +268,7 @@ impl Cluster {
         self.count(node)
     }
 
-    fn send(&mut self, node: u32, message: Message) -> Verdict {
+    fn send(&mut self, node: u32, message: Message) -> PropertyResult {
         let vote = match message {
             Message::Vote { term, candidate, .. } | Message::Granted { term, candidate, .. } => Some((term, candidate)),
             Message::Append { .. } | Message::Stored { .. } => None,
@@ -285,28 +285,28 @@ impl Cluster {
         server.unsynced.push(Write::HardState { term, voted_for });
     }
 
-    fn take_role(&mut self, node: u32, role: Role) -> Verdict {
+    fn take_role(&mut self, node: u32, role: Role) -> PropertyResult {
         let server = self.server(node);
         server.role = role;
         let term = server.term;
         self.tell(node, Observation::Role { role, term })
     }
 
-    fn append(&mut self, node: u32, entry: EntryMark) -> Verdict {
+    fn append(&mut self, node: u32, entry: EntryMark) -> PropertyResult {
         let server = self.server(node);
         server.log.push(entry);
         server.unsynced.push(Write::Append(entry));
         self.tell(node, Observation::Appended(entry))
     }
 
-    fn truncate(&mut self, node: u32, from: u64) -> Verdict {
+    fn truncate(&mut self, node: u32, from: u64) -> PropertyResult {
         let server = self.server(node);
         server.log.truncate(from as usize - 1);
         server.unsynced.push(Write::Truncate(from));
         self.tell(node, Observation::Truncated { from })
     }
 
-    fn stand(&mut self, node: u32) -> Verdict {
+    fn stand(&mut self, node: u32) -> PropertyResult {
         self.take_role(node, Role::PreCandidate)?;
         let term = self.server(node).term + 1;
         self.set_hard_state(node, term, Some(node));
@@ -328,7 +328,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn propose(&mut self, node: u32) -> Verdict {
+    fn propose(&mut self, node: u32) -> PropertyResult {
         self.contents += 1;
         let digest = self.contents;
         let server = self.server(node);
@@ -340,7 +340,7 @@ impl Cluster {
         self.append(node, entry)
     }
 
-    fn replicate(&mut self, node: u32, detail: usize) -> Verdict {
+    fn replicate(&mut self, node: u32, detail: usize) -> PropertyResult {
         let server = self.server(node);
         let from = server.log.len().saturating_sub(detail % 8);
         let to = (from + detail / 8 % 6).min(server.log.len());
@@ -355,7 +355,7 @@ impl Cluster {
         self.send(node, message)
     }
 
-    fn apply(&mut self, node: u32) -> Verdict {
+    fn apply(&mut self, node: u32) -> PropertyResult {
         let extra = if self.flaw == Flaw::AppliesNodeNumber {
             u64::from(node)
         } else {
@@ -372,7 +372,7 @@ impl Cluster {
         self.tell(node, Observation::Applied { entry, state_hash })
     }
 
-    fn commit(&mut self, node: u32, index: u64) -> Verdict {
+    fn commit(&mut self, node: u32, index: u64) -> PropertyResult {
         let server = self.server(node);
         if index <= server.commit {
             return Ok(());
@@ -381,8 +381,8 @@ impl Cluster {
         self.tell(node, Observation::Committed { index })
     }
 
-    /// The leader counts copies.
-    fn count(&mut self, node: u32) -> Verdict {
+    /// Advances the leader's commit index by counting replicas.
+    fn count(&mut self, node: u32) -> PropertyResult {
         let any_term = self.flaw == Flaw::CommitsAnyTerm;
         let server = self.server(node);
         let mut stored = server.stored.clone();
@@ -394,7 +394,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn receive(&mut self, node: u32, message: &Message) -> Verdict {
+    fn receive(&mut self, node: u32, message: &Message) -> PropertyResult {
         let (Message::Vote { term, .. }
         | Message::Granted { term, .. }
         | Message::Append { term, .. }
@@ -425,7 +425,7 @@ impl Cluster {
         }
     }
 
-    fn asked(&mut self, node: u32, candidate: u32, last: (u64, u64)) -> Verdict {
+    fn asked(&mut self, node: u32, candidate: u32, last: (u64, u64)) -> PropertyResult {
         let flaw = self.flaw;
         let server = self.server(node);
         let (term, own) = (server.term, server.last());
@@ -446,7 +446,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn granted(&mut self, node: u32, voter: u32) -> Verdict {
+    fn granted(&mut self, node: u32, voter: u32) -> PropertyResult {
         let server = self.server(node);
         server.granted[voter as usize] = true;
         let votes = server.granted.iter().filter(|granted| **granted).count();
@@ -458,7 +458,7 @@ impl Cluster {
         self.propose(node)
     }
 
-    fn told(&mut self, node: u32, before: (u64, u64), entries: &[EntryMark], commit: u64) -> Verdict {
+    fn told(&mut self, node: u32, before: (u64, u64), entries: &[EntryMark], commit: u64) -> PropertyResult {
         let flaw = self.flaw;
         match self.server(node).role {
             Role::Leader => return Ok(()),

@@ -1,5 +1,5 @@
-//! Streams that look wrong and are not: each is something that a correct Raft does. Those of configurations, snapshots,
-//! leases, reads and sessions are in `membership` and `clients`.
+//! Streams that look wrong but that a correct Raft can produce. Those about configurations, snapshots, leases, reads
+//! and sessions are in `membership` and `clients`.
 
 mod clients;
 mod leaders;

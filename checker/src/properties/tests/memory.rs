@@ -1,4 +1,4 @@
-//! Equal hashes of the properties mean equal verdicts from there on.
+//! States with equal hashes give equal verdicts from then on.
 
 use super::{EntryMark, Feed, Observation, Role};
 use rustc_hash::FxBuildHasher;
@@ -9,7 +9,7 @@ fn hash(feed: &mut Feed) -> u64 {
     FxBuildHasher.hash_one(&feed.properties)
 }
 
-/// Node 0 wins term 1 after `idle` events of which nobody learns anything, and holds one entry.
+/// Node 0 wins term 1 after `idle` events with no observations, and holds one entry.
 fn led(idle: u64) -> Feed {
     let mut feed = Feed::new(3);
     feed.events += idle;

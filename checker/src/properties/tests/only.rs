@@ -1,10 +1,10 @@
-//! Holding some properties: the others are passed over, and no broken stream makes the mirror panic.
+//! Enabling a subset of the properties: the others are ignored, and no broken stream makes the ghost state panic.
 
 use super::super::PROPERTIES;
 use super::{Feed, Observation, applied, booted, entry, role};
 use super::{Properties, Role};
 
-/// Three nodes; only `names` are held.
+/// Three nodes, with only the properties in `names` enabled.
 fn holding(names: &[&str]) -> Feed {
     let mut feed = Feed::new(3);
     feed.properties = feed.properties.only(names).expect("the names are in the table");

@@ -1,4 +1,4 @@
-//! One core on its own: it is given messages from node 2 and its writes complete at once.
+//! A single core that receives messages from node 2 and whose writes complete immediately.
 
 use raft_core::{
     Body, Config, Content, DurableState, Entry, EntryId, HardState, Input, Message, NodeId, Output, Raft, RequestStamp,
@@ -22,7 +22,7 @@ pub fn core(size: u64, term: Term, terms: &[Term], configure: fn(&mut Config)) -
         ..DurableState::default()
     };
     let mut raft = Raft::restore(config, durable, Time(0)).unwrap();
-    // A node that has run before waits for the leader that it may have heard of. Here, it has waited.
+    // A restarted node waits for any leader it may have heard from. Skip that wait.
     let waited = raft.next_deadline().map_or(0, |deadline| deadline.0 - 1);
     raft.handle(Time(waited), Input::Timeout);
     raft
@@ -56,7 +56,7 @@ pub fn append(prev: (u64, Term), terms: &[Term], commit: u64) -> Body {
     }
 }
 
-/// The bodies that the core sends, its writes completing at once.
+/// Handles `input`, completing writes immediately, and returns the bodies that the core sends.
 pub fn replies(raft: &mut Raft, input: Input) -> Vec<(Term, Body)> {
     let mut sent = Vec::new();
     let mut inputs = vec![input];

@@ -1,5 +1,5 @@
-//! A cluster of cores on a table: every message, write and timer is moved by hand, and after every move the safety
-//! properties of the paper (figure 3) are held against what all nodes have ever done.
+//! A manually driven cluster of cores. The test controls every message, write and timer, and after each step the
+//! paper's safety properties (figure 3) are checked against the full history of all nodes.
 
 pub mod alone;
 pub mod orders;
@@ -18,7 +18,7 @@ std::thread_local! {
 
 pub const MILLISECOND: u64 = 1_000_000;
 
-/// One node: the core, its disk, and what has been asked of the disk but is not durable yet.
+/// One node: the core, its disk, and its pending writes.
 pub struct Node {
     pub raft: Raft,
     pub disk: DurableState,
@@ -28,28 +28,28 @@ pub struct Node {
     starts: u64,
 }
 
-/// A cluster of nodes 1 to n, and the messages that are under way.
+/// A cluster of nodes 1 to n, and the messages in flight.
 pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
     pub wire: Vec<Message>,
     pub answers: BTreeMap<RequestId, Outcome>,
     pub asked: BTreeSet<RequestId>,
-    /// All outputs of all nodes, where somebody wants to see them.
+    /// All outputs of all nodes, if the test records them.
     pub said: Option<Vec<Output>>,
     configure: fn(&mut Config),
     seed: u64,
-    /// Nodes 1 to this many begin the cluster; the others wait to be added.
+    /// Nodes 1 to `founders` are the initial members; the others wait to be added.
     founders: u64,
     ghost: Ghost,
 }
 
-/// What has ever happened: the history variables of the properties.
+/// The history variables that the properties need.
 #[derive(Default)]
 struct Ghost {
     leaders: BTreeMap<Term, NodeId>,
     votes: BTreeMap<(NodeId, Term), NodeId>,
     committed: BTreeMap<Index, Entry>,
-    /// The highest index that a client has been told of, when each read was asked.
+    /// For each read, the highest index acknowledged to any client when the read was issued.
     read_floor: BTreeMap<RequestId, Index>,
     acknowledged: Index,
 }
@@ -59,7 +59,7 @@ impl Cluster {
         Self::founded_by(size, size, seed, configure)
     }
 
-    /// A cluster of `size` nodes, of whom the first `founders` are its members at first.
+    /// Creates a cluster of `size` nodes, with the first `founders` as its initial members.
     pub fn founded_by(founders: u64, size: u64, seed: u64, configure: fn(&mut Config)) -> Self {
         let mut cluster = Self {
             founders,
@@ -112,7 +112,7 @@ impl Cluster {
         &self.node(id).raft
     }
 
-    /// Gives one input to a node at its present time and carries out what comes of it.
+    /// Passes one input to a node at its current time, and processes the outputs.
     pub fn input(&mut self, id: u64, input: Input) -> Result<(), String> {
         let id = NodeId(id);
         let node = self.nodes.get_mut(&id).expect("a node of the cluster");
@@ -206,13 +206,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// The message at this position of the wire arrives.
+    /// Delivers the message at this position of `wire`.
     pub fn deliver(&mut self, at: usize) -> Result<(), String> {
         let message = self.wire.remove(at);
         self.input(message.to.0, Input::Message(message))
     }
 
-    /// The oldest write of the node becomes durable.
+    /// Makes the node's oldest write durable.
     pub fn persist(&mut self, id: u64) -> Result<(), String> {
         let node = self.nodes.get_mut(&NodeId(id)).expect("a node of the cluster");
         let Some(write) = node.writes.pop_front() else {
@@ -227,7 +227,7 @@ impl Cluster {
         self.input(id, Input::Persisted(write.id))
     }
 
-    /// The node's clock reaches its next deadline.
+    /// Advances the node's clock to its next deadline.
     pub fn timeout(&mut self, id: u64) -> Result<(), String> {
         let node = self.nodes.get_mut(&NodeId(id)).expect("a node of the cluster");
         match node.raft.next_deadline() {
@@ -237,19 +237,19 @@ impl Cluster {
         self.input(id, Input::Timeout)
     }
 
-    /// The node's clock moves by `nanoseconds`; timers that are due fire.
+    /// Advances the node's clock by `nanoseconds`, firing any timers that are due.
     pub fn pass(&mut self, id: u64, nanoseconds: u64) -> Result<(), String> {
         let node = self.nodes.get_mut(&NodeId(id)).expect("a node of the cluster");
         node.now = node.now.after(nanoseconds);
         self.input(id, Input::Timeout)
     }
 
-    /// The node crashes and starts again; of the writes that were not durable, the oldest `kept` survive.
+    /// Crashes and restarts the node. The oldest `kept` pending writes survive.
     pub fn crash(&mut self, id: u64, kept: usize) {
         self.crash_damaged(id, kept, |_| {});
     }
 
-    /// As [`crash`](Self::crash), and what the disk has then is damaged.
+    /// Like [`crash`](Self::crash), but also applies `damage` to the disk.
     pub fn crash_damaged(&mut self, id: u64, kept: usize, damage: impl FnOnce(&mut DurableState)) {
         let (mut disk, now, starts) = {
             let node = self.node(id);
@@ -295,7 +295,7 @@ impl Cluster {
         self.input(id, Input::Read { id: RequestId(request) })
     }
 
-    /// An operator's request.
+    /// Submits an operator's request.
     pub fn order(&mut self, id: u64, request: u64, input: impl FnOnce(RequestId) -> Input) -> Result<(), String> {
         self.asked.insert(RequestId(request));
         self.input(id, input(RequestId(request)))
@@ -314,12 +314,12 @@ impl Cluster {
         self.answers.get(&RequestId(request)).copied()
     }
 
-    /// Delivers and persists, in order, until nothing is under way.
+    /// Delivers and persists, in order, until nothing is in flight.
     pub fn settle(&mut self) {
         self.settle_between(|_, _| true);
     }
 
-    /// As [`settle`](Self::settle); messages between nodes for which `linked` is false are lost.
+    /// Like [`settle`](Self::settle), but drops messages between nodes for which `linked` is false.
     pub fn settle_between(&mut self, linked: impl Fn(u64, u64) -> bool) {
         loop {
             let idle: Vec<u64> = self
@@ -344,7 +344,7 @@ impl Cluster {
     }
 
     pub fn elect_between(&mut self, id: u64, linked: impl Fn(u64, u64) -> bool + Copy) {
-        // The others have not heard of a leader for a while, and their own timers wait a little longer.
+        // The others have not heard from a leader for a while, but their own timers have not quite expired.
         let ids: Vec<u64> = self.nodes.keys().map(|id| id.0).collect();
         for other in ids {
             let node = self.nodes.get_mut(&NodeId(other)).unwrap();
@@ -381,7 +381,7 @@ pub fn snapshot_bytes(index: Index) -> Payload {
     bytes.into()
 }
 
-/// What a disk does with a write.
+/// Applies a write to a disk.
 fn keep(disk: &mut DurableState, write: &Persist) {
     if let Some(hard_state) = write.hard_state {
         disk.hard_state = hard_state;
@@ -400,7 +400,7 @@ fn keep(disk: &mut DurableState, write: &Persist) {
 }
 
 impl Ghost {
-    /// What was committed up to `index`.
+    /// Returns the committed entries up to `index`.
     fn prefix(&self, index: Index) -> Vec<Entry> {
         self.committed.range(..=index).map(|(_, entry)| entry.clone()).collect()
     }

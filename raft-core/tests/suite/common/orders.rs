@@ -1,4 +1,4 @@
-//! What an operator does to the cluster on the table, and how its time passes.
+//! Operator commands and time helpers for the test cluster.
 
 use super::{Cluster, MILLISECOND};
 use raft_core::{
@@ -36,7 +36,7 @@ impl Cluster {
             .unwrap();
     }
 
-    /// Heartbeat intervals pass on all nodes.
+    /// Lets heartbeat intervals pass on all nodes.
     pub fn beat(&mut self, times: u64) {
         self.beat_between(times, |_, _| true);
     }

@@ -1,8 +1,7 @@
-//! Whole exchanges between cores as transcripts, `tests/transcripts/*.txt`: above each line what goes in, below it what
-//! comes out. They run on the cluster of `common`, which holds the safety properties against every step.
+//! Transcripts of whole exchanges between cores, in `tests/transcripts/*.txt`, with the input above each separator and
+//! the output below. They run on the cluster in `common`, which checks the safety properties after every step.
 //!
-//! `REWRITE=1 cargo test -p raft-core transcripts` writes down anew what comes out. Read the difference before you keep
-//! it.
+//! `REWRITE=1 cargo test -p raft-core transcripts` regenerates the expected output. Review the diff before you keep it.
 
 mod phrases;
 
@@ -30,7 +29,7 @@ fn run(path: &str) {
 fn settings(name: &str) -> fn(&mut Config) {
     match name {
         "default" => |_| {},
-        // Elections as in the paper, without pre-vote and without the thesis' protection of a leader.
+        // Elections as in the paper, without pre-vote or the thesis' leader stickiness.
         "paper" => |config| (config.pre_vote, config.check_quorum) = (false, false),
         // One entry in a message, to see them arrive one by one.
         "one-by-one" => |config| {
@@ -46,12 +45,12 @@ fn settings(name: &str) -> fn(&mut Config) {
 /// The cluster of one transcript, and what it has done since the last command.
 struct Transcript {
     cluster: Cluster,
-    /// The nodes whose writes become durable only when a command says so. Those of all others do at once.
+    /// The nodes whose writes become durable only on command. All other writes complete immediately.
     slow: BTreeSet<u64>,
     /// How many requests clients and operators have made.
     requests: u64,
-    /// The last role, term and commit index of each node that was told.
-    told: Vec<(Role, Term, u64)>,
+    /// The last reported role, term and commit index of each node.
+    reported: Vec<(Role, Term, u64)>,
     text: String,
 }
 
@@ -68,10 +67,10 @@ impl Transcript {
             cluster,
             slow: BTreeSet::new(),
             requests: 0,
-            told: Vec::new(),
+            reported: Vec::new(),
             text: String::new(),
         };
-        transcript.told = transcript.ids().map(|id| transcript.standing(id)).collect();
+        transcript.reported = transcript.ids().map(|id| transcript.standing(id)).collect();
         transcript
     }
 
@@ -116,7 +115,7 @@ impl Transcript {
             "restart" => {
                 let id: u64 = case.take_arg("node")?;
                 self.cluster.crash(id, 0);
-                self.told[id as usize - 1] = self.standing(id);
+                self.reported[id as usize - 1] = self.standing(id);
             }
             "propose" => {
                 let (id, command) = (case.take_arg("node")?, case.take_arg::<String>("command")?);
@@ -167,7 +166,7 @@ impl Transcript {
         writeln!(self.text, "{text}").expect("a string can be written to");
     }
 
-    /// Begins with a new cluster. Each line of the input gives the terms in the log of one node.
+    /// Starts a new cluster. Each line of the input gives the terms in the log of one node.
     fn begin(&mut self, case: &mut TestCase) -> Result<(), DataDrivenError> {
         let voters = case.take_arg("voters")?;
         let size = case.try_take_arg("nodes")?.unwrap_or(voters);
@@ -193,23 +192,23 @@ impl Transcript {
         Ok(())
     }
 
-    /// A client or an operator asks a node for something.
+    /// Submits a client or operator request to a node.
     fn ask(&mut self, id: u64, request: impl FnOnce(&mut Cluster, u64) -> Result<(), String>) {
         self.requests += 1;
         let number = self.requests;
         self.act(id, |cluster| request(cluster, number));
     }
 
-    /// Something happens to a node.
+    /// Applies an event to a node.
     fn act(&mut self, id: u64, event: impl FnOnce(&mut Cluster) -> Result<(), String>) {
         event(&mut self.cluster).expect("the safety properties hold");
-        self.tell(id);
+        self.report(id);
         while !self.slow.contains(&id) && !self.cluster.node(id).writes.is_empty() {
             self.persist(id);
         }
     }
 
-    /// The oldest write of a node becomes durable.
+    /// Makes a node's oldest write durable.
     fn persist(&mut self, id: u64) {
         let write = self
             .cluster
@@ -225,14 +224,14 @@ impl Transcript {
             self.line(&phrases::message(&message));
         }
         self.cluster.persist(id).expect("the safety properties hold");
-        self.tell(id);
+        self.report(id);
     }
 
-    /// What has become of a node, and what has come out of it.
-    fn tell(&mut self, id: u64) {
+    /// Reports a node's state changes and outputs.
+    fn report(&mut self, id: u64) {
         let (role, term, commit) = self.standing(id);
         let (last_role, last_term, last_commit) =
-            std::mem::replace(&mut self.told[id as usize - 1], (role, term, commit));
+            std::mem::replace(&mut self.reported[id as usize - 1], (role, term, commit));
         if (role, term) != (last_role, last_term) {
             self.line(&format!("n{id} is {} in term {term}", phrases::role(role)));
         }
@@ -248,7 +247,7 @@ impl Transcript {
         }
     }
 
-    /// The messages that are in flight on these links arrive; what they lead to stands below each.
+    /// Delivers the messages in flight on these links, printing the effects below each one.
     fn deliver(&mut self, link: &Link) {
         let (mut arriving, rest): (Vec<Message>, _) = std::mem::take(&mut self.cluster.wire)
             .into_iter()
@@ -264,8 +263,8 @@ impl Transcript {
         }
     }
 
-    /// Messages among these nodes arrive, and all others get lost, until none is in flight. Only what becomes of the
-    /// nodes and of requests is told.
+    /// Delivers messages among these nodes, and drops all others, until none is in flight. Reports only state changes
+    /// and the outcomes of requests.
     fn settle(&mut self, among: &[u64]) {
         let link = Link::default();
         while !self.cluster.wire.is_empty() {
@@ -274,8 +273,8 @@ impl Transcript {
             self.deliver(&link);
         }
         let text = std::mem::take(&mut self.text);
-        let told = text.lines().map(str::trim_start).filter(|line| !line.contains(" -> "));
-        told.for_each(|line| self.line(line));
+        let reported = text.lines().map(str::trim_start).filter(|line| !line.contains(" -> "));
+        reported.for_each(|line| self.line(line));
     }
 
     /// The terms of all entries in all logs, as the paper draws them. A bar follows the last entry that the node knows
@@ -300,7 +299,7 @@ impl Transcript {
     }
 }
 
-/// Messages from one node, to one node, of one kind, or all of that.
+/// A message filter: by sender, recipient, kind, or any combination.
 #[derive(Default)]
 struct Link {
     from: Option<u64>,
@@ -328,7 +327,7 @@ fn ids(list: &[u64]) -> Vec<NodeId> {
     list.iter().copied().map(NodeId).collect()
 }
 
-/// Each transcript differs when the bug is planted that its story is about.
+/// Each transcript changes when the bug that it is about is planted.
 #[cfg(feature = "bugs")]
 mod planted {
     use super::{FOLDER, run};
@@ -348,7 +347,7 @@ mod planted {
             ("lease-and-transfer", Bug::LeaseFromAckTime),
         ] {
             let file = format!("{name}.txt");
-            // A copy, which may be written anew.
+            // Use a copy, since it may be rewritten.
             let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&file);
             let text = std::fs::read_to_string(Path::new(FOLDER).join(&file)).expect("a transcript");
             std::fs::write(&copy, &text).expect("a folder for temporary files");

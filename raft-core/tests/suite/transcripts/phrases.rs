@@ -1,4 +1,4 @@
-//! How a transcript tells messages and other outputs.
+//! Formats messages and other outputs for transcripts.
 
 use raft_core::{Body, Configuration, Content, Entry, EntryId, Message, NodeId, Outcome, Output, Role};
 
@@ -11,7 +11,7 @@ pub fn role(role: Role) -> &'static str {
     }
 }
 
-/// What a node does with an output. Entries that it applies go without saying: it has told that they are committed.
+/// Describes an output. Applied entries are omitted, since their commit has already been reported.
 pub fn output(id: u64, output: &Output) -> Option<String> {
     Some(match output {
         Output::Send(sent) => message(sent),

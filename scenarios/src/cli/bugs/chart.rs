@@ -1,6 +1,6 @@
-//! A bar chart as SVG: processor time to the first detection of each planted bug, on a logarithmic scale.
+//! An SVG bar chart of the CPU time to first detection of each planted bug, on a logarithmic scale.
 
-use super::run::Row;
+use super::run::BugRow;
 use super::seconds;
 use crate::bugs::Quantile;
 use std::fmt::Write;
@@ -13,8 +13,9 @@ const TOP: u64 = 40;
 /// The scale begins at 10 ms.
 const FIRST_US: u64 = 10_000;
 
-/// The chart. A bug that was not found in half of its trials has a hollow bar up to where its trials ended.
-pub fn svg(rows: &[Row], budget: Duration) -> String {
+/// Renders the chart. A bug that was not found in half of its trials gets a hollow bar that ends where its trials
+/// ended.
+pub fn svg(rows: &[BugRow], budget: Duration) -> String {
     let end = u64::try_from(budget.as_micros()).unwrap_or(u64::MAX).max(10 * FIRST_US);
     let (width, height) = (LABELS + BARS + 80, TOP + LINE * rows.len() as u64 + 10);
     let mut text = format!(
@@ -39,7 +40,7 @@ pub fn svg(rows: &[Row], budget: Duration) -> String {
     text + "</svg>\n"
 }
 
-fn bar(row: &Row, y: u64, end: u64) -> String {
+fn bar(row: &BugRow, y: u64, end: u64) -> String {
     let bug = row.report.bug;
     let label = format!(
         "<text x=\"{}\" y=\"{}\" text-anchor=\"end\">{} {}</text>",
@@ -67,7 +68,7 @@ fn bar(row: &Row, y: u64, end: u64) -> String {
     )
 }
 
-/// How far to the right a time stands, in units of the picture: by powers of two with straight lines between them.
+/// Returns the x offset of a time in SVG units, interpolating linearly between powers of two.
 fn across(us: u64, end: u64) -> u64 {
     let log = |us: u64| {
         let ratio = (us.max(FIRST_US) << 16) / FIRST_US;

@@ -1,9 +1,9 @@
-//! `squall bugs compare` and `squall bugs ablate`: whole measurements side by side, at equal processor time.
+//! `squall bugs compare` and `squall bugs ablate`: compares whole measurements at equal CPU time.
 
 use super::super::output::{self, Table, width, wrapped};
 use super::super::signals::{self, interruption};
-use super::super::{Done, Format, Global, exit, seed};
-use super::{Effort, bar, chosen, seconds, shown, text_of};
+use super::super::{Done, Global, OutputFormat, exit, seed};
+use super::{MeasurementArgs, bar, chosen, seconds, shown, text_of};
 use crate::TOOL;
 use crate::bugs::{ABLATIONS, Ablation, BugReport, Plan, Quantile, measure, median_of_medians};
 use crate::explore::Strategy;
@@ -15,19 +15,19 @@ use std::fmt::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The scenario over which strategies are compared: one in which each seed is different, so that none has more to
-/// choose from.
+/// The default scenario for comparing strategies. Each of its seeds is different, so no strategy has more to choose
+/// from than the others.
 const COMMON: &str = "gusts";
 
 /// Arguments of `squall bugs compare`.
 #[derive(Args, Debug)]
 pub struct CompareArgs {
     #[command(flatten)]
-    effort: Effort,
-    /// Processor time of each strategy for each bug and range
+    effort: MeasurementArgs,
+    /// CPU time per strategy, bug and seed range
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = seed::parse_time)]
     budget: Duration,
-    /// Disjoint ranges of seeds
+    /// Number of disjoint seed ranges
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1000))]
     ranges: u64,
 }
@@ -36,26 +36,26 @@ pub struct CompareArgs {
 #[derive(Args, Debug)]
 pub struct AblateArgs {
     #[command(flatten)]
-    effort: Effort,
-    /// Processor time for each bug and range, with each part out
+    effort: MeasurementArgs,
+    /// CPU time per ablation, bug and seed range
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = seed::parse_time)]
     budget: Duration,
-    /// Disjoint ranges of seeds
+    /// Number of disjoint seed ranges
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1000))]
     ranges: u64,
 }
 
-/// What is measured in a column.
-struct Variant {
+/// The configuration measured in one column.
+struct MeasuredVariant {
     name: &'static str,
     about: &'static str,
     strategy: Option<Strategy>,
     ablation: Option<&'static Ablation>,
 }
 
-/// Carries out `squall bugs compare`.
+/// Runs `squall bugs compare`.
 pub fn compare(args: &CompareArgs, global: &Global) -> Done {
-    let of = |strategy: Strategy| Variant {
+    let of = |strategy: Strategy| MeasuredVariant {
         name: strategy.name(),
         about: strategy.about(),
         strategy: Some(strategy),
@@ -66,34 +66,34 @@ pub fn compare(args: &CompareArgs, global: &Global) -> Done {
         effort.push(COMMON.to_owned());
     }
     let scenarios = super::load(&effort)?;
-    let variants: Vec<Variant> = Strategy::ALL.into_iter().map(of).collect();
+    let variants: Vec<MeasuredVariant> = Strategy::ALL.into_iter().map(of).collect();
     measured(&args.effort, &scenarios, (args.budget, args.ranges), &variants, global)
 }
 
-/// Carries out `squall bugs ablate`.
+/// Runs `squall bugs ablate`.
 pub fn ablate(args: &AblateArgs, global: &Global) -> Done {
-    let whole = Variant {
+    let whole = MeasuredVariant {
         name: "nothing",
         about: "the whole harness",
         strategy: None,
         ablation: None,
     };
-    let without = ABLATIONS.iter().map(|ablation| Variant {
+    let without = ABLATIONS.iter().map(|ablation| MeasuredVariant {
         name: ablation.name,
         about: ablation.about,
         strategy: None,
         ablation: Some(ablation),
     });
-    let variants: Vec<Variant> = [whole].into_iter().chain(without).collect();
+    let variants: Vec<MeasuredVariant> = [whole].into_iter().chain(without).collect();
     let scenarios = args.effort.scenarios()?;
     measured(&args.effort, &scenarios, (args.budget, args.ranges), &variants, global)
 }
 
 fn measured(
-    effort: &Effort,
+    effort: &MeasurementArgs,
     scenarios: &[Scenario],
     (budget, ranges): (Duration, u64),
-    variants: &[Variant],
+    variants: &[MeasuredVariant],
     global: &Global,
 ) -> Done {
     let harmful = |bug: &&'static PlantedBug| bug.is_harmful();
@@ -131,7 +131,7 @@ fn measured(
         columns,
     };
     match global.format {
-        Format::Markdown => output::result(global, &result, || result.markdown())?,
+        OutputFormat::Markdown => output::result(global, &result, || result.markdown())?,
         _ => output::result(global, &result, || result.text())?,
     }
     Ok(result.exit_code)
@@ -146,7 +146,7 @@ fn column(plan: &Plan<'_>, interrupted: &AtomicBool, global: &Global) -> Vec<Bug
     reports
 }
 
-/// The document of both commands. Times are processor time in microseconds.
+/// The JSON output of both commands. Times are CPU time in microseconds.
 #[derive(Debug, Serialize)]
 struct ComparisonResult {
     /// `squall-bugs-comparison/1`.
@@ -160,22 +160,22 @@ struct ComparisonResult {
     columns: Vec<Column>,
 }
 
-/// One measurement.
+/// The results for one variant.
 #[derive(Debug, Serialize)]
 struct Column {
     name: &'static str,
     about: &'static str,
-    /// Trials that found their bug, of all.
+    /// The number of trials that found their bug.
     detections: usize,
     trials: usize,
-    /// Bugs that were found in a trial.
+    /// The number of bugs found in at least one trial.
     found: usize,
     cpu_us_median: Option<Quantile>,
     bugs: Vec<BugReport>,
 }
 
 impl Column {
-    fn new(variant: &Variant, bugs: Vec<BugReport>) -> Self {
+    fn new(variant: &MeasuredVariant, bugs: Vec<BugReport>) -> Self {
         Self {
             name: variant.name,
             about: variant.about,
@@ -187,7 +187,7 @@ impl Column {
         }
     }
 
-    /// The bugs that another measurement found and this one did not.
+    /// Returns the bugs that `other` found and this measurement missed.
     fn lost(&self, other: &Self) -> Vec<&'static str> {
         let pairs = other.bugs.iter().zip(&self.bugs);
         let lost = pairs.filter(|(there, here)| there.times_found() > 0 && here.times_found() == 0);
@@ -241,7 +241,7 @@ impl ComparisonResult {
         text
     }
 
-    /// Each bug with its median in each measurement.
+    /// Renders a table of each bug's median in each measurement.
     fn each(&self) -> String {
         let names: Vec<&str> = self.columns.iter().map(|column| column.name).collect();
         let mut text = format!("| bug | name | {} |\n|---|---|", names.join(" | "));
@@ -268,8 +268,8 @@ impl ComparisonResult {
 
     fn summary(&self) -> String {
         format!(
-            "{} of processor time for each bug and range, {} ranges; the median is over all bugs, those that were not found \
-             last; lost are those that the best one found",
+            "{} of processor time for each bug and range, {} ranges; the median is over all bugs, with undetected \
+             ones ranked last; lost bugs were found by the best variant",
             output::span(u128::from(self.budget_us) * 1000),
             self.ranges
         )

@@ -1,7 +1,7 @@
 //! `squall bugs`: the planted bugs, and how long it takes to find each.
 //!
-//! Owns the arguments that the measurements share, and the list. `run` measures each bug, `compare` whole measurements
-//! with each other: strategies, and the harness without one of its parts.
+//! This module holds the shared arguments and the `list` subcommand. `run` measures each bug, and `compare` compares
+//! whole measurements across strategies or ablations.
 
 mod chart;
 mod compare;
@@ -12,13 +12,13 @@ use super::error::CliError;
 use super::output::{self, Table, width, wrapped};
 use super::subject::{Changes, Subject};
 use super::sweep::processors;
-use super::{Done, Global, ProgressStyle, exit, files};
-use crate::bugs::{Progress, Quantile};
+use super::{Done, Global, ProgressMode, exit, files};
+use crate::bugs::{Quantile, TrialProgress};
 use crate::scenario::Scenario;
 use crate::system::NotPlanted;
 use crate::system::PlantedBug;
 use clap::{Args, Subcommand};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle as BarStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use std::fmt::Write;
 use std::io::IsTerminal;
@@ -26,13 +26,13 @@ use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
-  squall bugs list                                 what is planted, and what is not and why
-  squall bugs run                                  every bug, 120 s of processor time for each trial
+  squall bugs list                                 the planted bugs, and why others are not planted
+  squall bugs run                                  every bug, 120 s of CPU time per trial
   squall bugs run E7 R1 --budget 10s --ranges 5    two bugs
   squall bugs run --format markdown --svg bugs.svg a table for a README, and a chart
   squall bugs run --list canaries.txt --must-find  fails if one of these is not found
-  squall bugs run --out trials.jsonl               keeps each trial as it ends
-  squall bugs run --resume trials.jsonl            goes on where that was killed or interrupted
+  squall bugs run --out trials.jsonl               records each trial as it ends
+  squall bugs run --resume trials.jsonl            resumes after a kill or an interruption
   squall bugs compare                              the strategies of `squall explore`, side by side
   squall bugs ablate                               what is found without crashes, without disk faults, …";
 
@@ -41,63 +41,63 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct BugsArgs {
     #[command(subcommand)]
-    action: Action,
+    action: BugsCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
-    /// What is planted, and what is not and why
+enum BugsCommand {
+    /// List the planted bugs, and explain why others are not planted
     List,
-    /// Sweep each bug until it is found or out of budget
-    Run(run::RunArgs),
-    /// What the strategies of `squall explore` find at equal processor time
+    /// Sweep each bug until it is found or its budget runs out
+    Run(run::BugsRunArgs),
+    /// Compare the strategies of `squall explore` at equal CPU time
     Compare(compare::CompareArgs),
-    /// What is found with one part of the harness out at a time
+    /// Measure detection with one part of the harness disabled at a time
     Ablate(compare::AblateArgs),
 }
 
-/// What is measured, and with how much of everything.
+/// Arguments shared by all measurements: the bugs, the scenarios and the resource limits.
 #[derive(Args, Debug)]
-struct Effort {
-    /// Ids or names of planted bugs; all if none are named
+struct MeasurementArgs {
+    /// IDs or names of planted bugs (default: all)
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// More names, one in each line; what follows a `#` is left out
+    /// Read more names from a file, one per line; `#` starts a comment
     #[arg(long, value_name = "FILE")]
     list: Option<PathBuf>,
-    /// Most runs of one trial, each of a seed of its own
+    /// Maximum number of runs per trial, each with its own seed
     #[arg(long, value_name = "N", default_value_t = 1 << 32, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     runs: u64,
-    /// Threads; as many as there are processors if not given. Times are those of the thread that has the trial
+    /// Number of threads (default: one per CPU). Each trial is timed on the thread that runs it
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// Run this built-in scenario or .toml file, may be repeated; all built-in ones, each by its share, if not given
+    /// Run this built-in scenario or .toml file; may be repeated (default: all built-in scenarios, weighted by share)
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
 }
 
-/// Carries out `squall bugs`.
+/// Runs `squall bugs`.
 pub fn bugs(args: &BugsArgs, global: &Global) -> Done {
     match &args.action {
-        Action::List => list(global),
-        Action::Run(args) => run::run(args, global),
-        Action::Compare(args) => compare::compare(args, global),
-        Action::Ablate(args) => compare::ablate(args, global),
+        BugsCommand::List => list(global),
+        BugsCommand::Run(args) => run::run(args, global),
+        BugsCommand::Compare(args) => compare::compare(args, global),
+        BugsCommand::Ablate(args) => compare::ablate(args, global),
     }
 }
 
-/// One bug: the document of `squall bugs list` is an array of these.
+/// One element of the JSON array that `squall bugs list` prints.
 #[derive(Debug, Serialize)]
-struct Entry {
-    /// The name to use.
+struct BugListing {
+    /// The ID to pass to `--bug`.
     name: &'static str,
     /// The long name.
     title: &'static str,
-    /// What is wrong; of a bug that is not planted, why.
+    /// A description of the bug, or the reason it is not planted.
     about: &'static str,
-    /// Whether `--bug` knows it.
+    /// Whether `--bug` accepts this bug.
     planted: bool,
-    /// The documented bugs behind it.
+    /// The documented bugs that this one is modelled on.
     origin: &'static str,
     /// The property that it breaks; null for a control.
     breaks: Option<&'static str>,
@@ -105,17 +105,17 @@ struct Entry {
     masked_by: &'static str,
 }
 
-/// Carries out `squall bugs list` and `squall list bugs`.
+/// Runs `squall bugs list` and `squall list bugs`.
 pub fn list(global: &Global) -> Done {
     let system = super::system();
-    let planted = system.bugs.iter().map(Entry::planted);
-    let not_planted = system.not_planted.iter().map(Entry::not_planted);
-    let entries: Vec<Entry> = planted.chain(not_planted).collect();
+    let planted = system.bugs.iter().map(BugListing::planted);
+    let not_planted = system.not_planted.iter().map(BugListing::not_planted);
+    let entries: Vec<BugListing> = planted.chain(not_planted).collect();
     output::result(global, &entries, || catalogue(&entries))?;
     Ok(exit::PASSED)
 }
 
-impl Entry {
+impl BugListing {
     fn planted(bug: &PlantedBug) -> Self {
         Self {
             name: bug.id,
@@ -143,7 +143,7 @@ impl Entry {
     }
 }
 
-fn catalogue(entries: &[Entry]) -> String {
+fn catalogue(entries: &[BugListing]) -> String {
     let mut table = Table::new(
         2,
         [
@@ -179,7 +179,7 @@ fn rows(table: &mut Table, id: &str, about: &str) {
     }
 }
 
-impl Effort {
+impl MeasurementArgs {
     fn scenarios(&self) -> Result<Vec<Scenario>, CliError> {
         load(&self.scenario)
     }
@@ -189,13 +189,13 @@ impl Effort {
     }
 }
 
-/// These scenarios, or all built-in ones.
+/// Loads the named scenarios, or all built-in ones if `names` is empty.
 fn load(names: &[String]) -> Result<Vec<Scenario>, CliError> {
     let subjects = Subject::load_all(names, &Changes::default())?;
     Ok(subjects.into_iter().map(|subject| subject.scenario).collect())
 }
 
-fn chosen(args: &Effort) -> Result<Vec<&'static PlantedBug>, CliError> {
+fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> {
     let mut names = args.names.clone();
     if let Some(path) = &args.list {
         let text = files::scenario(path)?;
@@ -219,24 +219,24 @@ fn chosen(args: &Effort) -> Result<Vec<&'static PlantedBug>, CliError> {
 }
 
 fn bar(global: &Global) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressStyle::Auto && std::io::stderr().is_terminal();
+    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
     draws.then(|| {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5));
-        let style = BarStyle::with_template("{wide_bar} {human_pos}/{human_len} trials  {msg}  ETA {eta}");
+        let style = ProgressStyle::with_template("{wide_bar} {human_pos}/{human_len} trials  {msg}  ETA {eta}");
         bar.set_style(style.expect("the template is a constant"));
         bar
     })
 }
 
-/// Tells something while a measurement goes on.
-fn told(bar: Option<&ProgressBar>, global: &Global, text: &dyn std::fmt::Display) {
+/// Prints a notice without corrupting the progress bar.
+fn print_notice(bar: Option<&ProgressBar>, global: &Global, text: &dyn std::fmt::Display) {
     match bar {
         Some(bar) => bar.suspend(|| output::notice(global, text)),
         None => output::notice(global, text),
     }
 }
 
-fn shown(bar: Option<&ProgressBar>, progress: Progress) {
+fn shown(bar: Option<&ProgressBar>, progress: TrialProgress) {
     if let Some(bar) = bar {
         bar.set_length(progress.total);
         bar.set_position(progress.done);
@@ -252,7 +252,7 @@ fn text_of(quantile: Option<Quantile>, show: impl Fn(u64) -> String) -> String {
     }
 }
 
-/// Microseconds as seconds with two decimals.
+/// Formats microseconds as seconds with two decimals.
 pub fn seconds(us: u64) -> String {
     let hundredths = us.div_ceil(10_000);
     format!("{}.{:02}", output::grouped(hundredths / 100), hundredths % 100)

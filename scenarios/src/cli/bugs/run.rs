@@ -2,11 +2,11 @@
 
 use super::super::output::{self, BAD, GOOD, Table};
 use super::super::signals::{self, interruption};
-use super::super::{Done, Format, Global, exit, files, seed};
+use super::super::{Done, Global, OutputFormat, exit, files, seed};
 use super::trials::Trials;
-use super::{Effort, bar, chart, chosen, seconds, shown, text_of, told};
+use super::{MeasurementArgs, bar, chart, chosen, print_notice, seconds, shown, text_of};
 use crate::TOOL;
-use crate::bugs::{BugReport, Ended, Plan, Quantile, median_of_medians, resume};
+use crate::bugs::{BugReport, FinishedTrial, Plan, Quantile, median_of_medians, resume};
 use crate::explore::Strategy;
 use clap::Args;
 use serde::Serialize;
@@ -17,32 +17,32 @@ use std::time::Duration;
 
 /// Arguments of `squall bugs run`.
 #[derive(Args, Debug)]
-pub struct RunArgs {
+pub struct BugsRunArgs {
     #[command(flatten)]
-    effort: Effort,
-    /// Processor time of one trial, of which each bug has two for each range: with all properties, and with what
+    effort: MeasurementArgs,
+    /// CPU time per trial. Each bug gets two trials per seed range: one checks all properties, the other only what
     /// clients see
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = seed::parse_time)]
     budget: Duration,
-    /// Processor time of one trial with what clients see alone; as the others, if not given
+    /// CPU time per blind trial, which checks only what clients see (default: same as --budget)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     blind_budget: Option<Duration>,
-    /// Disjoint ranges of seeds
+    /// Number of disjoint seed ranges
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=1000))]
     ranges: u64,
-    /// Choose runs as `squall explore` does, instead of scenarios by their shares
+    /// Choose runs as `squall explore` does, instead of by scenario share
     #[arg(long, value_name = "STRATEGY", value_parser = super::super::explore::parse_strategy)]
     strategy: Option<Strategy>,
-    /// Leave the trials out in which only linearizability is held
+    /// Skip the blind trials, which check only linearizability
     #[arg(long)]
     no_blind: bool,
-    /// Exit with 98 if a bug was found in no trial
+    /// Exit with 98 if any bug is never found
     #[arg(long)]
     must_find: bool,
-    /// Keep each trial in this file as soon as it has ended, a line of JSON each
+    /// Append each trial to this file as soon as it ends, as one line of JSON
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Go on with the measurement whose trials are in this file; the other arguments are the same
+    /// Resume the measurement recorded in this file; the other arguments must be the same
     #[arg(long, value_name = "FILE", conflicts_with = "out")]
     resume: Option<PathBuf>,
     /// Write a bar chart
@@ -50,8 +50,8 @@ pub struct RunArgs {
     svg: Option<PathBuf>,
 }
 
-/// Carries out `squall bugs run`.
-pub fn run(args: &RunArgs, global: &Global) -> Done {
+/// Runs `squall bugs run`.
+pub fn run(args: &BugsRunArgs, global: &Global) -> Done {
     let bugs = chosen(&args.effort)?;
     let scenarios = args.effort.scenarios()?;
     let draft = files::Draft::beside(args.svg.as_deref());
@@ -86,7 +86,7 @@ pub fn run(args: &RunArgs, global: &Global) -> Done {
             if let Some(trials) = &mut trials {
                 trials.add(ended);
             }
-            told(bar.as_ref(), global, &line(ended));
+            print_notice(bar.as_ref(), global, &line(ended));
         }
         shown(bar.as_ref(), progress);
     });
@@ -95,10 +95,10 @@ pub fn run(args: &RunArgs, global: &Global) -> Done {
     }
     let result = BugsResult::new(&plan, reports, interrupted.load(Ordering::Relaxed), args.must_find);
     output::verdict(global, &result, &result.summary(), || match global.format {
-        Format::Markdown => result.markdown(),
+        OutputFormat::Markdown => result.markdown(),
         _ => result.text(),
     });
-    let drawn = output::spared(|| {
+    let drawn = output::catch_panic(|| {
         let draw = |draft: files::Draft| {
             let chart = chart::svg(&result.bugs, args.budget);
             draft.write(|file| file.write_all(chart.as_bytes()))
@@ -106,14 +106,14 @@ pub fn run(args: &RunArgs, global: &Global) -> Done {
         draft.map(draw).transpose()
     });
     if let Err(error) = drawn {
-        output::lost(&error);
+        output::warn(&error);
     }
     Ok(result.exit_code)
 }
 
-/// What is told of a trial when it has ended.
-fn line(ended: &Ended) -> String {
-    let Ended {
+/// Formats the line that is printed when a trial ends.
+fn line(ended: &FinishedTrial) -> String {
+    let FinishedTrial {
         bug,
         range,
         blind,
@@ -137,7 +137,7 @@ fn line(ended: &Ended) -> String {
     }
 }
 
-/// The document of `squall bugs run`. Times are processor time in microseconds; seeds up to 2^53 are exact.
+/// The JSON output of `squall bugs run`. Times are CPU time in microseconds. Seeds up to 2^53 are exact.
 #[derive(Debug, Serialize)]
 pub struct BugsResult {
     /// `squall-bugs/1`.
@@ -145,23 +145,23 @@ pub struct BugsResult {
     tool: &'static str,
     exit_code: u8,
     interrupted: bool,
-    /// Of one trial, in microseconds.
+    /// The budget per trial, in microseconds.
     budget_us: u64,
-    /// Of one trial with what clients see alone; null if there were none.
+    /// The budget per blind trial; null if there were none.
     blind_budget_us: Option<u64>,
     ranges: u64,
-    /// What chose the runs; null for the scenarios' shares.
+    /// The strategy that chose the runs; null if they were chosen by scenario share.
     strategy: Option<Strategy>,
     scenarios: Vec<String>,
-    /// Median over the harmful bugs of their medians.
+    /// The median of the harmful bugs' medians.
     cpu_us_median: Option<Quantile>,
-    bugs: Vec<Row>,
+    bugs: Vec<BugRow>,
 }
 
-/// One bug.
+/// The statistics for one bug.
 #[derive(Debug, Serialize)]
-pub struct Row {
-    /// Its trials.
+pub struct BugRow {
+    /// The bug and its trials.
     #[serde(flatten)]
     pub report: BugReport,
     found: usize,
@@ -169,7 +169,7 @@ pub struct Row {
     client_visible: bool,
     runs_median: Option<Quantile>,
     runs_p90: Option<Quantile>,
-    /// Median processor time to the detection.
+    /// The median CPU time to detection.
     pub cpu_us_median: Option<Quantile>,
     cpu_us_p90: Option<Quantile>,
     blind_cpu_us_median: Option<Quantile>,
@@ -177,9 +177,9 @@ pub struct Row {
 
 impl BugsResult {
     fn new(plan: &Plan<'_>, reports: Vec<BugReport>, interrupted: bool, must_find: bool) -> Self {
-        let bugs: Vec<Row> = reports.into_iter().map(Row::new).collect();
-        let fooled = |row: &Row| !row.report.bug.is_harmful() && row.found + row.found_blind > 0;
-        let missed = |row: &Row| must_find && row.report.bug.is_harmful() && row.found == 0;
+        let bugs: Vec<BugRow> = reports.into_iter().map(BugRow::new).collect();
+        let fooled = |row: &BugRow| !row.report.bug.is_harmful() && row.found + row.found_blind > 0;
+        let missed = |row: &BugRow| must_find && row.report.bug.is_harmful() && row.found == 0;
         Self {
             schema: "squall-bugs/1",
             tool: TOOL,
@@ -228,8 +228,9 @@ impl BugsResult {
 
     fn summary(&self) -> String {
         let harmful = || self.bugs.iter().filter(|row| row.report.bug.is_harmful());
-        let ids = |of: &dyn Fn(&&Row) -> bool| harmful().filter(of).map(|row| row.report.bug.id).collect::<Vec<&str>>();
-        // An interruption leaves bugs of which nothing is known.
+        let ids =
+            |of: &dyn Fn(&&BugRow) -> bool| harmful().filter(of).map(|row| row.report.bug.id).collect::<Vec<&str>>();
+        // An interruption can leave bugs with no trials at all.
         let untried = ids(&|row| row.report.trials.is_empty());
         let missed = ids(&|row| row.found == 0 && !row.report.trials.is_empty());
         let all = harmful().count();
@@ -289,8 +290,8 @@ pub fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-impl Row {
-    /// Whether it was found in most ranges, and the median time is less than this, in microseconds.
+impl BugRow {
+    /// Returns whether the bug was found in most ranges, with a median time below `limit` microseconds.
     fn is_found_within(&self, limit: u64) -> bool {
         matches!(self.cpu_us_median, Some(Quantile::Exactly(us)) if us < limit)
     }

@@ -1,15 +1,16 @@
-//! The trials of a measurement as a file: each is a line as soon as it has ended, and `--resume` goes on after them.
+//! The trial log of a measurement. Each trial is appended as one line when it ends, and `--resume` continues from
+//! there.
 //!
-//! The first line says what is measured. A file of another measurement, or of another build, is refused: its times
-//! would be put beside those of other runs. The last line may be torn, by a kill or a full disk, and is dropped.
+//! The first line describes the measurement. A file from a different measurement or build is rejected because its times
+//! would not be comparable. A last line torn by a kill or a full disk is dropped.
 
 use super::super::error::CliError;
 use super::super::{journal, output};
 use crate::TOOL;
-use crate::bugs::{Ended, Plan};
+use crate::bugs::{FinishedTrial, Plan};
 use crate::explore::Strategy;
 use crate::program;
-use crate::whole::{self, Appended};
+use crate::whole::{self, AppendFile};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -18,18 +19,18 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The schema of the first line.
 const SCHEMA: &str = "squall-trials/1";
-/// Longest line, in bytes.
+/// The maximum line length, in bytes.
 const LINE_MAX: u64 = 16 << 20;
 
-/// What is measured.
+/// The first line of the file, which identifies the measurement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Header {
+struct TrialsHeader {
     schema: String,
     tool: String,
     /// The hash of the binary.
     build: String,
     bugs: Vec<String>,
-    /// The scenarios' names, and the hash of each.
+    /// The name and hash of each scenario.
     scenarios: Vec<(String, String)>,
     strategy: Option<Strategy>,
     budget_us: u64,
@@ -39,7 +40,7 @@ struct Header {
     ranges: u64,
 }
 
-impl Header {
+impl TrialsHeader {
     fn new(plan: &Plan<'_>) -> Self {
         let scenario = |scenario: &crate::scenario::Scenario| {
             let hash = xxh3_64(scenario.to_toml().as_bytes());
@@ -59,21 +60,24 @@ impl Header {
         }
     }
 
-    /// In what another measurement differs from this, if it does.
+    /// Describes the first difference between two measurements, if there is one.
     fn difference(&self, other: &Self) -> Option<&'static str> {
         let differs = [
-            (self.schema != other.schema, "of another version of the format"),
+            (self.schema != other.schema, "in a different format version"),
             (
                 self.tool != other.tool || self.build != other.build,
-                "by another build of squall, whose runs may be others",
+                "by a different build of squall, whose runs may differ",
             ),
-            (self.bugs != other.bugs, "of other bugs"),
-            (self.scenarios != other.scenarios, "of other scenarios"),
-            (self.strategy != other.strategy, "with another --strategy"),
-            (self.budget_us != other.budget_us, "with another --budget"),
-            (self.blind_budget_us != other.blind_budget_us, "with other blind trials"),
-            (self.runs != other.runs, "with other --runs"),
-            (self.ranges != other.ranges, "with other --ranges"),
+            (self.bugs != other.bugs, "of different bugs"),
+            (self.scenarios != other.scenarios, "of different scenarios"),
+            (self.strategy != other.strategy, "with a different --strategy"),
+            (self.budget_us != other.budget_us, "with a different --budget"),
+            (
+                self.blind_budget_us != other.blind_budget_us,
+                "with different blind trials",
+            ),
+            (self.runs != other.runs, "with different --runs"),
+            (self.ranges != other.ranges, "with different --ranges"),
         ];
         differs.into_iter().find(|(differs, _)| *differs).map(|(_, what)| what)
     }
@@ -82,31 +86,31 @@ impl Header {
 /// A file that trials are written to.
 pub struct Trials {
     path: PathBuf,
-    /// `None` once it could not be written.
-    file: Option<Appended>,
+    /// `None` after a write error.
+    file: Option<AppendFile>,
 }
 
 impl Trials {
-    /// Begins a file; one that is there is not touched.
+    /// Creates the file. An existing file is left untouched.
     ///
     /// # Errors
-    /// When there is one, or none can be made.
+    /// Fails if the file already exists or cannot be created.
     pub fn begin(path: &Path, plan: &Plan<'_>) -> Result<Self, CliError> {
-        whole::write_new(path, line_of(&Header::new(plan)).as_bytes()).map_err(|error| match error.kind() {
+        whole::write_new(path, line_of(&TrialsHeader::new(plan)).as_bytes()).map_err(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => CliError::BadFile {
                 path: path.to_owned(),
-                what: "it is there already: go on with it by --resume, or name another".to_owned(),
+                what: "it already exists: continue it with --resume, or choose a different file".to_owned(),
             },
             _ => not_added(path, error),
         })?;
         Self::open(path)
     }
 
-    /// Takes up a file: the trials in it.
+    /// Reopens an existing file and returns the trials it contains.
     ///
     /// # Errors
-    /// When it cannot be read, or is of another measurement.
-    pub fn resume(path: &Path, plan: &Plan<'_>) -> Result<(Self, Vec<Ended>), CliError> {
+    /// Fails if the file cannot be read or belongs to a different measurement.
+    pub fn resume(path: &Path, plan: &Plan<'_>) -> Result<(Self, Vec<FinishedTrial>), CliError> {
         let bad = |number: usize, what: String| CliError::BadFile {
             path: path.to_owned(),
             what: format!("line {number}: {what}"),
@@ -128,43 +132,40 @@ impl Trials {
                     return Err(bad(number, format!("it is longer than {LINE_MAX} bytes")));
                 }
                 if number == 1 {
-                    return Err(bad(
-                        1,
-                        "it is cut off: nothing of a measurement was written down".to_owned(),
-                    ));
+                    return Err(bad(1, "it is cut off: no measurement was recorded".to_owned()));
                 }
                 break;
             }
             length += line.len() as u64;
             if number == 1 {
-                let header: Header = serde_json::from_slice(&line).map_err(|error| {
+                let header: TrialsHeader = serde_json::from_slice(&line).map_err(|error| {
                     bad(
                         1,
-                        format!("these are no trials of `{} bugs run`: {error}", program::name()),
+                        format!("this is not a trial log of `{} bugs run`: {error}", program::name()),
                     )
                 })?;
-                if let Some(difference) = Header::new(plan).difference(&header) {
+                if let Some(difference) = TrialsHeader::new(plan).difference(&header) {
                     return Err(bad(
                         1,
-                        format!("it is a measurement {difference}: give the same arguments, or begin anew with --out"),
+                        format!("it is a measurement {difference}: give the same arguments, or start over with --out"),
                     ));
                 }
             } else {
                 let ended =
-                    serde_json::from_slice(&line).map_err(|error| bad(number, format!("it is no trial: {error}")))?;
+                    serde_json::from_slice(&line).map_err(|error| bad(number, format!("invalid trial: {error}")))?;
                 known.push(ended);
             }
         }
         let trials = Self::open(path)?;
         if let Some(file) = &trials.file {
-            // What is torn at the end is not to be continued.
+            // Drop a torn last line before appending.
             file.file().set_len(length).map_err(unreadable)?;
         }
         Ok((trials, known))
     }
 
     fn open(path: &Path) -> Result<Self, CliError> {
-        let file = Appended::open(path).map_err(|error| not_added(path, error))?;
+        let file = AppendFile::open(path).map_err(|error| not_added(path, error))?;
         file.file().try_lock().map_err(|error| journal::busy(path, error))?;
         Ok(Self {
             path: path.to_owned(),
@@ -172,16 +173,16 @@ impl Trials {
         })
     }
 
-    /// Adds a trial. If that cannot be done it is said once, and the measurement goes on.
-    pub fn add(&mut self, ended: &Ended) {
+    /// Appends a trial. A write error is reported once, and the measurement continues.
+    pub fn add(&mut self, ended: &FinishedTrial) {
         let Some(file) = &mut self.file else { return };
-        let added = output::spared(|| {
+        let added = output::catch_panic(|| {
             let added = file.add(line_of(ended).as_bytes()).and_then(|()| file.sync());
             added.map_err(|error| not_added(&self.path, error))
         });
         if let Err(error) = added {
             self.file = None;
-            output::lost(&error);
+            output::warn(&error);
         }
     }
 }
@@ -194,5 +195,5 @@ fn not_added(path: &Path, error: io::Error) -> CliError {
 }
 
 fn line_of(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("trials are JSON: their keys are texts") + "\n"
+    serde_json::to_string(value).expect("trials are JSON: their keys are strings") + "\n"
 }

@@ -1,22 +1,22 @@
-//! What earlier nights have found, tried again: by the smallest run that there is, or else by the seed.
+//! Retries the failures of earlier nights, using the capsule if there is one and the seed otherwise.
 
-use super::dark::Dark;
-use super::told::{Tried, said};
-use crate::campaign::{Entry, Known, Now, Retried};
+use super::dark::NightRunner;
+use super::told::{RetryResult, said};
+use crate::campaign::{Entry, FailureStatus, KnownFailure, Retried};
 use crate::capsule::{Capsule, Outcome, compare};
 use crate::cli::error::CliError;
 use crate::cli::output::{self, BAD, GOOD};
 use crate::cli::subject::{Changes, Subject, quoted};
-use crate::cli::{Format, artefacts, files, isolate};
+use crate::cli::{OutputFormat, artefacts, files, isolate};
 use crate::program;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, guarded};
+use crate::sweep::Group;
 use crate::sweep::isolate::{Limits, PROCESS};
-use crate::sweep::{Group, attempt};
 use std::path::PathBuf;
 
-impl Dark<'_> {
-    /// Tries every failure of the campaign again; those that are mended, too, for they may come back.
-    pub fn try_again(&mut self) -> Vec<Tried> {
+impl NightRunner<'_> {
+    /// Retries every failure of the campaign, including fixed ones, which may regress.
+    pub fn try_again(&mut self) -> Vec<RetryResult> {
         let known = self.book.ledger.known.clone();
         let mut tried = Vec::with_capacity(known.len());
         for known in known {
@@ -30,7 +30,7 @@ impl Dark<'_> {
                     now,
                 }));
             }
-            if one.now != Some(Now::Passes) || known.is_open() {
+            if one.now != Some(FailureStatus::Passes) || known.is_open() {
                 self.tell(&one, !known.is_open());
             }
             tried.push(one);
@@ -38,28 +38,33 @@ impl Dark<'_> {
         tried
     }
 
-    fn tell(&self, tried: &Tried, was_mended: bool) {
-        let style = if tried.now == Some(Now::Passes) { GOOD } else { BAD };
+    fn tell(&self, tried: &RetryResult, was_fixed: bool) {
+        let style = if tried.now == Some(FailureStatus::Passes) {
+            GOOD
+        } else {
+            BAD
+        };
         let what = match (tried.now, &tried.why) {
-            (Some(Now::Fails), _) if was_mended => "fails again".to_owned(),
+            (Some(FailureStatus::Fails), _) if was_fixed => "fails again".to_owned(),
             (Some(now), _) => said(now).to_owned(),
-            (None, why) => format!("could not be tried: {}", why.as_deref().unwrap_or("nobody knows why")),
+            (None, why) => format!("could not be tried: {}", why.as_deref().unwrap_or("reason unknown")),
         };
         let text = format!(
             "known {}  {style}{what}{style:#}\n      replay: {}\n",
             tried.signature, tried.replay
         );
         match self.global.format {
-            Format::Human => output::ahead(&text),
+            OutputFormat::Human => output::ahead(&text),
             _ => output::notice(self.global, &text.trim_end()),
         }
     }
 
-    /// How a failure ends now. What a kill or a signal has left undone when it was found is made up for.
-    fn tried(&mut self, known: &Known) -> Tried {
+    /// Retries one failure. Also writes the artifacts that are missing because a kill or signal interrupted the night
+    /// that found it.
+    fn tried(&mut self, known: &KnownFailure) -> RetryResult {
         let path = self.folder(&known.failure.signature).join("capsule.json");
         let capsule = path.exists().then(|| files::capsule(&path));
-        let capsule = capsule.and_then(|capsule| capsule.map_err(|error| output::lost(&error)).ok());
+        let capsule = capsule.and_then(|capsule| capsule.map_err(|error| output::warn(&error)).ok());
         let (now, replay, why) = match capsule {
             Some(capsule) => (
                 Some(of_capsule(&capsule)),
@@ -71,7 +76,7 @@ impl Dark<'_> {
                     let replay = subject.replay_of(known.run.seed, &known.failure);
                     match of_seed(&subject, known) {
                         Ok(now) => {
-                            if now == Now::Fails {
+                            if now == FailureStatus::Fails {
                                 self.keep(&subject, &group(known));
                             }
                             (Some(now), replay, None)
@@ -84,18 +89,19 @@ impl Dark<'_> {
         };
         let nights = &self.book.ledger.nights;
         let tonight = nights.last().map(|past| &past.night.build);
-        // One run of one build ends in one way.
-        let is_flaky = now.is_some_and(|now| now != Now::Fails) && tonight == Some(&nights[known.shown].night.build);
-        Tried {
+        // The same run on the same build must have the same outcome.
+        let is_flaky =
+            now.is_some_and(|now| now != FailureStatus::Fails) && tonight == Some(&nights[known.shown].night.build);
+        RetryResult {
             signature: known.failure.signature.clone(),
-            now: if is_flaky { Some(Now::Flaky) } else { now },
+            now: if is_flaky { Some(FailureStatus::Flaky) } else { now },
             replay,
             why,
         }
     }
 
-    /// The run that showed it, with the settings and the planted bug that it had.
-    fn subject(&self, known: &Known) -> Result<Subject, CliError> {
+    /// Loads the scenario of the run that hit the failure, with its original settings and planted bug.
+    fn subject(&self, known: &KnownFailure) -> Result<Subject, CliError> {
         let changes = Changes {
             set: known.run.set.clone(),
             bug: known.run.bug.clone(),
@@ -107,7 +113,7 @@ impl Dark<'_> {
         })
     }
 
-    /// The folder in which a failure is kept.
+    /// Returns the directory that holds a failure's artifacts.
     pub fn folder(&self, signature: &str) -> PathBuf {
         self.args
             .folder
@@ -116,8 +122,8 @@ impl Dark<'_> {
     }
 }
 
-/// A failure as a sweep has it.
-fn group(known: &Known) -> Group {
+/// Converts a known failure to a sweep's failure group.
+fn group(known: &KnownFailure) -> Group {
     Group {
         failure: known.failure.clone(),
         count: 1,
@@ -126,29 +132,29 @@ fn group(known: &Known) -> Group {
     }
 }
 
-fn of_capsule(capsule: &Capsule) -> Now {
+fn of_capsule(capsule: &Capsule) -> FailureStatus {
     match compare(capsule, RunOptions::default()).0.outcome {
-        Outcome::Reproduced => Now::Fails,
-        Outcome::Gone => Now::Passes,
-        Outcome::Another => Now::Otherwise,
+        Outcome::Reproduced => FailureStatus::Fails,
+        Outcome::Gone => FailureStatus::Passes,
+        Outcome::Another => FailureStatus::Otherwise,
     }
 }
 
-fn of_seed(subject: &Subject, known: &Known) -> Result<Now, CliError> {
-    let harm = isolate::harmful(subject, known.run.seed)?;
+fn of_seed(subject: &Subject, known: &KnownFailure) -> Result<FailureStatus, CliError> {
+    let harm = isolate::process_failure(subject, known.run.seed)?;
     let ended = match harm {
         None if known.failure.property != PROCESS => {
             let options = RunOptions {
                 bug: subject.bug,
                 ..RunOptions::default()
             };
-            attempt(&subject.scenario, known.run.seed, options).failure
+            guarded(&subject.scenario, known.run.seed, options).failure
         }
         harm => harm,
     };
     Ok(match ended {
-        None => Now::Passes,
-        Some(failure) if failure.signature == known.failure.signature => Now::Fails,
-        Some(_) => Now::Otherwise,
+        None => FailureStatus::Passes,
+        Some(failure) if failure.signature == known.failure.signature => FailureStatus::Fails,
+        Some(_) => FailureStatus::Otherwise,
     })
 }

@@ -1,8 +1,8 @@
-//! `squall campaign bisect`: which commit brought a failure. Git chooses the commits; each is built in a folder of its
-//! own, and runs the failure's capsule, which needs no seed that means the same on all of them.
+//! `squall campaign bisect`: finds the commit that introduced a failure. Git chooses the commits. Each is built in a
+//! separate worktree and replays the failure's capsule, so a seed need not mean the same on every commit.
 
-use super::book::Book;
-use crate::campaign::{Bisected, Entry, Known, Ledger};
+use super::book::LedgerFile;
+use crate::campaign::{Bisected, Entry, KnownFailure, Ledger};
 use crate::cli::commit::{git, short};
 use crate::cli::error::CliError;
 use crate::cli::output;
@@ -17,38 +17,38 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::Ordering;
 
-/// What becomes of a capsule.
+/// The outcomes of replaying the capsule at a commit.
 const PASSES: &str = "its capsule passes there";
 const FAILS: &str = "its capsule fails there";
-/// With this code `git bisect run` is told that a commit says nothing.
+/// The exit code that makes `git bisect run` skip a commit.
 const SKIP: u8 = 125;
 
 /// Arguments of `squall campaign bisect`.
 #[derive(Args, Debug)]
 pub struct BisectArgs {
-    /// The campaign's folder
+    /// The campaign directory
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The failure, as `squall campaign report` names it
+    /// The failure's signature, as shown by `squall campaign report`
     #[arg(value_name = "SIGNATURE")]
     signature: String,
-    /// A commit that does not have it
+    /// A commit without the failure
     #[arg(long, value_name = "COMMIT")]
     good: String,
-    /// A commit that has it; that of the last night that saw it if not given
+    /// A commit with the failure (default: the commit of the last night that saw it)
     #[arg(long, value_name = "COMMIT")]
     bad: Option<String>,
-    /// What builds a commit, as a shell command
+    /// Shell command that builds a commit
     #[arg(long, value_name = "COMMAND")]
     build: String,
-    /// The program that the build makes, from the top of the repository
+    /// Path of the built program, relative to the repository root
     #[arg(long, value_name = "FILE")]
     program: PathBuf,
 }
 
-/// Carries out `squall campaign bisect`.
+/// Runs `squall campaign bisect`.
 pub fn bisect(args: &BisectArgs, global: &Global) -> Done {
-    let ledger = Book::read(&args.folder)?;
+    let ledger = LedgerFile::read(&args.folder)?;
     let known = known(&ledger, &args.signature)?;
     let name = artefacts::folder_name(&args.signature);
     let capsule = args.folder.join("failures").join(name).join("capsule.json");
@@ -65,10 +65,9 @@ pub fn bisect(args: &BisectArgs, global: &Global) -> Done {
         .bad
         .as_deref()
         .or_else(|| last.map(|commit| commit.trim_end_matches('+')));
-    let bad = bad.ok_or_else(|| {
-        CliError::Usage("that night named no commit: say with --bad which has the failure".to_owned())
-    })?;
-    // What a name stands for here is something else in a folder of its own.
+    let bad =
+        bad.ok_or_else(|| CliError::Usage("that night recorded no commit: pass a failing one with --bad".to_owned()))?;
+    // Resolve names here, because they can mean something else in the temporary worktree.
     let commit = |name: &str| {
         git(
             Path::new("."),
@@ -77,19 +76,19 @@ pub fn bisect(args: &BisectArgs, global: &Global) -> Done {
     };
     let (good, bad) = (commit(&args.good)?, commit(bad)?);
     let interrupted = interruption();
-    let found = Search::begin(args, &capsule, &good)?.first_bad(&good, &bad, global);
+    let found = Bisection::begin(args, &capsule, &good)?.first_bad(&good, &bad, global);
     if interrupted.load(Ordering::Relaxed) {
         return Ok(signals::exit_code());
     }
     let brought = found?;
     if let [commit] = &brought[..] {
-        let mut book = Book::open(&args.folder)?;
+        let mut book = LedgerFile::open(&args.folder)?;
         book.add(Entry::Bisected(Bisected {
             signature: args.signature.clone(),
             commit: commit.commit.clone(),
         }));
     }
-    let told = Told {
+    let told = BisectResult {
         schema: "squall-bisect/1",
         signature: &args.signature,
         brought_by: &brought,
@@ -101,34 +100,33 @@ pub fn bisect(args: &BisectArgs, global: &Global) -> Done {
     })
 }
 
-/// The document of `squall campaign bisect`.
+/// The JSON output of `squall campaign bisect`.
 #[derive(Debug, Serialize)]
-struct Told<'a> {
+struct BisectResult<'a> {
     /// `squall-bisect/1`.
     schema: &'static str,
-    /// The failure.
     signature: &'a str,
-    /// The first commit that has it; several if those between cannot be tried.
+    /// The first bad commit, or several candidates if some commits cannot be tested.
     brought_by: &'a [Commit],
 }
 
-/// A commit, and what it says of itself.
+/// A commit and its description.
 #[derive(Debug, Serialize)]
 struct Commit {
-    /// Its hash.
+    /// The full hash.
     commit: String,
-    /// Its first line, who made it and when.
+    /// The subject line, author and date.
     about: String,
 }
 
-impl Told<'_> {
+impl BisectResult<'_> {
     fn text(&self) -> String {
         let line = |commit: &Commit| format!("{} {}", short(&commit.commit), commit.about);
         let lines: Vec<String> = self.brought_by.iter().map(line).collect();
         match &lines[..] {
-            [one] => format!("{} was brought by {one}\n", self.signature),
+            [one] => format!("{} was introduced by {one}\n", self.signature),
             all => format!(
-                "{} was brought by one of these, of which some cannot be tried:\n{}",
+                "{} was introduced by one of these, some of which cannot be tested:\n{}",
                 self.signature,
                 output::indented(&all.join("\n"), 2)
             ),
@@ -136,7 +134,7 @@ impl Told<'_> {
     }
 }
 
-fn known<'l>(ledger: &'l Ledger, signature: &str) -> Result<&'l Known, CliError> {
+fn known<'l>(ledger: &'l Ledger, signature: &str) -> Result<&'l KnownFailure, CliError> {
     ledger.find(signature).ok_or_else(|| {
         let all: Vec<&str> = ledger
             .known
@@ -148,16 +146,16 @@ fn known<'l>(ledger: &'l Ledger, signature: &str) -> Result<&'l Known, CliError>
     })
 }
 
-/// A checkout beside the user's own.
-struct Search {
+/// A bisection in a temporary worktree, separate from the user's checkout.
+struct Bisection {
     folder: tempfile::TempDir,
-    /// Shell commands: what builds a commit, the program that comes of it, and what runs the capsule.
+    /// The shell command that builds `program`. The `replay` command then runs the capsule with it.
     build: String,
     program: PathBuf,
     replay: String,
 }
 
-impl Search {
+impl Bisection {
     fn begin(args: &BisectArgs, capsule: &Path, good: &str) -> Result<Self, CliError> {
         let folder = tempfile::tempdir().map_err(|error| CliError::NotCreatable {
             path: std::env::temp_dir(),
@@ -165,7 +163,7 @@ impl Search {
         })?;
         let at = folder.path().join("commit").display().to_string();
         git(Path::new("."), &["worktree", "add", "--detach", &at, good])?;
-        // What fails as such is bad, what passes good; a program that cannot read the capsule says nothing.
+        // A test failure marks the commit bad and a pass marks it good. Skip commits that cannot read the capsule.
         let kinds = [
             FailureKind::Safety,
             FailureKind::Panic,
@@ -200,14 +198,14 @@ impl Search {
         Ok(status.code().unwrap_or(SKIP.into()))
     }
 
-    /// What becomes of the capsule at a commit.
+    /// Builds a commit, replays the capsule and describes the outcome.
     fn tried(&self, commit: &str) -> Result<&'static str, CliError> {
         git(&self.at(), &["checkout", "--quiet", "--detach", commit])?;
         if self.shell(&self.build)? != 0 {
             return Ok("the build fails there");
         }
         if !self.at().join(&self.program).is_file() {
-            return Ok("the build makes no such --program there");
+            return Ok("the build does not produce --program there");
         }
         Ok(match self.shell(&self.replay)? {
             0 => PASSES,
@@ -216,14 +214,14 @@ impl Search {
         })
     }
 
-    /// The first commit with the failure; several where those between cannot be tried.
+    /// Returns the first bad commit, or several candidates if some commits cannot be tested.
     fn first_bad(&self, good: &str, bad: &str, global: &Global) -> Result<Vec<Commit>, CliError> {
         for (commit, wanted, what) in [(good, PASSES, "does not have"), (bad, FAILS, "has")] {
             output::notice(global, &format_args!("trying {}", short(commit)));
             let is = self.tried(commit)?;
             if is != wanted {
                 return Err(CliError::Usage(format!(
-                    "{} should be a commit that {what} this failure, and {is}",
+                    "{} should be a commit that {what} this failure, but {is}",
                     short(commit)
                 )));
             }
@@ -231,7 +229,7 @@ impl Search {
         let at = self.at();
         git(&at, &["bisect", "start", bad, good])?;
         let test = format!("({}) || exit {SKIP}\n{}", self.build, self.replay);
-        // Where it cannot say which of several it is, it fails, and what it knows is in its references.
+        // If Git cannot narrow the range to one commit, it fails and leaves the remaining range in its refs.
         let run = git(&at, &["bisect", "run", "sh", "-c", &test]);
         let left = git(
             &at,
@@ -256,9 +254,9 @@ impl Search {
     }
 }
 
-impl Drop for Search {
+impl Drop for Bisection {
     fn drop(&mut self) {
-        // The folder goes with its owner; Git forgets it on its own if this fails.
+        // `TempDir` removes the directory anyway, and Git eventually prunes the worktree if this fails.
         let _ = git(
             Path::new("."),
             &["worktree", "remove", "--force", &self.at().display().to_string()],

@@ -1,68 +1,66 @@
-//! The ledger of a campaign as a file: `campaign.jsonl` in its folder, to which every night adds.
+//! The ledger file of a campaign, `campaign.jsonl`. Every night appends to it.
 
 use crate::TOOL;
 use crate::campaign::{Entry, Ledger};
 use crate::cli::error::CliError;
 use crate::cli::journal::{busy, line_of};
 use crate::cli::{artefacts, output};
-use crate::whole::{self, Appended};
+use crate::whole::{self, AppendFile};
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The name of the file.
 const NAME: &str = "campaign.jsonl";
 /// The schema of the first line.
 const SCHEMA: &str = "squall-campaign/1";
 
-/// The first line.
+/// The first line of the ledger file.
 #[derive(Serialize, Deserialize)]
-struct Head {
+struct LedgerHeader {
     schema: String,
-    /// What began the campaign, with its version.
+    /// The name and version of the tool that started the campaign.
     tool: String,
 }
 
-/// A ledger that is being written.
+/// A ledger that is open for writing.
 #[derive(Debug)]
-pub struct Book {
-    /// What is in it.
+pub struct LedgerFile {
+    /// The state built from the entries so far.
     pub ledger: Ledger,
-    pen: Pen,
+    writer: LedgerWriter,
 }
 
-/// What adds to the file.
+/// Appends entries to the ledger file.
 #[derive(Debug)]
-pub struct Pen {
+pub struct LedgerWriter {
     path: PathBuf,
-    /// `None` once it could not be written.
-    file: Option<Appended>,
+    /// `None` after a write error.
+    file: Option<AppendFile>,
 }
 
-impl Pen {
-    /// Writes an entry down, which is on the disk when this returns. If that cannot be done it is said once, and the
-    /// night goes on.
+impl LedgerWriter {
+    /// Appends an entry and syncs it to disk. A write error is reported once, and the night continues.
     pub fn write(&mut self, entry: &Entry) {
         let Some(file) = &mut self.file else { return };
-        let added = output::spared(|| {
+        let added = output::catch_panic(|| {
             let added = file.add(line_of(entry).as_bytes()).and_then(|()| file.sync());
             let path = self.path.clone();
             added.map_err(|error| CliError::NotAdded { path, error })
         });
         if let Err(error) = added {
             self.file = None;
-            output::lost(&error);
+            output::warn(&error);
         }
     }
 }
 
-impl Book {
-    /// Opens the ledger in a folder, and makes both if they are not there. Nobody else can write to it until this is
-    /// dropped.
+impl LedgerFile {
+    /// Opens the ledger in a directory, creating both if needed. The file stays locked against other writers until this
+    /// value is dropped.
     ///
     /// # Errors
-    /// When it cannot be read or written, is none, or another night is under way: what would come of a night would be
-    /// lost.
+    /// Fails if the file cannot be read or written, is not a ledger, or is locked by another night. The night's results
+    /// would be lost in each case.
     pub fn open(folder: &Path) -> Result<Self, CliError> {
         let path = folder.join(NAME);
         let unwritable = |error| CliError::NotCreatable {
@@ -71,55 +69,55 @@ impl Book {
         };
         artefacts::folder(folder)?;
         if !path.exists() {
-            let head = Head {
+            let head = LedgerHeader {
                 schema: SCHEMA.to_owned(),
                 tool: TOOL.to_owned(),
             };
             whole::write(&path, line_of(&head).as_bytes()).map_err(unwritable)?;
         }
-        let file = Appended::open(&path).map_err(unwritable)?;
+        let file = AppendFile::open(&path).map_err(unwritable)?;
         file.file().try_lock().map_err(|error| busy(&path, error))?;
         let (ledger, length) = read(&path)?;
-        // What is torn at the end is not to be continued.
+        // Drop a torn last line before appending.
         file.file().set_len(length).map_err(unwritable)?;
         let file = Some(file);
         Ok(Self {
             ledger,
-            pen: Pen { path, file },
+            writer: LedgerWriter { path, file },
         })
     }
 
-    /// What the ledger in a folder says.
+    /// Reads the ledger in a directory.
     ///
     /// # Errors
-    /// When there is none, or it cannot be read.
+    /// Fails if the ledger is missing or cannot be read.
     pub fn read(folder: &Path) -> Result<Ledger, CliError> {
         let path = folder.join(NAME);
         if !path.exists() {
             return Err(CliError::BadFile {
                 path: folder.to_owned(),
-                what: format!("there is no {NAME} in it: name the folder of a campaign"),
+                what: format!("there is no {NAME} in it: pass a campaign directory"),
             });
         }
         read(&path).map(|(ledger, _)| ledger)
     }
 
-    /// Adds an entry, and writes it down.
+    /// Adds an entry to the ledger and appends it to the file.
     pub fn add(&mut self, entry: Entry) {
-        // What does not follow from the rest must not get into the file: nobody could read it any more.
+        // Validate first: an inconsistent entry would make the whole file unreadable.
         let line = entry.clone();
         let added = self.ledger.add(entry);
-        added.expect("a night writes down what follows from its own runs");
-        self.pen.write(&line);
+        added.expect("a night's entries are consistent with its own runs");
+        self.writer.write(&line);
     }
 
-    /// What is known, and what writes down more of it.
-    pub fn parts(&mut self) -> (&Ledger, &mut Pen) {
-        (&self.ledger, &mut self.pen)
+    /// Borrows the ledger and its writer separately.
+    pub fn parts(&mut self) -> (&Ledger, &mut LedgerWriter) {
+        (&self.ledger, &mut self.writer)
     }
 }
 
-/// The ledger in a file, and the length of its whole lines.
+/// Reads a ledger file. Also returns the total length of its complete lines.
 fn read(path: &Path) -> Result<(Ledger, u64), CliError> {
     let bad = |number: usize, what: String| CliError::BadFile {
         path: path.to_owned(),
@@ -131,12 +129,12 @@ fn read(path: &Path) -> Result<(Ledger, u64), CliError> {
     })?;
     let length = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
     let mut lines = text[..length].split_inclusive(|byte| *byte == b'\n').enumerate();
-    let head: Option<Head> = lines.next().and_then(|(_, line)| serde_json::from_slice(line).ok());
+    let head: Option<LedgerHeader> = lines.next().and_then(|(_, line)| serde_json::from_slice(line).ok());
     match head {
         Some(head) if head.schema == SCHEMA => {}
         Some(head) => {
             let what = format!(
-                "it was begun by {} as {}, and this is {TOOL} with {SCHEMA}",
+                "it was created by {} as {}, but this is {TOOL} with {SCHEMA}",
                 head.tool, head.schema
             );
             return Err(bad(1, what));
@@ -144,7 +142,7 @@ fn read(path: &Path) -> Result<(Ledger, u64), CliError> {
         None => {
             return Err(bad(
                 1,
-                "this is no ledger of a campaign: choose another folder".to_owned(),
+                "this is not a campaign ledger: choose a different directory".to_owned(),
             ));
         }
     }
@@ -153,7 +151,7 @@ fn read(path: &Path) -> Result<(Ledger, u64), CliError> {
         let entry: Entry = serde_json::from_slice(line).map_err(|error| {
             bad(
                 place + 1,
-                format!("it is no entry of a campaign ({error}): take the line out, or go on in another folder"),
+                format!("invalid campaign entry ({error}): remove the line, or use a different directory"),
             )
         })?;
         ledger.add(entry).map_err(|error| bad(place + 1, error.to_string()))?;

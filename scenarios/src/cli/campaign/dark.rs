@@ -1,14 +1,14 @@
-//! A night while it goes on.
+//! Runs one night of a campaign.
 
-use super::book::Book;
+use super::book::LedgerFile;
 use super::night::NightArgs;
-use super::shown::{Display, Shown};
+use super::shown::{BatchDisplay, NightProgress};
 use super::told::Weight;
 use crate::campaign::choice::{self, Share};
 use crate::campaign::{Batch, Entry};
 use crate::cli::journal::Header;
 use crate::cli::subject::Subject;
-use crate::cli::sweep::Kept;
+use crate::cli::sweep::SavedFailure;
 use crate::cli::{Global, artefacts, corpus, isolate, output};
 use crate::clock::{self, Stopwatch};
 use crate::shrink::Options;
@@ -19,48 +19,46 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// One seed in so many is run twice.
+/// One in this many seeds is run twice.
 const VERIFY_EVERY: u64 = 20;
-/// Events of a scenario's first runs in a night. The next get twice as many, and so on: in the end most of a night is
-/// in long stretches.
+/// The event budget of a scenario's first batch in a night. It doubles with each batch, so most of the night is spent
+/// in long batches.
 const EVENTS_FIRST: u64 = 250_000;
-/// The most events in one stretch.
+/// The maximum event budget of a batch.
 const EVENTS_MAX: u64 = 1 << 28;
-/// Runs of a scenario of which nobody knows how long they are.
+/// The number of runs in a scenario's first batch, when their length is still unknown.
 const RUNS_FIRST: u64 = 4;
 
-/// A night that is under way.
-pub struct Dark<'a> {
-    /// What was asked for.
+/// The state of a night in progress.
+pub struct NightRunner<'a> {
     pub args: &'a NightArgs,
-    /// How it is to be told.
     pub global: &'a Global,
     subjects: &'a [Subject],
     /// Set by a signal.
     pub interrupted: Arc<AtomicBool>,
     watch: Stopwatch,
-    /// How long the night may take by the clock.
+    /// The wall-clock limit of the night.
     length: Option<Duration>,
-    corpus: Vec<corpus::Entry>,
-    /// The failures of tonight that the corpus has: signature and file.
+    corpus: Vec<corpus::CorpusEntry>,
+    /// Tonight's failures that are already in the corpus, as a map from signature to capsule path.
     pub in_corpus: BTreeMap<String, String>,
-    /// What is remembered.
-    pub book: Book,
-    /// What came of each stretch, with the place of its scenario.
+    /// The campaign's ledger.
+    pub book: LedgerFile,
+    /// The scenario index and report of each batch.
     pub reports: Vec<(usize, SweepReport)>,
-    /// What was kept of failures tonight, by signature, with the seed that it is of.
-    kept: BTreeMap<String, (u64, Kept)>,
+    /// The artifacts saved tonight and the seed they came from, by signature.
+    kept: BTreeMap<String, (u64, SavedFailure)>,
 }
 
-impl<'a> Dark<'a> {
-    /// Nothing has run yet.
+impl<'a> NightRunner<'a> {
+    /// Starts the night's clock without running anything.
     pub fn new(
         args: &'a NightArgs,
         global: &'a Global,
         subjects: &'a [Subject],
         interrupted: Arc<AtomicBool>,
-        book: Book,
-        corpus: Vec<corpus::Entry>,
+        book: LedgerFile,
+        corpus: Vec<corpus::CorpusEntry>,
     ) -> Self {
         Self {
             args,
@@ -83,12 +81,12 @@ impl<'a> Dark<'a> {
         }
     }
 
-    /// Whether the time is up, or a signal came.
+    /// Returns whether the time is up or a signal has arrived.
     pub fn is_over(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed) || self.left() == Some(Duration::ZERO)
     }
 
-    /// The time that is left; `None` where only the runs are counted.
+    /// Returns the remaining time, or `None` if only the number of runs is limited.
     fn left(&self) -> Option<Duration> {
         let (elapsed, jobs) = (self.watch.elapsed(), self.args.jobs() as u32);
         let by_cpu = |budget: Duration| budget.saturating_sub(self.watch.cpu().unwrap_or(elapsed * jobs)) / jobs;
@@ -107,9 +105,9 @@ impl<'a> Dark<'a> {
                 before: self.runs_before(&self.subjects[*place].name),
             })
             .collect();
-        // Of each scenario, how long a run is, and how many events the next stretch has.
+        // For each scenario: the events per run, and the event budget of the next batch.
         let mut lengths = vec![(None, EVENTS_FIRST); places.len()];
-        let mut shown = Shown::new(self.global);
+        let mut shown = NightProgress::new(self.global);
         let mut left = self.args.budget.runs.unwrap_or(u64::MAX);
         while left > 0 && !self.is_over() {
             let Some(next) = choice::next(&shares) else { break };
@@ -117,12 +115,12 @@ impl<'a> Dark<'a> {
             let count = length
                 .map_or(RUNS_FIRST, |length: u64| (events / length.max(1)).max(1))
                 .min(left);
-            let Some(report) = self.stretch(places[next], count, &mut shown) else {
+            let Some(report) = self.run_batch(places[next], count, &mut shown) else {
                 break;
             };
             let tally = &report.scenarios[0];
             left -= tally.runs.min(left);
-            // What takes no time at all would else be chosen for ever.
+            // A scenario with no events would otherwise be chosen forever.
             shares[next].events += tally.events.max(1);
             lengths[next] = (Some(tally.events / tally.runs.max(1)), (events * 2).min(EVENTS_MAX));
             self.reports.push((places[next], report));
@@ -130,9 +128,9 @@ impl<'a> Dark<'a> {
         shown.finish();
     }
 
-    /// Runs the next seeds of a scenario, writes down what came of them, and keeps what is new. `None` if they cannot
-    /// be run.
-    fn stretch(&mut self, place: usize, count: u64, shown: &mut Shown) -> Option<SweepReport> {
+    /// Runs a scenario's next seeds, records the results and saves new failures. Returns `None` if the seeds cannot be
+    /// run.
+    fn run_batch(&mut self, place: usize, count: u64, shown: &mut NightProgress) -> Option<SweepReport> {
         let subject = &self.subjects[place];
         let first = self
             .book
@@ -153,7 +151,7 @@ impl<'a> Dark<'a> {
         {
             Ok(isolation) => isolation,
             Err(error) => {
-                output::complain(&error);
+                output::print_error(&error);
                 return None;
             }
         };
@@ -167,18 +165,18 @@ impl<'a> Dark<'a> {
             verify_every: VERIFY_EVERY,
             isolation: isolation.as_ref(),
         };
-        let (ledger, pen) = self.book.parts();
-        let mut display = Display {
+        let (ledger, writer) = self.book.parts();
+        let mut display = BatchDisplay {
             global: self.global,
             subject,
             ledger,
-            pen,
+            writer,
             watch: self.watch,
             shown,
         };
         let mut report = sweep(&plan, &self.interrupted, &mut display);
         if report.scenarios[0].runs == 0 {
-            // The time was up, or a signal came, before the first run began.
+            // The time ran out or a signal arrived before the first run started.
             return None;
         }
         shown.count(&report.scenarios[0]);
@@ -202,7 +200,7 @@ impl<'a> Dark<'a> {
         Some(report)
     }
 
-    /// Makes what there is to see of a failure, and makes it smaller.
+    /// Writes a failure's artifacts and shrinks it.
     pub fn keep(&mut self, subject: &Subject, group: &Group) {
         let shrink = Options {
             jobs: self.args.jobs(),
@@ -213,11 +211,11 @@ impl<'a> Dark<'a> {
         let (bug, signature) = (subject.bug.map(|bug| bug.id), &group.failure.signature);
         let known = self.corpus.iter().find(|entry| entry.shows(bug, signature));
         let how = (known.is_none().then_some(&shrink), &*self.interrupted);
-        let kept = isolate::kept(self.global, subject, (group, of), out, how);
+        let kept = isolate::save_failure(self.global, subject, (group, of), out, how);
         if let Some(entry) = known {
             // Later nights and `campaign bisect` run this copy.
             if let Err(error) = artefacts::write_capsule(out, signature, &entry.capsule) {
-                output::lost(&error);
+                output::warn(&error);
             }
             self.in_corpus
                 .insert(signature.clone(), entry.path.display().to_string());
@@ -225,8 +223,8 @@ impl<'a> Dark<'a> {
         self.kept.insert(group.failure.signature.clone(), (of, kept));
     }
 
-    /// What there is to see of a failure; nothing if that is of another run.
-    pub fn kept(&self, subject: &Subject, group: &Group, of: u64) -> Kept {
+    /// Returns a failure's artifacts, unless they came from a different run.
+    pub fn kept(&self, subject: &Subject, group: &Group, of: u64) -> SavedFailure {
         let signature = &group.failure.signature;
         if let Some((_, kept)) = self.kept.get(signature).filter(|(seed, _)| *seed == of) {
             return kept.clone();

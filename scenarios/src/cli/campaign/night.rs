@@ -1,11 +1,11 @@
-//! `squall campaign run`: what it takes, and what a night has come to.
+//! `squall campaign run`: its arguments, and the assembly of a night's result.
 
-use super::book::Book;
-use super::dark::Dark;
+use super::book::LedgerFile;
+use super::dark::NightRunner;
 use super::outlook::Outlook;
-use super::told::{NightResult, Tried, Weight, head, weight};
+use super::told::{NightResult, RetryResult, Weight, head, weight};
 use super::{page, write_page};
-use crate::campaign::{Entry, Ledger, Night, Now};
+use crate::campaign::{Entry, FailureStatus, Ledger, Night};
 use crate::cli::ci::{self, Reports};
 use crate::cli::commit;
 use crate::cli::corpus;
@@ -31,35 +31,34 @@ use std::time::Duration;
 /// Arguments of `squall campaign run`.
 #[derive(Args, Debug)]
 pub struct NightArgs {
-    /// The campaign's folder; it is made if it is not there
+    /// The campaign directory; created if it does not exist
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
-    /// Built-in scenarios or paths to .toml files; all built-in ones if none are named
+    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Of these, only the scenarios that have to do with this (`squall list tags`); may be repeated: then with all of
-    /// them
+    /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
     #[arg(long, value_name = "TAG")]
     pub tag: Vec<String>,
     #[command(flatten)]
-    pub budget: Budget,
-    /// Give a scenario so many times its part of the night, as in storm=5, or none with 0; may be repeated
+    pub budget: NightBudget,
+    /// Multiply a scenario's share of the night, as in storm=5, or skip it with 0; may be repeated
     #[arg(long, value_name = "SCENARIO=N", value_parser = parse_weight)]
     pub weight: Vec<(String, u64)>,
-    /// Begin with this seed where a scenario is new to the campaign: several campaigns side by side need not run the
-    /// same
+    /// First seed for scenarios that are new to the campaign, so that parallel campaigns can run different seeds
     #[arg(long, value_name = "SEED", value_parser = seed::parse, default_value = "0")]
     pub first_seed: u64,
-    /// The commit of the code under test; what Git says of this folder if not given
+    /// The commit of the code under test (default: Git's HEAD in the current directory)
     #[arg(long, value_name = "COMMIT")]
     pub commit: Option<String>,
-    /// A folder of capsules (`squall corpus`): a failure that one of them shows is not new, and is not shrunk again
+    /// A directory of capsules (`squall corpus`); a failure that one of them reproduces is not new and is not shrunk
+    /// again
     #[arg(long, value_name = "DIR")]
     pub corpus: Option<PathBuf>,
-    /// Threads; as many as there are processors if not given
+    /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     pub jobs: Option<u16>,
-    /// How long a new failure may be made smaller (500ms, 60s)
+    /// Time limit for shrinking each new failure (500ms, 60s)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
     pub shrink_time: Duration,
     #[command(flatten)]
@@ -70,26 +69,26 @@ pub struct NightArgs {
     pub changes: Changes,
 }
 
-/// How long a night is: the first of these limits ends it.
+/// The limits on a night. It ends when the first one is reached.
 #[derive(Args, Debug)]
 #[group(required = true, multiple = true)]
-pub struct Budget {
-    /// How long the night is (500ms, 60s, 10m, 8h)
+pub struct NightBudget {
+    /// End the night after this long (500ms, 60s, 10m, 8h)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     pub time: Option<Duration>,
     /// End the night when the local clock next shows this time (07:00)
     #[arg(long, value_name = "HH:MM", value_parser = parse_time_of_day)]
     pub until: Option<NaiveTime>,
-    /// End it after this much processor time, of all threads together (90m, 100h)
+    /// End the night after this much CPU time, summed over all threads (90m, 100h)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
     pub cpu_time: Option<Duration>,
-    /// Make so many runs, or as many as there is --time for
+    /// End the night after this many runs, unless --time runs out first
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,
 }
 
 impl NightArgs {
-    /// Threads.
+    /// Returns the number of threads to use.
     pub fn jobs(&self) -> usize {
         self.jobs.map_or_else(processors, usize::from)
     }
@@ -109,13 +108,13 @@ fn parse_weight(text: &str) -> Result<(String, u64), String> {
     Ok((name.to_owned(), weight))
 }
 
-/// Carries out `squall campaign run`.
+/// Runs `squall campaign run`.
 pub fn run(args: &NightArgs, global: &Global) -> Done {
     let interrupted = interruption();
     let mut subjects = Subject::tagged(Subject::load_all(&args.scenarios, &args.changes)?, &args.tag)?;
     let is_here = |name: &str| subjects.iter().any(|subject| subject.name == name);
     if let Some((name, _)) = args.weight.iter().find(|(name, _)| !is_here(name)) {
-        let what = format!("--weight {name}: that scenario is not among those of this night");
+        let what = format!("--weight {name}: that scenario is not part of this night");
         return Err(CliError::Usage(what));
     }
     for subject in &mut subjects {
@@ -126,15 +125,15 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
     if corpus.as_ref().is_some_and(Vec::is_empty) {
         output::notice(
             global,
-            &program::named("--corpus: the folder has no capsule; `squall corpus add` puts one there"),
+            &program::named("--corpus: the directory has no capsule; add one with `squall corpus add`"),
         );
     }
     let drafts = args.reports.drafts();
-    let mut book = Book::open(&args.folder)?;
+    let mut book = LedgerFile::open(&args.folder)?;
     let of = |subject: &Subject| weight(&book.ledger, subject, &args.weight);
     let weights: Vec<Weight> = subjects.iter().map(of).collect();
     if weights.iter().all(|weight| weight.weight == 0) {
-        let what = "every scenario has the weight 0: there is nothing to run".to_owned();
+        let what = "every scenario has weight 0: there is nothing to run".to_owned();
         return Err(CliError::Nothing(what));
     }
     let bug = subjects.iter().find_map(|subject| subject.bug);
@@ -149,7 +148,7 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
     book.add(Entry::Night(code.clone()));
     let number = book.ledger.nights.len();
     output::notice(global, &head(number, &code, &weights));
-    let mut dark = Dark::new(args, global, &subjects, interrupted, book, corpus.unwrap_or_default());
+    let mut dark = NightRunner::new(args, global, &subjects, interrupted, book, corpus.unwrap_or_default());
     let retried = dark.try_again();
     dark.sweep(&weights);
     let reports = std::mem::take(&mut dark.reports);
@@ -165,9 +164,9 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         true => signals::exit_code(),
         false => exit_code(&before, &retried, &report),
     };
-    let was_mended = |signature: &String| before.find(signature).is_some_and(|known| !known.is_open());
+    let was_fixed = |signature: &String| before.find(signature).is_some_and(|known| !known.is_open());
     let signatures = report.groups.iter().map(|group| group.failure.signature.clone());
-    let back: Vec<String> = signatures.filter(was_mended).collect();
+    let back: Vec<String> = signatures.filter(was_fixed).collect();
     as_first_seen(&before, &ran, &mut report);
     let keep = |subject: &Subject, group: &Group, of: u64| dark.kept(subject, group, of);
     let failures = sweep::failures(&ran, &report, keep);
@@ -196,19 +195,19 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
     Ok(exit_code)
 }
 
-/// Of the gravest failure that was seen: new or old, in a sweep or tried again.
-fn exit_code(before: &Ledger, retried: &[Tried], report: &SweepReport) -> u8 {
-    let kind = |tried: &Tried| match tried.now {
-        Some(Now::Passes) => None,
-        Some(Now::Flaky) => Some(FailureKind::NonDeterminism),
-        Some(Now::Fails | Now::Otherwise) => Some(before.find(&tried.signature)?.failure.kind),
+/// Returns the exit code of the most severe failure, whether it came from the sweep or from a retry.
+fn exit_code(before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> u8 {
+    let kind = |tried: &RetryResult| match tried.now {
+        Some(FailureStatus::Passes) => None,
+        Some(FailureStatus::Flaky) => Some(FailureKind::NonDeterminism),
+        Some(FailureStatus::Fails | FailureStatus::Otherwise) => Some(before.find(&tried.signature)?.failure.kind),
         None => Some(FailureKind::Inconclusive),
     };
     let gravest = retried.iter().filter_map(kind).chain(report.gravest()).max();
     gravest.map_or(exit::PASSED, FailureKind::exit_code)
 }
 
-/// Those that ran, and what all their runs came to.
+/// Returns the subjects that ran and the merged report of their batches.
 fn all_of(subjects: &[Subject], reports: Vec<(usize, SweepReport)>, interrupted: bool) -> (Vec<Subject>, SweepReport) {
     let has_run = |(_, report): &&(usize, SweepReport)| report.scenarios[0].runs > 0;
     let mut ran: Vec<usize> = reports.iter().filter(has_run).map(|(place, _)| *place).collect();
@@ -221,7 +220,7 @@ fn all_of(subjects: &[Subject], reports: Vec<(usize, SweepReport)>, interrupted:
     (subjects, SweepReport { interrupted, ..report })
 }
 
-/// What was known before is told by the run that showed it first, of which there are a story and a page.
+/// Attributes each known failure to the run that first hit it, because that run has the story and the page.
 fn as_first_seen(before: &Ledger, ran: &[Subject], report: &mut SweepReport) {
     for group in &mut report.groups {
         let known = before.find(&group.failure.signature).filter(|known| known.is_open());
@@ -234,13 +233,18 @@ fn as_first_seen(before: &Ledger, ran: &[Subject], report: &mut SweepReport) {
     }
 }
 
-/// What earlier nights have found and still fails, but for what new seeds have shown again.
-fn still_failing(dark: &Dark<'_>, before: &Ledger, retried: &[Tried], report: &SweepReport) -> Vec<FailureGroup> {
+/// Returns the failures of earlier nights that still fail, except those that new seeds hit again.
+fn still_failing(
+    dark: &NightRunner<'_>,
+    before: &Ledger,
+    retried: &[RetryResult],
+    report: &SweepReport,
+) -> Vec<FailureGroup> {
     let is_told = |signature: &str| report.groups.iter().any(|group| group.failure.signature == signature);
     let failing = retried
         .iter()
-        .filter(|tried| tried.now != Some(Now::Passes) && !is_told(&tried.signature));
-    let group = |tried: &Tried| {
+        .filter(|tried| tried.now != Some(FailureStatus::Passes) && !is_told(&tried.signature));
+    let group = |tried: &RetryResult| {
         let known = before.find(&tried.signature)?;
         let folder = Some(dark.folder(&tried.signature)).filter(|folder| folder.is_dir());
         Some(FailureGroup::known(known, tried.replay.clone(), folder))

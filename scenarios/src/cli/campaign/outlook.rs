@@ -1,26 +1,26 @@
-//! What a campaign says of failures that no run has shown, and of situations that no run has reached.
+//! A campaign's estimates of undiscovered failures and unreached situations.
 
 use crate::campaign::Ledger;
 use crate::campaign::risk::{Forecast, Unseen};
 use crate::cli::output::{grouped, labelled};
 use serde::Serialize;
 
-/// Nothing is said after fewer runs.
+/// The minimum number of runs for printing estimates.
 const RUNS_LEAST: u64 = 30;
 
 /// The estimates for the code of the last night.
 #[derive(Debug, Serialize)]
 pub struct Outlook {
-    /// How likely the next run shows a failure that none has shown; null if there was no run.
+    /// The probability that the next run finds a new failure; null if there were no runs.
     unseen: Option<Unseen>,
-    /// How many such failures as many runs again would show.
+    /// The number of new failures expected from doubling the number of runs.
     forecast: Forecast,
-    /// How many situations they would reach for the first time.
+    /// The number of new situations expected from doubling the number of runs.
     situations_forecast: Forecast,
 }
 
 impl Outlook {
-    /// Estimates from all nights on that code.
+    /// Computes the estimates from all nights that ran the latest code.
     pub fn of(ledger: &Ledger) -> Self {
         let (failures, situations) = (ledger.seen(), ledger.situations_seen());
         Self {
@@ -30,35 +30,32 @@ impl Outlook {
         }
     }
 
-    /// The estimates in words; none after too few runs.
+    /// Returns the estimates as sentences, or nothing if there were too few runs.
     pub fn sentences(&self) -> Vec<String> {
         let Some(unseen) = self.unseen.filter(|_| self.forecast.runs >= RUNS_LEAST) else {
             return Vec::new();
         };
         let chance = match (unseen.one_in, unseen.at_least_one_in) {
             (Some(one_in), Some(least)) => format!(
-                "about one run in {} shows a failure that none has shown (with 95 % confidence, one in {} to {})",
+                "about one run in {} finds a new failure (with 95 % confidence, one in {} to {})",
                 grouped(one_in),
                 grouped(unseen.at_most_one_in),
                 grouped(least)
             ),
             _ => format!(
-                "fewer than one run in {} shows a failure that none has shown (with 95 % confidence)",
+                "fewer than one run in {} finds a new failure (with 95 % confidence)",
                 grouped(unseen.at_most_one_in)
             ),
         };
         let (runs, failures) = (grouped(self.forecast.runs), interval(self.forecast));
         vec![
             chance,
-            format!("{runs} more runs would show {failures} such, if the code stays as it is"),
-            format!(
-                "they would reach {} situations that none has reached",
-                interval(self.situations_forecast)
-            ),
+            format!("{runs} more runs would find {failures} new failures if the code does not change"),
+            format!("they would reach {} new situations", interval(self.situations_forecast)),
         ]
     }
 
-    /// The lines for a terminal.
+    /// Renders the estimates for the terminal.
     pub fn text(&self) -> String {
         match self.sentences().as_slice() {
             [] => String::new(),

@@ -1,8 +1,8 @@
-//! What a campaign has come to: `campaign.html`, a badge, and the same in a few lines.
+//! The report of a whole campaign: `campaign.html`, a badge and a short text summary.
 
 use super::outlook::Outlook;
 use super::told::said;
-use crate::campaign::{Known, Ledger, Now, Past};
+use crate::campaign::{FailureStatus, KnownFailure, Ledger, NightSummary};
 use crate::cli::commit;
 use crate::cli::output::{BAD, GOOD, Table, counted, grouped, labelled, span};
 use crate::cli::sweep::{STYLE, pair_map};
@@ -14,85 +14,83 @@ use serde::Serialize;
 use std::fmt::Write;
 use std::path::Path;
 
-/// Most nights in the table and the chart, the last ones.
+/// The maximum number of nights in the table and the chart. The most recent are shown.
 const NIGHTS_MAX: usize = 100;
 
 /// The page and the badge.
-pub struct Page {
-    /// One file without scripts, which asks for nothing.
+pub struct CampaignPage {
+    /// A self-contained page with no scripts and no network requests.
     pub html: String,
     /// An image for a README.
     pub badge: String,
 }
 
-/// Where a campaign stands: the document of `squall campaign report`.
+/// The JSON output of `squall campaign report`.
 #[derive(Debug, Serialize)]
-pub struct Standing {
+pub struct CampaignReport {
     /// `squall-campaign-report/1`.
     schema: &'static str,
-    /// Nights, the last first.
-    nights: Vec<Row>,
-    /// All failures, as they were found.
-    failures: Vec<Failed>,
+    /// All nights, most recent first.
+    nights: Vec<NightRow>,
+    /// All failures, in order of discovery.
+    failures: Vec<FailureRow>,
     #[serde(flatten)]
     outlook: Outlook,
 }
 
-/// A night.
+/// The statistics for one night.
 #[derive(Debug, Serialize)]
-struct Row {
-    /// Its number, from 1 on.
+struct NightRow {
+    /// The night's number, starting at 1.
     night: usize,
-    /// When it began.
+    /// The start time.
     began: String,
-    /// The commit that it ran.
+    /// The commit under test.
     commit: Option<String>,
-    /// Whether it came to its end.
+    /// Whether the night ran to completion.
     is_over: bool,
-    /// Runs.
     runs: u64,
-    /// Runs that failed.
+    /// The number of failed runs.
     failed: u64,
-    /// Failures that no night before had.
+    /// The number of failures first found in this night.
     new: u64,
-    /// Runs per 1,000 seconds of processor time; null where that was not measured.
+    /// Runs per 1,000 seconds of CPU time; null if not measured.
     runs_per_1000_cpu_seconds: Option<u64>,
-    /// How many situations its runs reached.
+    /// The number of situations reached.
     situations: usize,
-    /// How many classes of faults fired in them.
+    /// The number of fault classes that fired.
     fault_classes: usize,
-    /// How many pairs of features met in them.
+    /// The number of feature pairs covered.
     pairs: usize,
-    /// The machine that ran it; null where that is not known.
+    /// The machine that ran the night; null if unknown.
     host: Option<String>,
 }
 
-/// A failure.
+/// One failure and its current status.
 #[derive(Debug, Serialize)]
-struct Failed {
-    /// Property and place.
+struct FailureRow {
+    /// The violated property and its location.
     signature: String,
-    /// What was violated when it was found.
+    /// The failure's message when it was first found.
     message: String,
-    /// What has become of it.
-    now: Now,
-    /// The night that found it, and the last that saw it.
+    /// The current status.
+    now: FailureStatus,
+    /// The night that found the failure.
     found: usize,
-    /// See above.
+    /// The last night that saw the failure.
     last: usize,
-    /// How many runs have shown it.
+    /// The number of runs that hit the failure.
     runs: u64,
-    /// A scenario and a seed that show it.
+    /// The scenario that reproduces the failure with `seed`.
     scenario: String,
-    /// See above.
     seed: String,
-    /// The commit that brought it, if somebody has asked.
+    /// The commit that introduced the failure, if it has been bisected.
     since: Option<String>,
 }
 
-impl Row {
+impl NightRow {
     fn of(ledger: &Ledger, place: usize) -> Self {
-        let past: &Past = &ledger.nights[place];
+        let past: &NightSummary = &ledger.nights[place];
         let total = past.total();
         Self {
             night: place + 1,
@@ -114,8 +112,8 @@ impl Row {
     }
 }
 
-impl Failed {
-    fn of(known: &Known) -> Self {
+impl FailureRow {
+    fn of(known: &KnownFailure) -> Self {
         Self {
             signature: known.failure.signature.clone(),
             message: known.failure.message.clone(),
@@ -130,25 +128,28 @@ impl Failed {
     }
 }
 
-impl Standing {
-    /// Of all nights so far.
+impl CampaignReport {
+    /// Summarizes all nights so far.
     pub fn of(ledger: &Ledger) -> Self {
         Self {
             schema: "squall-campaign-report/1",
             nights: (0..ledger.nights.len())
                 .rev()
-                .map(|place| Row::of(ledger, place))
+                .map(|place| NightRow::of(ledger, place))
                 .collect(),
-            failures: ledger.known.iter().map(Failed::of).collect(),
+            failures: ledger.known.iter().map(FailureRow::of).collect(),
             outlook: Outlook::of(ledger),
         }
     }
 
     fn open(&self) -> usize {
-        self.failures.iter().filter(|failed| failed.now != Now::Passes).count()
+        self.failures
+            .iter()
+            .filter(|failed| failed.now != FailureStatus::Passes)
+            .count()
     }
 
-    /// For a person.
+    /// Renders the report for the terminal.
     pub fn text(&self) -> String {
         let mut text = String::new();
         if !self.failures.is_empty() {
@@ -182,9 +183,9 @@ impl Standing {
     }
 }
 
-/// The page of a campaign in this folder.
-pub fn page(ledger: &Ledger, folder: &Path) -> Page {
-    let standing = Standing::of(ledger);
+/// Renders the page and badge of the campaign in `folder`.
+pub fn page(ledger: &Ledger, folder: &Path) -> CampaignPage {
+    let standing = CampaignReport::of(ledger);
     let runs: u64 = standing.nights.iter().map(|night| night.runs).sum();
     let open = standing.open();
     let (mood, title) = match open {
@@ -216,25 +217,29 @@ pub fn page(ledger: &Ledger, folder: &Path) -> Page {
     ledger.nights.iter().for_each(|past| pairs.merge(&past.total().pairs));
     html += &pair_map(&pairs);
     html += "</html>\n";
-    Page {
+    CampaignPage {
         html,
         badge: badge(open, runs),
     }
 }
 
-impl Standing {
+impl CampaignReport {
     fn failed(&self, folder: &Path) -> String {
         if self.failures.is_empty() {
             return String::new();
         }
         let mut html = "<h2>Failures</h2>\n<div class=\"wide\"><table><thead><tr><th>failure</th><th>now</th><th>found</th><th>last seen</th>\
-                        <th>runs</th><th>scenario</th><th>seed</th><th>brought by</th><th></th></tr></thead>\n"
+                        <th>runs</th><th>scenario</th><th>seed</th><th>introduced by</th><th></th></tr></thead>\n"
             .to_owned();
-        // What is open comes first, and of that what was found last.
-        let mut failures: Vec<&Failed> = self.failures.iter().collect();
-        failures.sort_by_key(|failed| (failed.now == Now::Passes, std::cmp::Reverse(failed.found)));
+        // Open failures come first, newest first.
+        let mut failures: Vec<&FailureRow> = self.failures.iter().collect();
+        failures.sort_by_key(|failed| (failed.now == FailureStatus::Passes, std::cmp::Reverse(failed.found)));
         for failed in failures {
-            let mood = if failed.now == Now::Passes { "good" } else { "bad" };
+            let mood = if failed.now == FailureStatus::Passes {
+                "good"
+            } else {
+                "bad"
+            };
             let name = artefacts::folder_name(&failed.signature);
             let link = |file: &str, about: &str| {
                 let path = Path::new("failures").join(&name).join(file);
@@ -242,7 +247,7 @@ impl Standing {
                 is_there.then(|| format!("<a href=\"{}\">{about}</a>", text(&path.display().to_string())))
             };
             let links = [
-                link(artefacts::PAGE, "look at it"),
+                link(artefacts::PAGE, "view"),
                 link("capsule.json", "the smallest run"),
                 link("summary.md", "summary"),
             ];
@@ -267,21 +272,21 @@ impl Standing {
         html + "</table></div>\n"
     }
 
-    /// Runs of each night as bars, and what was new in them as numbers above.
+    /// Renders a bar chart of runs per night, with the number of new failures above each bar.
     fn chart(&self) -> String {
         const WIDTH: usize = 14;
         const HEIGHT: u64 = 80;
-        let shown: Vec<&Row> = self.nights.iter().take(NIGHTS_MAX).rev().collect();
+        let shown: Vec<&NightRow> = self.nights.iter().take(NIGHTS_MAX).rev().collect();
         let most = shown.iter().map(|night| night.runs).max().unwrap_or(0).max(1);
         let mut svg = format!(
-            "<h2>Nights</h2>\n<p class=\"soft\">Runs of each night; the numbers are failures that were new.</p>\n\
+            "<h2>Nights</h2>\n<p class=\"soft\">Runs per night; the numbers count new failures.</p>\n\
              <svg viewBox=\"0 0 {} {}\" height=\"{}\" role=\"img\" aria-label=\"runs by night\">",
             (shown.len() * WIDTH).max(1),
             HEIGHT + 14,
             HEIGHT + 14
         );
         for (place, night) in shown.iter().enumerate() {
-            // A single run is seen too.
+            // Round up so that a single run is visible.
             let height = (u128::from(night.runs) * u128::from(HEIGHT)).div_ceil(u128::from(most)) as u64;
             let (x, y) = (place * WIDTH, 14 + HEIGHT - height);
             let _ = write!(
@@ -348,12 +353,12 @@ impl Standing {
     }
 }
 
-/// A text from anywhere as text of the page.
+/// Escapes untrusted text for HTML.
 fn text(text: &str) -> String {
     escaped(&plain::block(text))
 }
 
-/// `squall | 1.2M runs, 0 open` as an image.
+/// Renders a badge such as `squall | 1.2M runs, 0 open`.
 fn badge(open: usize, runs: u64) -> String {
     const LETTER: usize = 7;
     const MARGIN: usize = 12;

@@ -1,29 +1,28 @@
-//! What is seen of a night while it goes on, on standard error.
+//! A night's progress output on standard error.
 
-use super::book::Pen;
-use crate::campaign::{Entry, Found, Known, Ledger, Run};
+use super::book::LedgerWriter;
+use crate::campaign::{Entry, Found, KnownFailure, Ledger, RunSpec};
 use crate::cli::output::{self, grouped};
 use crate::cli::subject::Subject;
 use crate::cli::{Global, progress};
 use crate::clock::Stopwatch;
-use crate::sweep::{Group, Observer, Progress, Tally};
+use crate::sweep::{Group, SweepObserver, SweepProgress, Tally};
 use indicatif::ProgressBar;
 use std::time::Duration;
 
-/// What is shown of a night while it goes on: a bar on a terminal, a line every ten seconds elsewhere.
-pub struct Shown {
+/// A night's progress display: a bar on a terminal, or a line every ten seconds elsewhere.
+pub struct NightProgress {
     bar: Option<ProgressBar>,
     is_plain: bool,
-    /// Runs of the stretches that are over.
+    /// The number of runs in finished batches.
     runs: u64,
-    /// Those of them that failed.
+    /// The number of failed runs in finished batches.
     failed: u64,
-    /// When a line was written last.
+    /// When the last line was printed.
     last: Duration,
 }
 
-impl Shown {
-    /// Nothing has run yet.
+impl NightProgress {
     pub fn new(global: &Global) -> Self {
         let (bar, is_plain) = progress::spinner(global);
         Self {
@@ -35,36 +34,33 @@ impl Shown {
         }
     }
 
-    /// Counts a stretch that is over.
+    /// Adds a finished batch to the totals.
     pub fn count(&mut self, tally: &Tally) {
         self.runs += tally.runs;
         self.failed += tally.failed;
     }
 
-    /// Takes the bar away.
+    /// Clears the progress bar.
     pub fn finish(&self) {
         self.bar.iter().for_each(ProgressBar::finish_and_clear);
     }
 }
 
-/// Shows a stretch; tells of failures that are new to the campaign, or back again.
-pub struct Display<'a> {
-    /// How much is to be said.
+/// Displays a batch's progress and reports failures that are new to the campaign or have regressed.
+pub struct BatchDisplay<'a> {
     pub global: &'a Global,
-    /// What runs.
     pub subject: &'a Subject,
-    /// What is known from earlier stretches and nights.
+    /// The results of earlier batches and nights.
     pub ledger: &'a Ledger,
-    /// Writes down what is found before anybody is told.
-    pub pen: &'a mut Pen,
-    /// Since the night began.
+    /// Records each failure before it is printed.
+    pub writer: &'a mut LedgerWriter,
+    /// Measures the time since the night started.
     pub watch: Stopwatch,
-    /// What is seen of the night.
-    pub shown: &'a mut Shown,
+    pub shown: &'a mut NightProgress,
 }
 
-impl Observer for Display<'_> {
-    fn progress(&mut self, progress: &Progress) {
+impl SweepObserver for BatchDisplay<'_> {
+    fn progress(&mut self, progress: &SweepProgress) {
         let shown = &mut *self.shown;
         let line = format!(
             "{} runs, {} failed; {}",
@@ -82,13 +78,17 @@ impl Observer for Display<'_> {
     }
 
     fn found(&mut self, group: &Group) {
-        if self.ledger.find(&group.failure.signature).is_some_and(Known::is_open) {
+        if self
+            .ledger
+            .find(&group.failure.signature)
+            .is_some_and(KnownFailure::is_open)
+        {
             return;
         }
         let of = group.seed.unwrap_or_default();
         let replay = self.subject.replay_of(of, &group.failure);
-        self.pen.write(&Entry::Found(Box::new(Found {
-            run: Run {
+        self.writer.write(&Entry::Found(Box::new(Found {
+            run: RunSpec {
                 scenario: self.subject.name.clone(),
                 set: self.subject.set.clone(),
                 bug: self.subject.bug.map(|bug| bug.id.to_owned()),

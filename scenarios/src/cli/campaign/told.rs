@@ -1,8 +1,8 @@
-//! What a night says: before it begins, in the end as a document, and in words.
+//! A night's output: the opening lines, and the result as JSON and as text.
 
 use super::outlook::Outlook;
 use crate::campaign::choice::{self, Reason};
-use crate::campaign::{Ledger, Night, Now};
+use crate::campaign::{FailureStatus, Ledger, Night};
 use crate::cli::commit;
 use crate::cli::output::{BAD, GOOD, labelled};
 use crate::cli::subject::Subject;
@@ -12,72 +12,69 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// So many scenarios of one weight are named.
+/// The maximum number of scenarios of equal weight that are listed by name.
 const FEW: usize = 4;
 
-/// The document of `squall campaign run`.
+/// The JSON output of `squall campaign run`.
 #[derive(Debug, Serialize)]
 pub struct NightResult<'a> {
     /// `squall-night/1`.
     pub schema: &'static str,
-    /// Which night of the campaign, from 1 on.
+    /// The night's number in the campaign, starting at 1.
     pub night: usize,
-    /// The code that it ran.
+    /// The code under test.
     pub code: &'a Night,
-    /// The exit code.
     pub exit_code: u8,
-    /// How many scenarios had no turn.
+    /// The number of scenarios that did not get to run.
     pub waiting: usize,
-    /// How much each scenario got, and why.
+    /// The weight of each scenario, with reasons.
     pub weights: Vec<Weight>,
-    /// What became of the failures of earlier nights.
-    pub retried: Vec<Tried>,
-    /// The signatures that no night before had.
+    /// The results of retrying the failures of earlier nights.
+    pub retried: Vec<RetryResult>,
+    /// The signatures first found in this night.
     pub new: Vec<String>,
-    /// Those that had been mended, and that new seeds have shown again.
+    /// The signatures of fixed failures that new seeds hit again.
     pub back: Vec<String>,
-    /// Those that no night before had, but that a capsule of the corpus shows: signature and file.
+    /// Failures that are new to the campaign but already in the corpus, as a map from signature to capsule path.
     pub in_corpus: &'a BTreeMap<String, String>,
-    /// What no run has shown yet.
+    /// Estimates of undiscovered failures and situations.
     #[serde(flatten)]
     pub outlook: Outlook,
-    /// What the runs came to.
+    /// The combined result of the night's runs.
     pub sweep: &'a SweepResult,
 }
 
-/// How much of the night a scenario gets.
+/// A scenario's share of the night.
 #[derive(Clone, Debug, Serialize)]
 pub struct Weight {
-    /// The scenario.
     pub scenario: String,
-    /// Its weight.
+    /// The weight relative to the other scenarios.
     pub weight: u64,
-    /// Why it has more than others.
+    /// The reasons for a raised weight.
     pub because: Vec<&'static str>,
 }
 
-/// A failure that was tried again.
+/// The result of retrying a failure.
 #[derive(Debug, Serialize)]
-pub struct Tried {
-    /// Which.
+pub struct RetryResult {
     pub signature: String,
-    /// What became of it; null if it could not be tried.
-    pub now: Option<Now>,
-    /// The line that tries it again.
+    /// The current status; null if the failure could not be retried.
+    pub now: Option<FailureStatus>,
+    /// The command line that replays the failure.
     pub replay: String,
-    /// Why it could not be tried.
+    /// The reason the failure could not be retried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
 }
 
-/// How much of a night a scenario gets; `own` is what the user says.
+/// Computes a scenario's share of the night. `own` holds the user's `--weight` arguments.
 pub fn weight(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weight {
     let own = own
         .iter()
         .rev()
         .find(|(name, _)| *name == subject.name)
         .map_or(1, |(_, weight)| *weight);
-    // Where all are new, none is.
+    // On the first night every scenario is new, so none gets a boost.
     let reasons = if ledger.nights.is_empty() {
         Vec::new()
     } else {
@@ -90,7 +87,7 @@ pub fn weight(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weig
     }
 }
 
-/// What is said before anything runs.
+/// Returns the lines that are printed before anything runs.
 pub fn head(number: usize, code: &Night, weights: &[Weight]) -> String {
     let on = code
         .commit
@@ -121,18 +118,18 @@ pub fn head(number: usize, code: &Night, weights: &[Weight]) -> String {
     text
 }
 
-/// What has become of a failure, in words.
-pub fn said(now: Now) -> &'static str {
+/// Describes a failure's current status.
+pub fn said(now: FailureStatus) -> &'static str {
     match now {
-        Now::Fails => "still fails",
-        Now::Passes => "passes now",
-        Now::Otherwise => "fails in another way now",
-        Now::Flaky => "ended otherwise with the same build: not deterministic",
+        FailureStatus::Fails => "still fails",
+        FailureStatus::Passes => "passes now",
+        FailureStatus::Otherwise => "fails differently now",
+        FailureStatus::Flaky => "ended differently with the same build: not deterministic",
     }
 }
 
 impl NightResult<'_> {
-    /// For a person; with `all`, what came about in each scenario too.
+    /// Renders the result for the terminal. With `all`, includes the coverage of each scenario.
     pub fn text(&self, all: bool) -> String {
         let mut text = match self.sweep.has_run() {
             true => self.sweep.text(all),
@@ -145,18 +142,18 @@ impl NightResult<'_> {
                 &format!("{} scenarios", self.waiting)
             };
             text += &labelled(
-                "no turn",
-                &[format!("{were}: the next nights begin with what has run least")],
+                "not run",
+                &[format!("{were}: the next nights start with the least-run scenarios")],
             );
         }
         if !self.retried.is_empty() {
-            let tried = |now: Option<Now>| self.retried.iter().filter(|tried| tried.now == now).count();
+            let tried = |now: Option<FailureStatus>| self.retried.iter().filter(|tried| tried.now == now).count();
             let all = [
-                Some(Now::Fails),
-                Some(Now::Otherwise),
-                Some(Now::Flaky),
+                Some(FailureStatus::Fails),
+                Some(FailureStatus::Otherwise),
+                Some(FailureStatus::Flaky),
                 None,
-                Some(Now::Passes),
+                Some(FailureStatus::Passes),
             ];
             let counts = all
                 .map(|now| (tried(now), now))
@@ -164,7 +161,7 @@ impl NightResult<'_> {
                 .filter(|(count, _)| *count > 0);
             let words: Vec<String> = counts
                 .map(|(count, now)| {
-                    let style = if now == Some(Now::Passes) { GOOD } else { BAD };
+                    let style = if now == Some(FailureStatus::Passes) { GOOD } else { BAD };
                     format!("{style}{count}{style:#} {}", now.map_or("could not be tried", said))
                 })
                 .collect();
@@ -174,7 +171,7 @@ impl NightResult<'_> {
             text += &labelled("new", &self.new);
         }
         if !self.back.is_empty() {
-            text += &labelled("back again", &self.back);
+            text += &labelled("regressed", &self.back);
         }
         for (signature, capsule) in self.in_corpus {
             text += &labelled("in corpus", &[signature.clone(), capsule.clone()]);

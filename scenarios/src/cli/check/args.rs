@@ -8,11 +8,11 @@ use std::fmt;
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
-The format is told by the content: JSON Lines or an array of the same objects, Jepsen's events as EDN, JSON or text, Jepsen's log, or\noperations of Porcupine. A refusal shows the first operation that cannot be placed, the
-smallest part of the history that is impossible already, the reason, and the moment. A history of which nothing succeeded says nothing,
-and is inconclusive. A Jepsen file leaves out what failed, reads of nil and the nemesis; how much that was is counted.
+The format is detected from the content: JSON Lines or an array of the same objects, Jepsen's events as EDN, JSON or text, Jepsen's log, or\nPorcupine operations. A refusal shows the first operation that cannot be placed, the
+smallest part of the history that is already impossible, the reason, and the moment. A history in which nothing succeeded
+is inconclusive. In a Jepsen file, failed operations, reads of nil and nemesis events are skipped and counted.
 
-A line of JSON Lines is one operation, with times on one clock and `return` null where the outcome is unknown; other fields are passed over:
+In JSON Lines, each line is one operation, with times on one clock and `return` null where the outcome is unknown; other fields are ignored:
   {\"client\":1,\"op\":\"write\",\"key\":\"r\",\"value\":1,\"call\":4,\"return\":8}
   {\"client\":2,\"op\":\"read\",\"key\":\"r\",\"output\":1,\"call\":5,\"return\":9}
   {\"client\":2,\"op\":\"cas\",\"key\":\"r\",\"from\":1,\"to\":2,\"ok\":true,\"call\":10,\"return\":12}
@@ -31,68 +31,67 @@ Examples:
   squall check append.edn --model transactions --consistency serializable
   zcat big.jsonl.gz | squall check - --model register --initial 0 --budget 100000000";
 
-/// The name that lets the tool guess the model.
+/// The `--model` value that makes the tool guess the model.
 pub(super) const AUTO: &str = "auto";
 
 /// Arguments of `squall check`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct CheckArgs {
-    /// The history, or the folder of a test (Jepsen's `store/…`, etcd's robustness tests); `-` for standard input, and
-    /// a name that ends in .zst is compressed
+    /// A history file, or a test directory (Jepsen's `store/…`, etcd's robustness tests); `-` reads standard input, and
+    /// .zst files are decompressed
     pub(super) history: String,
-    /// What the system was meant to be (`squall list models`), or `auto`: the first that all operations fit
+    /// The model to check against (`squall list models`), or `auto` for the first one that fits all operations
     #[arg(long, default_value = AUTO)]
     pub(super) model: String,
-    /// What an object holds at the start, as JSON: null, 5, "five" (with its quotes), or a list
+    /// The initial value of each object, as JSON: null, 5, "five" (including the quotes), or a list
     #[arg(long, value_name = "JSON")]
     pub(super) initial: Option<OwnedValue>,
-    /// Where the keys of a Jepsen file are; JSON Lines name them
+    /// Where to find the keys in a Jepsen file; JSON Lines files name them explicitly
     #[arg(long, value_enum, value_name = "WHERE", default_value_t = KeysIn::Auto)]
     pub(super) keys: KeysIn,
-    /// Take a read of nil in a Jepsen file for a key that is absent. Without this it matches any value, as in Knossos
+    /// Treat a read of nil in a Jepsen file as an absent key. By default it matches any value, as in Knossos
     #[arg(long)]
     pub(super) keep_nil_reads: bool,
-    /// What the times of the history count; `auto`: nanoseconds where the last of them is a millisecond at least. Only
-    /// how they are shown
-    #[arg(long, value_enum, value_name = "UNIT", default_value_t = Unit::Auto)]
-    pub(super) unit: Unit,
-    /// How consistent it must be: `linearizable`, `sequential` (each client's own order, no real time), or
-    /// `stale:BOUND`: reads may be answered as up to so much earlier, in the unit of the history. Transactions may be
-    /// asked for `read-committed`, `read-atomic`, `causal`, `snapshot-isolation`, `serializable` or
-    /// `strict-serializable`, and, with the order of each client, for `strong-session-snapshot-isolation`,
-    /// `strong-session-serializable`
+    /// The history's time unit, used only for display; `auto` picks nanoseconds if the last time is then at least a
+    /// millisecond
+    #[arg(long, value_enum, value_name = "UNIT", default_value_t = HistoryTimeUnit::Auto)]
+    pub(super) unit: HistoryTimeUnit,
+    /// The consistency level: `linearizable`, `sequential` (per-client order, ignoring real time), or `stale:BOUND`
+    /// (reads may be stale by up to BOUND, in the history's time unit). For transactions: `read-committed`,
+    /// `read-atomic`, `causal`, `snapshot-isolation`, `serializable`, `strict-serializable` and, with per-client order,
+    /// `strong-session-snapshot-isolation` or `strong-session-serializable`
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", value_parser = consistency)]
     pub(super) consistency: Consistency,
-    /// Most steps of the search; then the verdict is unknown. If not given, 10000000 or 50 for each operation,
-    /// whichever is more
+    /// Give up with an unknown verdict after this many search steps (default: 10000000, or 50 per operation if that is
+    /// more)
     #[arg(long, value_name = "STEPS")]
     budget: Option<u64>,
-    /// Give up after so many seconds; then the verdict is unknown
+    /// Give up with an unknown verdict after this many seconds
     #[arg(long, value_name = "SECONDS")]
     pub(super) time: Option<u64>,
     /// Write the order that was found to this file
     #[arg(long, value_name = "FILE")]
     pub(super) witness: Option<PathBuf>,
-    /// Do not search: verify the order in this file
+    /// Verify the order in this file instead of searching
     #[arg(long, value_name = "FILE", conflicts_with_all = ["witness", "svg", "html", "budget", "time", "consistency"])]
     pub(super) verify: Option<PathBuf>,
-    /// Draw a refusal, or the cycles that a level of isolation forbids, into this file
+    /// Draw the refusal, or the cycles that the isolation level forbids, into this file
     #[arg(long, value_name = "FILE")]
     pub(super) svg: Option<PathBuf>,
-    /// Draw the whole history into this file: a page with clients as lanes, and when each operation took effect
+    /// Write the whole history as an HTML page with one lane per client, showing when each operation took effect
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
 }
 
 impl CheckArgs {
-    /// The most steps that a search of `history` may take.
+    /// Returns the maximum number of search steps for `history`.
     pub(super) fn budget(&self, history: &History) -> u64 {
         self.budget.unwrap_or_else(|| Options::steps_for(history))
     }
 }
 
-/// Where the keys of a Jepsen file are.
+/// The location of the keys in a Jepsen file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum KeysIn {
     /// In the values if reads are invoked as `[key nil]`, as `jepsen.independent` does
@@ -113,37 +112,37 @@ impl From<KeysIn> for Keys {
     }
 }
 
-/// What the times of a history count.
+/// The time unit of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Unit {
+pub(super) enum HistoryTimeUnit {
     Auto,
     Ns,
     Us,
     Ms,
-    /// Nothing: they are shown as they stand
+    /// No unit: times are shown as they are
     None,
 }
 
-impl Unit {
+impl HistoryTimeUnit {
     pub(super) fn clock(self, history: &History) -> Clock {
         match self {
-            Unit::Auto => Clock::guess(history.earliest(), history.latest()),
-            Unit::Ns => Clock::Nanoseconds,
-            Unit::Us => Clock::Microseconds,
-            Unit::Ms => Clock::Milliseconds,
-            Unit::None => Clock::Counter,
+            HistoryTimeUnit::Auto => Clock::guess(history.earliest(), history.latest()),
+            HistoryTimeUnit::Ns => Clock::Nanoseconds,
+            HistoryTimeUnit::Us => Clock::Microseconds,
+            HistoryTimeUnit::Ms => Clock::Milliseconds,
+            HistoryTimeUnit::None => Clock::Counter,
         }
     }
 }
 
-/// What is asked of a history.
+/// The consistency level that a history is checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Consistency {
     Linearizable,
     Sequential,
-    /// Reads may be this much behind, in the unit of the history's times.
+    /// Reads may be stale by up to this bound, in the history's time unit.
     Stale(u64),
-    /// Of transactions.
+    /// An isolation level for transactions.
     Isolation(Level),
 }
 
@@ -157,7 +156,7 @@ fn consistency(text: &str) -> Result<Consistency, String> {
         )),
         (level, None) => level.parse().map(Consistency::Isolation).map_err(|_| {
             let levels = Level::ALL.map(Level::name).join(", ");
-            format!("there are linearizable, sequential, stale:BOUND, and of transactions {levels}")
+            format!("expected linearizable, sequential, stale:BOUND, or for transactions {levels}")
         }),
     }
 }

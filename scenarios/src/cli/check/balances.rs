@@ -1,5 +1,5 @@
-//! What the accounts of a bank held at the start, where nobody says: as the first read shows it, less the transfers
-//! that it may have seen.
+//! Infers a bank's initial balances when none are given, by taking the first read and undoing the transfers that it may
+//! have seen.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use checker::history::{History, Op, Operation, Output, OwnedValue, Value};
 use checker::linearizability::{Options, check_history};
 use checker::models::other_name;
 
-/// Most ways in which the first read may have seen the transfers that were in flight; fewest seen first.
+/// The maximum number of subsets of in-flight transfers to try as seen by the first read, smallest first.
 const WAYS_MAX: usize = 1_000;
 
-/// Operations by which one way is told from another.
-const TOLD_BY: usize = 200;
+/// The number of leading operations used to tell the candidate subsets apart.
+const PREFIX_OPERATIONS: usize = 200;
 
-/// The first read and the balances that it shows. Money neither comes nor goes, so a read that shows another sum than
-/// most of the first ones do is itself wrong, and passed over.
+/// Returns the first read and its balances. Money is conserved, so a read whose total differs from that of most early
+/// reads is itself wrong and is skipped.
 fn first_read(history: &History) -> Option<(Operation, BTreeMap<OwnedValue, i64>)> {
     let is_read = |operation: &Operation| {
         matches!(
@@ -28,7 +28,7 @@ fn first_read(history: &History) -> Option<(Operation, BTreeMap<OwnedValue, i64>
         Some(Output::Value(shown)) => Some((read, balances(history.value(shown))?)),
         _ => None,
     };
-    let first: Vec<_> = reads.into_iter().take(TOLD_BY).filter_map(shown).collect();
+    let first: Vec<_> = reads.into_iter().take(PREFIX_OPERATIONS).filter_map(shown).collect();
     let sums: Vec<i128> = first
         .iter()
         .map(|(_, shown)| shown.values().copied().map(i128::from).sum())
@@ -44,7 +44,7 @@ pub(super) fn are_overdrawn(history: &History) -> bool {
     first_read(history).is_some_and(|(_, shown)| shown.into_values().any(|balance| balance < 0))
 }
 
-/// The balances, as the model `model` takes them; `None` when they cannot be told.
+/// Returns the initial balances in the form that `model` expects, or `None` if they cannot be inferred.
 pub(super) fn at_start(history: &History, model: &str) -> Option<OwnedValue> {
     let (first, shown) = first_read(history)?;
     let (mut before, mut seen) = (shown, Vec::new());
@@ -63,7 +63,7 @@ pub(super) fn at_start(history: &History, model: &str) -> Option<OwnedValue> {
     let beginning = beginning(history);
     let ways = ways(seen.len());
     let is_every_way = ways.len() < WAYS_MAX;
-    // Where no way explains the beginning, it is broken, and any shows that.
+    // If no candidate explains the prefix, the history is broken and any candidate will show it.
     let mut otherwise = None;
     for way in ways {
         let mut before = before.clone();
@@ -88,8 +88,7 @@ pub(super) fn at_start(history: &History, model: &str) -> Option<OwnedValue> {
     otherwise.filter(|_| is_every_way)
 }
 
-/// Takes a transfer back; `None` where it knows an account that nobody has read, or an account would have held too
-/// much.
+/// Undoes a transfer. Returns `None` if it names an account that was not read, or if a balance overflows.
 fn undo(balances: &mut BTreeMap<OwnedValue, i64>, (from, to, amount): &(OwnedValue, OwnedValue, i64)) -> Option<()> {
     let from = balance(balances, from)?;
     *from = from.checked_add(*amount)?;
@@ -105,7 +104,7 @@ fn balance<'b>(balances: &'b mut BTreeMap<OwnedValue, i64>, account: &OwnedValue
     balances.get_mut(&other_name(account.as_value())?)
 }
 
-/// Some of `count` things, the fewest first: as many choices as are tried.
+/// Returns up to `WAYS_MAX` subsets of `0..count`, smallest first.
 fn ways(count: usize) -> Vec<Vec<usize>> {
     let mut ways = vec![Vec::new()];
     let mut next = 0;
@@ -118,13 +117,15 @@ fn ways(count: usize) -> Vec<Vec<usize>> {
     ways
 }
 
-/// The first operations, as they were known before the next was called.
+/// Returns the first operations of the history as they stood just before the next one was invoked.
 fn beginning(history: &History) -> History {
     let mut first: Vec<Operation> = history.operations().collect();
     first.sort_by_key(|operation| operation.call);
-    // What is left out later may have told more.
-    let end = first.get(TOLD_BY).map_or(u64::MAX, |next| next.call.saturating_sub(1));
-    first.truncate(TOLD_BY);
+    // Later responses may depend on operations that are cut off here.
+    let end = first
+        .get(PREFIX_OPERATIONS)
+        .map_or(u64::MAX, |next| next.call.saturating_sub(1));
+    first.truncate(PREFIX_OPERATIONS);
     let mut beginning = History::new();
     for operation in first {
         let id = beginning.invoke(

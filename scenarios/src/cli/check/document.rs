@@ -1,8 +1,8 @@
-//! What `squall check --format json` writes.
+//! The JSON output of `squall check`.
 
 use super::args::{CheckArgs, Consistency};
 use super::isolation::{AnomalyPart, IsolationResult};
-use super::store::Store;
+use super::store::TestDirectory;
 use crate::TOOL;
 use crate::cli::exit;
 use crate::cli::output::width;
@@ -13,9 +13,9 @@ use checker::linearizability::{Attempt, Method, OperationLine, Refusal, Report, 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The JSON Schema of every document that the command writes.
+/// Returns the JSON Schema that covers all of the command's output documents.
 pub fn verdict_schema() -> serde_json::Value {
-    /// What `squall check --format json` writes. The key `schema` says which of these it is.
+    /// The output of `squall check --format json`. The `schema` key identifies the variant.
     #[derive(JsonSchema)]
     #[schemars(untagged)]
     #[expect(dead_code, reason = "only its schema is used")]
@@ -28,64 +28,64 @@ pub fn verdict_schema() -> serde_json::Value {
     schema::written::<CheckVerdict>()
 }
 
-/// The document of `squall check --consistency sequential`.
+/// The JSON output of `squall check --consistency sequential`.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct SequentialResult {
     /// `squall-sequential/1`.
     pub(super) schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
-    /// The history as it was named.
+    /// The path of the history, as given on the command line.
     pub(super) history: String,
-    /// The model.
+    /// The model that the history was checked against.
     pub(super) model: String,
     /// `sequentially-consistent`, `not-sequentially-consistent` or `unknown`.
     pub(super) verdict: &'static str,
-    /// The exit code.
+    /// The process exit code.
     pub(super) exit_code: u8,
-    /// Operations in the history.
+    /// The number of operations in the history.
     pub(super) operations: usize,
-    /// What was left out when the history was read.
+    /// Counts of the items dropped while reading the history.
     pub(super) left_out: LeftOut,
-    /// Where every order ends; null for a consistent history.
+    /// Where every order gets stuck, or why the verdict is unknown; null for a consistent history.
     pub(super) reason: Option<String>,
 }
 
-/// The document of `squall check --verify`.
+/// The JSON output of `squall check --verify`.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct VerifyResult {
     /// `squall-verify/1`.
     pub(super) schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
-    /// The history as it was named.
+    /// The path of the history, as given on the command line.
     pub(super) history: String,
-    /// The model.
+    /// The model that the history was checked against.
     pub(super) model: String,
     /// `linearizable` or `unknown`.
     pub(super) verdict: &'static str,
-    /// The exit code.
+    /// The process exit code.
     pub(super) exit_code: u8,
-    /// Operations in the history.
+    /// The number of operations in the history.
     pub(super) operations: usize,
-    /// What is wrong with the witness; null for a good one.
+    /// The reason the witness is invalid; null if it is valid.
     pub(super) reason: Option<String>,
 }
 
-/// What a file has beside the operations that were checked.
+/// Counts of the items in a file that were not checked.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct LeftOut {
     /// Operations that failed.
     pub(super) failed_operations: usize,
     /// Reads that returned nil.
     pub(super) nil_reads: usize,
-    /// Versions of values.
+    /// Versions attached to values.
     pub(super) versions: usize,
-    /// Requests that say nothing of what there is now.
+    /// Requests that say nothing about the current state.
     pub(super) other_requests: usize,
-    /// Events of the nemesis.
+    /// Nemesis events.
     pub(super) nemesis_events: usize,
-    /// Fields that say nothing about an operation, so were passed over.
+    /// Fields that were ignored because they do not describe an operation.
     pub(super) passed_fields: usize,
 }
 
@@ -102,83 +102,82 @@ impl From<&Import> for LeftOut {
     }
 }
 
-/// The document of `squall check`.
+/// The JSON output of `squall check`.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct CheckResult {
     /// `squall-check/1`.
     pub(super) schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
-    /// The history as it was named.
+    /// The path of the history, as given on the command line.
     pub(super) history: String,
-    /// The model.
+    /// The model that the history was checked against.
     pub(super) model: &'static str,
     /// Whether the model was guessed.
     pub(super) model_guessed: bool,
-    /// The folder of a test that the history is from; null for a file.
-    pub(super) store: Option<Store>,
-    /// What was asked for: `linearizable` or `stale:BOUND`.
+    /// The test directory that the history came from; null for a plain file.
+    pub(super) store: Option<TestDirectory>,
+    /// The requested level: `linearizable` or `stale:BOUND`.
     pub(super) consistency: String,
     /// `linearizable`, `not-linearizable` or `unknown`; where reads may be stale, `bounded-staleness` or
     /// `not-bounded-staleness`.
     pub(super) verdict: &'static str,
-    /// The exit code.
+    /// The process exit code.
     pub(super) exit_code: u8,
-    /// Operations in the history.
+    /// The number of operations in the history.
     pub(super) operations: usize,
-    /// Of those, how many have an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub(super) unknown_outcomes: usize,
-    /// Operations that did what they were asked, or answered a question.
+    /// The number of operations that took effect or returned an answer.
     pub(super) succeeded: usize,
-    /// What was left out when the history was read.
+    /// Counts of the items dropped while reading the history.
     pub(super) left_out: LeftOut,
-    /// Keys, each checked alone.
+    /// The number of keys. Each is checked independently.
     pub(super) keys: usize,
     /// Whether the keys were in the values, `[key value]`.
     pub(super) keys_in_values: bool,
-    /// What the times count: `nanoseconds`, `microseconds`, `milliseconds` or `counter`.
+    /// The time unit: `nanoseconds`, `microseconds`, `milliseconds` or `counter`.
     pub(super) clock: &'static str,
-    /// Steps of the search.
+    /// The number of search steps taken.
     pub(super) steps: u64,
-    /// Why not, in words; null for a linearizable history.
+    /// An explanation of the verdict; null for a linearizable history.
     pub(super) reason: Option<String>,
     /// The key that the reason is about.
     pub(super) key: Option<String>,
     /// The first operation that cannot be placed.
     pub(super) stuck: Option<String>,
-    /// The refusal in parts.
+    /// The refusal in structured form.
     pub(super) refusal: Option<RefusalPart>,
-    /// Of transactions, what the literature calls it.
+    /// For transactions, the anomalies under their names in the literature.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) anomalies: Vec<AnomalyPart>,
 }
 
-/// A refusal in parts, for programs.
+/// A machine-readable refusal.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct RefusalPart {
     /// The reason in a sentence or two.
     pub(super) sentence: String,
     /// The operations that are impossible together.
     pub(super) core: Vec<OperationPart>,
-    /// The method whose proof the verdict rests on, where no core could be shown within the budget: then `core` is
-    /// empty. Else null.
+    /// The method that proved the verdict, if no core was found within the budget and `core` is empty; otherwise null.
     said_by: Option<&'static str>,
-    /// Whether it was shown that none of them can be left out.
+    /// Whether it was proved that no operation can be removed from the core.
     core_is_minimal: bool,
-    /// Whether everything that had returned before can be explained.
+    /// Whether all operations that returned earlier can be explained.
     pub(super) is_first: bool,
     /// The operations that close the core.
     pub(super) context: Vec<OperationPart>,
     /// The nearest orders, none of which the stuck operation can follow.
     pub(super) attempts: Vec<AttemptPart>,
-    /// What was done to the system meanwhile, where the history tells.
+    /// The faults that were active at the time, if the history records them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) disturbances: Vec<DisturbancePart>,
-    /// Calls and returns up to the one at which it became impossible.
+    /// The number of calls and returns up to the one that made the history impossible.
     pub(super) event: usize,
-    /// Calls and returns in all.
+    /// The total number of calls and returns.
     pub(super) events: usize,
-    /// The longest order that explains all that had returned before; operations by their place in the history.
+    /// The longest order that explains all earlier responses, as indices into the history.
     pub(super) legal_prefix: Vec<usize>,
 }
 
@@ -196,17 +195,17 @@ pub(super) struct OperationPart {
 pub(super) struct DisturbancePart {
     pub(super) name: String,
     pub(super) from: u64,
-    /// `null`: its end is not told.
+    /// The end time; `null` if it was not recorded.
     pub(super) until: Option<u64>,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct AttemptPart {
-    /// Its last operations.
+    /// The last operations of the order.
     pub(super) last: Vec<usize>,
-    /// How many it has.
+    /// The number of operations in the order.
     pub(super) length: usize,
-    /// What it leaves.
+    /// The state after the order.
     pub(super) state: String,
 }
 
@@ -253,10 +252,10 @@ impl CheckResult {
             _ => ("linearizable", "not-linearizable"),
         };
         let (verdict, exit_code, reason) = match &report.verdict {
-            Verdict::Linearizable(_) if report.is_about_nothing().is_some() => (
+            Verdict::Linearizable(_) if report.vacuous_reason().is_some() => (
                 "unknown",
                 FailureKind::Inconclusive.exit_code(),
-                report.is_about_nothing().map(str::to_owned),
+                report.vacuous_reason().map(str::to_owned),
             ),
             Verdict::Linearizable(_) => (holds, exit::PASSED, None),
             Verdict::NotLinearizable(refusal) => (fails, FailureKind::Safety.exit_code(), Some(refusal.text(width()))),

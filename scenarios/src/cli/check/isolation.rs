@@ -1,4 +1,4 @@
-//! `squall check --consistency LEVEL` of transactions.
+//! `squall check --consistency LEVEL` for transactions.
 
 use super::args::CheckArgs;
 use super::document::LeftOut;
@@ -11,59 +11,59 @@ use crate::verdict::FailureKind;
 use checker::history::{History, OwnedValue};
 use checker::linearizability::{self, CheckError};
 use checker::models::{Model, ModelError, Transactions};
-use checker::transactions::{self, Anomaly, Level, Report, Verdict};
+use checker::transactions::{self, Anomaly, IsolationReport, IsolationVerdict, Level};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The document of `squall check --consistency` with a level of isolation.
+/// The JSON output of `squall check --consistency` with an isolation level.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct IsolationResult {
     /// `squall-isolation/1`.
     schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     tool: &'static str,
-    /// The history as it was named.
+    /// The path of the history, as given on the command line.
     history: String,
-    /// The model.
+    /// The model that the history was checked against.
     model: &'static str,
-    /// What was asked for.
+    /// The requested isolation level.
     consistency: &'static str,
-    /// The level, `not-` and the level, or `unknown`.
+    /// The level's name, the name prefixed with `not-`, or `unknown`.
     verdict: String,
-    /// The exit code.
+    /// The process exit code.
     exit_code: u8,
-    /// Transactions in the history.
+    /// The number of transactions in the history.
     operations: usize,
-    /// Of those, how many have an unknown outcome.
+    /// The number of transactions with an unknown outcome.
     unknown_outcomes: usize,
-    /// How many took effect and returned.
+    /// The number of transactions that took effect and returned.
     succeeded: usize,
-    /// Keys of the database.
+    /// The number of keys in the database.
     keys: usize,
-    /// What was left out when the history was read.
+    /// Counts of the items dropped while reading the history.
     left_out: LeftOut,
-    /// What is forbidden and was found: at most eight.
+    /// The forbidden anomalies that were found, at most eight.
     anomalies: Vec<AnomalyPart>,
-    /// Why nothing can be said; null otherwise.
+    /// The reason for an unknown verdict; otherwise null.
     reason: Option<String>,
 }
 
-/// Something that a level of isolation forbids.
+/// An anomaly that an isolation level forbids.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct AnomalyPart {
     /// The name in the literature: `G0`, `G1a`, `G-single` and so on.
     name: &'static str,
-    /// The same in words.
+    /// A plain description of this kind of anomaly.
     about: &'static str,
-    /// The transactions by their places in the history, in the order of the cycle.
+    /// The transactions in cycle order, as indices into the history.
     transactions: Vec<usize>,
-    /// Why each comes before the next, and the last before the first.
+    /// The dependency from each transaction to the next, and from the last to the first.
     edges: Vec<&'static str>,
-    /// The key that each edge is about; null for the order of a client and for real time.
+    /// The key of each edge; null for client-order and real-time edges.
     keys: Vec<Option<String>>,
-    /// Whether the cycle is known to be the shortest of its kind among the transactions that it is entangled with.
+    /// Whether the cycle is known to be the shortest of its kind in its strongly connected component.
     is_shortest: bool,
-    /// The reason.
+    /// An explanation of this anomaly.
     sentence: String,
 }
 
@@ -82,7 +82,7 @@ impl From<&Anomaly> for AnomalyPart {
 }
 
 impl AnomalyPart {
-    /// The cycle with a row for each edge; nothing where there is no cycle.
+    /// Renders the cycle with one row per edge, or nothing if there is no cycle.
     fn table(&self) -> String {
         if self.edges.is_empty() {
             return String::new();
@@ -106,8 +106,8 @@ impl AnomalyPart {
     }
 }
 
-/// What the literature calls it where transactions are not linearizable: for whole transactions that is strict
-/// serializability. Nothing where that is not found within the budget.
+/// Names the anomalies in a non-linearizable history of transactions, for which linearizability is strict
+/// serializability. Returns nothing if none is found within the budget.
 pub(super) fn named(
     args: &CheckArgs,
     history: &History,
@@ -123,13 +123,13 @@ pub(super) fn named(
     let (registers, level) = (Model::registers(&database), Level::StrictSerializable);
     let report = transactions::check_until(history, &registers, level, args.budget(history), Some(should_stop));
     match report.map(|report| report.verdict) {
-        Ok(Verdict::Inconsistent(anomalies)) => anomalies.iter().map(AnomalyPart::from).collect(),
+        Ok(IsolationVerdict::Inconsistent(anomalies)) => anomalies.iter().map(AnomalyPart::from).collect(),
         _ => Vec::new(),
     }
 }
 
-/// Anomalies in words, each with its name.
-pub(super) fn told(anomalies: &[AnomalyPart]) -> String {
+/// Renders each anomaly with its name and explanation.
+pub(super) fn render_anomalies(anomalies: &[AnomalyPart]) -> String {
     let one = |anomaly: &AnomalyPart| {
         let sentence = anomaly.sentence.replace(". T", ".\n  T").replace("; T", ";\n  T");
         format!(
@@ -153,8 +153,8 @@ pub(super) fn isolation(
 ) -> Done {
     if model != "transactions" {
         return Err(CliError::Usage(format!(
-            "--consistency {level} is a level of isolation, which the model transactions has and {model} does not; choose `--model transactions`, or \
-             linearizable, sequential or stale:BOUND"
+            "--consistency {level} is an isolation level, which applies to the model transactions but not to \
+             {model}; choose `--model transactions`, or linearizable, sequential or stale:BOUND"
         )));
     }
     let database = Transactions::new(args.initial.as_ref().unwrap_or(&OwnedValue::Null)).map_err(|what| {
@@ -178,22 +178,22 @@ pub(super) fn isolation(
         );
     }
     let (verdict, exit_code, reason) = match &report.verdict {
-        Verdict::Consistent if report.succeeded == 0 => (
+        IsolationVerdict::Consistent if report.succeeded == 0 => (
             "unknown".to_owned(),
             FailureKind::Inconclusive.exit_code(),
             Some("nothing succeeded, so nothing was checked".to_owned()),
         ),
-        Verdict::Consistent => (level.name().to_owned(), exit::PASSED, None),
-        Verdict::Inconsistent(_) => (format!("not-{level}"), FailureKind::Safety.exit_code(), None),
-        Verdict::Unknown(why) => (
+        IsolationVerdict::Consistent => (level.name().to_owned(), exit::PASSED, None),
+        IsolationVerdict::Inconsistent(_) => (format!("not-{level}"), FailureKind::Safety.exit_code(), None),
+        IsolationVerdict::Unknown(why) => (
             "unknown".to_owned(),
             FailureKind::Inconclusive.exit_code(),
             Some(why.clone()),
         ),
     };
     let anomalies = match &report.verdict {
-        Verdict::Inconsistent(anomalies) => anomalies.iter().map(AnomalyPart::from).collect(),
-        Verdict::Consistent | Verdict::Unknown(_) => Vec::new(),
+        IsolationVerdict::Inconsistent(anomalies) => anomalies.iter().map(AnomalyPart::from).collect(),
+        IsolationVerdict::Consistent | IsolationVerdict::Unknown(_) => Vec::new(),
     };
     let document = IsolationResult {
         schema: "squall-isolation/1",
@@ -213,14 +213,14 @@ pub(super) fn isolation(
     };
     output::verdict(global, &document, &verdict, || text(&document, &report, history));
     let draw = match &report.verdict {
-        Verdict::Inconsistent(anomalies) => Some(|| transactions::picture(anomalies)),
-        Verdict::Consistent | Verdict::Unknown(_) => None,
+        IsolationVerdict::Inconsistent(anomalies) => Some(|| transactions::picture(anomalies)),
+        IsolationVerdict::Consistent | IsolationVerdict::Unknown(_) => None,
     };
     write_picture(args, global, draw);
     Ok(exit_code)
 }
 
-fn text(document: &IsolationResult, report: &Report, history: &History) -> String {
+fn text(document: &IsolationResult, report: &IsolationReport, history: &History) -> String {
     let style = if document.exit_code == exit::PASSED { GOOD } else { BAD };
     let words = document.verdict.replacen("not-", "not ", 1);
     let keys = if report.keys == 1 { "key" } else { "keys" };
@@ -235,7 +235,7 @@ fn text(document: &IsolationResult, report: &Report, history: &History) -> Strin
         report.keys,
         left_out(history.import())
     );
-    text += &told(&document.anomalies);
+    text += &render_anomalies(&document.anomalies);
     if let Some(reason) = &document.reason {
         text += &format!("{reason}\n");
     }

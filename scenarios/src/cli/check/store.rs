@@ -1,8 +1,8 @@
-//! The folder in which a recorder keeps a test: where the history is in it, what the test was called, and what the
-//! recorder's own checkers said.
+//! Reads the test directory of another tool: finds the history, the test's name and the verdict of the tool's own
+//! checkers.
 //!
-//! Jepsen (and Maelstrom, which is one of its tests) keeps `store/NAME/TIME/` with `history.edn`, `history.txt` and
-//! `jepsen.log`, and links to the latest test; the robustness tests of etcd keep `client-N/operations.json`.
+//! Jepsen (including Maelstrom, which is a Jepsen test) writes `history.edn`, `history.txt` and `jepsen.log` to
+//! `store/NAME/TIME/` and links to the latest test. etcd's robustness tests write `client-N/operations.json`.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -14,38 +14,39 @@ use serde::Serialize;
 
 use crate::cli::error::CliError;
 
-/// Files that hold the whole history, the best first.
+/// Files that hold the whole history, in order of preference.
 const HISTORIES: [&str; 3] = ["history.edn", "history.txt", "jepsen.log"];
 
-/// How many folders deep the history may lie: `store`, the name, the time.
+/// The maximum directory depth of the history: `store`, the name, the time.
 const DEPTH_MAX: usize = 3;
 
-/// Most bytes of `results.edn` and `test.edn` that are looked at.
+/// The maximum number of bytes read from `results.edn` and `test.edn`.
 const RESULTS_BYTES_MAX: u64 = 16 << 20;
 
-/// What a folder holds.
+/// The contents of a test directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub(super) struct Store {
-    /// The files of the history.
+pub(super) struct TestDirectory {
+    /// The files that make up the history.
     pub(super) files: Vec<PathBuf>,
-    /// What the test was called; null where nobody says.
+    /// The test's name; null if unknown.
     pub(super) name: Option<String>,
-    /// What the recorder's own checkers said: `true`, `false` or `unknown`; null where they said nothing.
+    /// The verdict of the recording tool's own checkers: `true`, `false` or `unknown`; null if there is none.
     pub(super) recorded: Option<String>,
 }
 
 /// Looks for a history in `folder`.
-pub(super) fn find(folder: &Path) -> Result<Store, CliError> {
+pub(super) fn find(folder: &Path) -> Result<TestDirectory, CliError> {
     in_folder(folder, 0).ok_or_else(|| {
         CliError::Usage(format!(
-            "{}: this folder holds no history: neither {} nor client-*/operations.json is in it, or in its latest folder; name the file",
+            "{}: this directory holds no history: neither {} nor client-*/operations.json is in it, or in its latest \
+             subdirectory; name the file",
             folder.display(),
             HISTORIES.join(", ")
         ))
     })
 }
 
-fn in_folder(folder: &Path, depth: usize) -> Option<Store> {
+fn in_folder(folder: &Path, depth: usize) -> Option<TestDirectory> {
     let has_content = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0);
     let whole = HISTORIES.iter().map(|name| folder.join(name)).find(has_content);
     let mut folders: Vec<PathBuf> = fs::read_dir(folder)
@@ -66,7 +67,7 @@ fn in_folder(folder: &Path, depth: usize) -> Option<Store> {
     if !files.is_empty() {
         let results = folder.join("results.edn");
         let folder = fs::canonicalize(folder).unwrap_or_else(|_| folder.to_owned());
-        return Some(Store {
+        return Some(TestDirectory {
             files,
             name: field(&folder.join("test.edn"), "name").or_else(|| name_by_folder(&folder)),
             recorded: field(&results, "valid?"),
@@ -86,7 +87,7 @@ fn name_of(path: &Path) -> Option<&str> {
     path.file_name()?.to_str()
 }
 
-/// `NAME` of `store/NAME/TIME`, where the time begins with the year.
+/// Extracts `NAME` from `store/NAME/TIME`, where `TIME` starts with the year.
 fn name_by_folder(folder: &Path) -> Option<String> {
     let is_time = |name: &str| name.len() >= 8 && name.as_bytes()[..8].iter().all(u8::is_ascii_digit);
     let time = name_of(folder)?;
@@ -107,7 +108,7 @@ fn field(path: &Path, name: &str) -> Option<String> {
     }
 }
 
-impl Store {
+impl TestDirectory {
     /// Reads the history.
     pub(super) fn read(&self, keys: Keys) -> Result<(History, Format), CliError> {
         let mut whole: Box<dyn BufRead> = Box::new(std::io::empty());
@@ -124,7 +125,7 @@ impl Store {
         })
     }
 
-    /// The files in words.
+    /// Describes the files for messages.
     pub(super) fn shown(&self) -> String {
         match &self.files[..] {
             [only] => only.display().to_string(),
@@ -133,7 +134,8 @@ impl Store {
         }
     }
 
-    /// Whether a verdict that exits with `code` is the one that was recorded, in words; `None` where none was.
+    /// Describes whether the verdict with exit code `code` matches the recorded one. Returns `None` if none was
+    /// recorded.
     pub(super) fn compared(&self, code: u8) -> Option<String> {
         use crate::cli::exit::PASSED;
         use crate::verdict::FailureKind::Safety;
@@ -152,7 +154,8 @@ impl Store {
             format!("recorded verdict: {words}, and so is this one")
         } else {
             format!(
-                "recorded verdict: {words}, which differs from this one; the recorder may have asked another question"
+                "recorded verdict: {words}, which differs from this one; the recorder may have checked a different \
+                 property"
             )
         })
     }

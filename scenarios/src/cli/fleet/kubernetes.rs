@@ -1,6 +1,6 @@
-//! `squall fleet kubernetes`: an indexed Job with a shard for each index, and one that puts the shards together.
+//! `squall fleet kubernetes`: an indexed Job with one shard per index, and a Job that merges the shards.
 
-use super::{JOB_TIME, Parting, counted};
+use super::{JOB_TIME, ShardingArgs, counted};
 use crate::cli::subject::quoted;
 use crate::cli::{Done, Global, exit, output};
 use crate::program;
@@ -9,9 +9,9 @@ use clap::Args;
 use serde_json::{Value, json};
 
 const EXAMPLES: &str = "\
-Prints two Jobs for `kubectl apply`: one with a shard of the seeds for each index, and one, suspended, that puts the shards together. The
-image has this program in its path, and the scenario files under the paths that are named here. A pod that is evicted starts again and
-counts as no failure; a failure that a sweep finds is a result, and no pod starts again for it.
+Prints two Jobs for `kubectl apply`: one that runs a shard of the seeds per index, and a suspended one that merges the shards. The
+image must have this program on its PATH and the scenario files at the paths given here. An evicted pod restarts and
+does not count as failed. A failure found by the sweep is a result and does not restart the pod.
 
 Examples:
   squall fleet kubernetes --seeds 0..1000000 --shards 200 --image registry/squall:1 --claim sweeps > jobs.json
@@ -19,9 +19,9 @@ Examples:
   kubectl wait --for=condition=complete --timeout=24h job/squall-sweep
   kubectl patch job squall-merge --patch '{\"spec\":{\"suspend\":false}}'";
 
-/// Where the volume is seen in the pods.
+/// The volume's mount path in the pods.
 const VOLUME: &str = "/sweeps";
-/// As many pods as one Job may have in all.
+/// The maximum number of pods in one Job.
 const SHARDS_MAX: u64 = 10_000;
 
 /// Arguments of `squall fleet kubernetes`.
@@ -29,28 +29,28 @@ const SHARDS_MAX: u64 = 10_000;
 #[command(after_help = EXAMPLES)]
 pub struct KubernetesArgs {
     #[command(flatten)]
-    parting: Parting,
-    /// The image with this program in it
+    sharding: ShardingArgs,
+    /// Container image that contains this program
     #[arg(long, value_name = "IMAGE", value_parser = parse_image)]
     image: String,
-    /// The program in the image; as this one is called if not given
+    /// Path of the program in the image (default: this program's name)
     #[arg(long, value_name = "FILE")]
     program: Option<String>,
-    /// The claim of the volume that all pods write to
+    /// PersistentVolumeClaim that all pods write to
     #[arg(long, value_name = "CLAIM", value_parser = parse_name)]
     claim: String,
-    /// How the Jobs are called: NAME-sweep and NAME-merge, and the folder on the volume
+    /// Name for the Jobs (NAME-sweep and NAME-merge) and for the directory on the volume
     #[arg(long, value_name = "NAME", value_parser = parse_name, default_value = "squall")]
     name: String,
-    /// How many pods run at the same time; all if not given
+    /// Number of pods that run at the same time (default: all)
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     parallel: Option<u64>,
-    /// Memory of a pod, as Kubernetes writes it
+    /// Memory per pod, as a Kubernetes quantity
     #[arg(long, value_name = "SIZE", value_parser = parse_quantity, default_value = "1Gi")]
     memory: String,
 }
 
-/// A name of Kubernetes to which something is added: a label of DNS (RFC 1123).
+/// Parses a Kubernetes name: an RFC 1123 DNS label with room for a suffix.
 fn parse_name(text: &str) -> Result<String, String> {
     const LENGTH_MAX: usize = 50;
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
@@ -59,7 +59,7 @@ fn parse_name(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
     Err(format!(
-        "a name has small letters, digits and dashes between them, at most {LENGTH_MAX}"
+        "a name has at most {LENGTH_MAX} lowercase letters, digits and inner dashes"
     ))
 }
 
@@ -70,20 +70,20 @@ fn parse_image(text: &str) -> Result<String, String> {
         .ok_or_else(|| "write the name of an image, as in registry/squall:1".to_owned())
 }
 
-/// An amount of memory as Kubernetes writes it.
+/// Parses a Kubernetes memory quantity.
 fn parse_quantity(text: &str) -> Result<String, String> {
     const UNITS: [&str; 8] = ["Ki", "Mi", "Gi", "Ti", "k", "M", "G", "T"];
     let digits = UNITS.iter().find_map(|unit| text.strip_suffix(unit)).unwrap_or(text);
     let is_some = digits.parse::<u64>().is_ok_and(|number| number > 0);
     is_some
         .then(|| text.to_owned())
-        .ok_or_else(|| "write an amount as Kubernetes does, as in 1Gi or 512Mi".to_owned())
+        .ok_or_else(|| "write a Kubernetes quantity, as in 1Gi or 512Mi".to_owned())
 }
 
-/// Carries out `squall fleet kubernetes`.
+/// Runs `squall fleet kubernetes`.
 pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
-    let whole = args.parting.whole(global, str::to_owned)?;
-    let shards = args.parting.shards(&whole, SHARDS_MAX, JOB_TIME)?;
+    let whole = args.sharding.whole(global, str::to_owned)?;
+    let shards = args.sharding.shards(&whole, SHARDS_MAX, JOB_TIME)?;
     let folder = format!("{VOLUME}/{}/{}-{shards}", args.name, whole.id);
     let manifest = args.manifest(&whole.arguments, shards, &folder);
     output::notice(
@@ -101,8 +101,7 @@ pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
 impl KubernetesArgs {
     fn manifest(&self, what: &str, shards: u64, folder: &str) -> Value {
         let program = quoted(self.program.as_deref().unwrap_or(program::name()));
-        // What a sweep says of the code is a result, and so the pod has done its work; a merge with a part missing has
-        // not.
+        // Any verdict of a sweep means that the pod succeeded. A merge with a missing shard has failed.
         let done = |kinds: &[FailureKind]| {
             let codes = kinds.iter().map(|kind| format!("|{}", kind.exit_code()));
             format!("case $? in 0{}) exit 0;; *) exit 1;; esac", codes.collect::<String>())
@@ -137,7 +136,7 @@ impl KubernetesArgs {
     }
 
     fn job(&self, what: &str, mut spec: Value, script: &str, shards: u64) -> Value {
-        // Who is put out of its node has not failed.
+        // An eviction does not count as a failure.
         spec["podFailurePolicy"] = json!({
             "rules": [{ "action": "Ignore", "onPodConditions": [{ "type": "DisruptionTarget", "status": "True" }] }],
         });

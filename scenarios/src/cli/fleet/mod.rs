@@ -1,5 +1,5 @@
-//! `squall fleet`: a sweep on many machines. Owns what is swept and the size of the shards. Running, waiting and
-//! starting again belong to Slurm, Kubernetes or the job queue.
+//! `squall fleet`: runs a sweep on many machines. This module defines the sweep and sizes the shards. Slurm, Kubernetes
+//! or the job queue handle scheduling, waiting and retries.
 
 mod kubernetes;
 #[cfg(feature = "queue")]
@@ -14,34 +14,34 @@ use super::subject::{Changes, Subject, quoted};
 use super::sweep::VERIFY_DEFAULT;
 use super::{Done, Global, seed};
 use crate::scenario::Scenario;
-use crate::sweep::{Group, Observer, Progress, Seeds, Sweep, sweep};
+use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, sweep};
 use clap::{Args, Subcommand};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// How long the sample takes by which shards are sized.
+/// The duration of the sample used to size the shards.
 const SAMPLE: Duration = Duration::from_secs(3);
-/// How long a job of Slurm or Kubernetes takes unless the user says otherwise: starting one costs about a second.
+/// The default duration of a Slurm or Kubernetes job. Starting one costs about a second.
 const JOB_TIME: Duration = Duration::from_secs(60);
 
 /// Arguments of `squall fleet`.
 #[derive(Args, Debug)]
 pub struct FleetArgs {
     #[command(subcommand)]
-    what: What,
+    what: FleetCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
-    /// Sweep with an array of Slurm jobs
+enum FleetCommand {
+    /// Sweep with a Slurm job array
     Slurm(slurm::SlurmArgs),
     /// Print a manifest that sweeps with an indexed Kubernetes Job
     Kubernetes(kubernetes::KubernetesArgs),
     #[cfg(feature = "queue")]
     #[command(flatten)]
     Queue(queue::QueueCommand),
-    /// Sweep through a queue in PostgreSQL or SQLite; this needs a build with the feature `queue`
+    /// Sweep through a queue in PostgreSQL or SQLite; requires a build with the `queue` feature
     #[cfg(not(feature = "queue"))]
     #[command(aliases = ["work", "status", "report", "pause", "resume", "priority"])]
     Submit {
@@ -51,47 +51,47 @@ enum What {
 }
 
 impl FleetArgs {
-    /// Whether the command gives a verdict, of which continuous integration may be told.
+    /// Returns whether the subcommand produces a verdict that can be reported to CI.
     pub fn reports(&self) -> bool {
         #[cfg(feature = "queue")]
-        return matches!(self.what, What::Queue(queue::QueueCommand::Report(_)));
+        return matches!(self.what, FleetCommand::Queue(queue::QueueCommand::Report(_)));
         #[cfg(not(feature = "queue"))]
         false
     }
 }
 
-/// Carries out `squall fleet`.
+/// Runs `squall fleet`.
 pub fn fleet(args: &FleetArgs, global: &Global) -> Done {
     match &args.what {
-        What::Slurm(args) => slurm::slurm(args, global),
-        What::Kubernetes(args) => kubernetes::kubernetes(args, global),
+        FleetCommand::Slurm(args) => slurm::slurm(args, global),
+        FleetCommand::Kubernetes(args) => kubernetes::kubernetes(args, global),
         #[cfg(feature = "queue")]
-        What::Queue(command) => command.run(global),
+        FleetCommand::Queue(command) => command.run(global),
         #[cfg(not(feature = "queue"))]
-        What::Submit { .. } => Err(CliError::Usage(
-            "this program was built without the queue: switch on the feature `queue` of squall, as in `cargo install \
+        FleetCommand::Submit { .. } => Err(CliError::Usage(
+            "this program was built without the queue: enable the feature `queue` of squall, as in `cargo install \
              --path squall --features queue`"
                 .to_owned(),
         )),
     }
 }
 
-/// What is swept, and in how many parts.
+/// Arguments that define a sweep and how it is sharded.
 #[derive(Args, Debug)]
-struct Parting {
-    /// Built-in scenarios or paths to .toml files; all built-in ones if none are named
+struct ShardingArgs {
+    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// Of these, only the scenarios with this tag (`squall list tags`); may be repeated: then with all of them
+    /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
     #[arg(long, value_name = "TAG")]
     tag: Vec<String>,
-    /// The seeds of each scenario: A..B (without B) or A+N
+    /// Seeds to run for each scenario: A..B (excluding B) or A+N
     #[arg(long, value_parser = seed::parse_set)]
     seeds: Seeds,
-    /// How many jobs; if not given, as many as make each take about --shard-time, by a sample of some seconds
+    /// Number of jobs (default: enough for each to take about --shard-time, estimated from a sample of a few seconds)
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     shards: Option<u64>,
-    /// How long a job should take on one thread; 10s in the queue and 60s elsewhere if not given
+    /// Target duration of a job on one thread (default: 10s in the queue, 60s elsewhere)
     #[arg(long, value_name = "TIME", value_parser = seed::parse_time, conflicts_with = "shards")]
     shard_time: Option<Duration>,
     #[command(flatten)]
@@ -101,34 +101,34 @@ struct Parting {
 }
 
 /// A sweep before it is cut into shards.
-struct Whole {
+struct FleetSweep {
     subjects: Vec<Subject>,
     header: Header,
-    /// The arguments that make `squall sweep` run it.
+    /// The `squall sweep` arguments that run this sweep.
     arguments: String,
-    /// A name for just this sweep, so that what another sweep or build has left is not taken for a part of it.
+    /// Identifies this sweep, so that leftovers of a different sweep or build are not mistaken for its shards.
     id: String,
 }
 
-impl Whole {
-    /// How many seeds of how many scenarios, for people.
+impl FleetSweep {
+    /// Describes the number of seeds and scenarios.
     fn extent(&self) -> String {
         let scenarios = counted(self.subjects.len() as u64, "scenario");
         format!("{} of {scenarios}", counted(self.header.seeds.count(), "seed"))
     }
 }
 
-impl Parting {
-    /// Loads the sweep, for jobs that find a scenario's file where `path` says.
+impl ShardingArgs {
+    /// Loads the sweep. `path` maps a scenario's file to the path where the jobs will find it.
     ///
     /// # Errors
-    /// When a scenario is invalid, or the seeds are not a range.
-    fn whole(&self, global: &Global, path: impl Fn(&str) -> String) -> Result<Whole, CliError> {
+    /// Fails if a scenario is invalid, or the seeds are not a range.
+    fn whole(&self, global: &Global, path: impl Fn(&str) -> String) -> Result<FleetSweep, CliError> {
         let subjects = Subject::tagged(Subject::load_all(&self.scenarios, &self.changes)?, &self.tag)?;
         subjects.iter().for_each(|subject| subject.warn(global));
         let Seeds::Range { first, count } = self.seeds else {
             return Err(CliError::Usage(
-                "shards have ranges of seeds: give one with --seeds A..B".to_owned(),
+                "shards need a range of seeds: give one with --seeds A..B".to_owned(),
             ));
         };
         if count == u64::MAX {
@@ -152,7 +152,7 @@ impl Parting {
         );
         let header = Header::new(&subjects, &self.seeds, (VERIFY_DEFAULT, 0), limits);
         let id = short_hash(&(line_of(&header) + &arguments));
-        Ok(Whole {
+        Ok(FleetSweep {
             subjects,
             header,
             arguments,
@@ -160,11 +160,11 @@ impl Parting {
         })
     }
 
-    /// The number of jobs, up to `most`. Each takes about `usual` unless the user says otherwise.
+    /// Returns the number of jobs, up to `most`. By default each takes about `usual`.
     ///
     /// # Errors
-    /// When the user asks for too many.
-    fn shards(&self, whole: &Whole, most: u64, usual: Duration) -> Result<u64, CliError> {
+    /// Fails if the user asks for too many jobs.
+    fn shards(&self, whole: &FleetSweep, most: u64, usual: Duration) -> Result<u64, CliError> {
         let most = most.min(self.seeds.count());
         match self.shards {
             Some(shards) if shards > most => Err(CliError::Usage(format!(
@@ -177,16 +177,16 @@ impl Parting {
     }
 }
 
-/// Twelve hexadecimal digits that stand for a text.
+/// Hashes `text` to twelve hexadecimal digits.
 fn short_hash(text: &str) -> String {
     format!("{:012x}", xxh3_64(text.as_bytes()) >> 16)
 }
 
-/// So many jobs take the time that is wanted, by how long the first seeds take here.
-fn sized(Whole { subjects, header, .. }: &Whole, time: Duration) -> Result<u64, CliError> {
+/// Times the first seeds locally and returns how many jobs are needed for each to take `time`.
+fn sized(FleetSweep { subjects, header, .. }: &FleetSweep, time: Duration) -> Result<u64, CliError> {
     struct Silent;
-    impl Observer for Silent {
-        fn progress(&mut self, _: &Progress) {}
+    impl SweepObserver for Silent {
+        fn progress(&mut self, _: &SweepProgress) {}
         fn found(&mut self, _: &Group) {}
     }
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();

@@ -1,6 +1,6 @@
-//! `squall fleet slurm`: an array of jobs, and one that puts the shards together.
+//! `squall fleet slurm`: a job array, and a job that merges the shards.
 
-use super::{JOB_TIME, Parting, counted};
+use super::{JOB_TIME, ShardingArgs, counted};
 use crate::cli::error::CliError;
 use crate::cli::files::Draft;
 use crate::cli::subject::quoted;
@@ -11,15 +11,15 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const EXAMPLES: &str = "\
-Writes two job scripts into the folder: an array with a shard of the seeds for each job, and one that puts the shards together when all
-have ended, however they did. Submitted again, the array does only what is missing. The folder must be one that all nodes share.
+Writes two job scripts into the directory: an array that runs one shard per job, and a job that merges the shards once all
+have ended, successfully or not. If resubmitted, the array runs only what is missing. All nodes must share the directory.
 
 Examples:
   squall fleet slurm --seeds 0..1000000 --out /shared/night              writes the scripts and says how to submit them
   squall fleet slurm storm --seeds 0..1000000 --shards 64 --out /shared/night --submit
   squall fleet slurm --seeds 0..10000 --out d --option partition=ci --option time=1:00:00";
 
-/// As many jobs as an array has by default in Slurm, without its first number.
+/// Slurm's default array size limit, not counting index 0.
 const SHARDS_MAX: u64 = 1_000;
 
 /// Arguments of `squall fleet slurm`.
@@ -27,14 +27,14 @@ const SHARDS_MAX: u64 = 1_000;
 #[command(after_help = EXAMPLES)]
 pub struct SlurmArgs {
     #[command(flatten)]
-    parting: Parting,
-    /// The folder for the scripts, the shards and the report, which all nodes see under this path
+    sharding: ShardingArgs,
+    /// Directory for the scripts, the shards and the report; all nodes must see it at this path
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// An option of sbatch without its dashes, as in partition=ci; may be repeated
+    /// An sbatch option without its dashes, as in partition=ci; may be repeated
     #[arg(long, value_name = "NAME=VALUE")]
     option: Vec<String>,
-    /// Start no more shards after this many distinct failure signatures; 0 for never
+    /// Stop starting shards after this many distinct failure signatures; 0 for no limit
     #[arg(long, value_name = "N", default_value_t = 0)]
     max_fail: u32,
     /// Submit the scripts with sbatch
@@ -42,18 +42,18 @@ pub struct SlurmArgs {
     submit: bool,
 }
 
-/// Carries out `squall fleet slurm`.
+/// Runs `squall fleet slurm`.
 pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     let bad_option = args.option.iter().find_map(|option| wrong(option));
     let bad_folder = args.out.display().to_string().contains(char::is_control);
-    if let Some(what) = bad_option.or(bad_folder.then(|| "--out: a path in a script is one line".to_owned())) {
+    if let Some(what) = bad_option.or(bad_folder.then(|| "--out: a path in a script must be one line".to_owned())) {
         return Err(CliError::Usage(what));
     }
-    let whole = args.parting.whole(global, absolute)?;
-    // A new sample would cut the seeds in other places, and no shard that is there would count.
-    let shards = match shards_before(&args.out, &whole.id).filter(|_| args.parting.shards.is_none()) {
+    let whole = args.sharding.whole(global, absolute)?;
+    // A new sample would split the seeds differently and invalidate the existing shards.
+    let shards = match shards_before(&args.out, &whole.id).filter(|_| args.sharding.shards.is_none()) {
         Some(shards) => shards,
-        None => args.parting.shards(&whole, SHARDS_MAX, JOB_TIME)?,
+        None => args.sharding.shards(&whole, SHARDS_MAX, JOB_TIME)?,
     };
     artefacts::folder(&args.out.join("log"))?;
     let out = std::path::absolute(&args.out).unwrap_or_else(|_| args.out.clone());
@@ -88,7 +88,7 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
         }
         Some([id, merge]) => {
             let jobs = counted(shards, "job");
-            format!("submitted: array {id} of {jobs}, and {merge} to put them together\n")
+            format!("submitted: array {id} of {jobs}, and {merge} to merge them\n")
         }
     })?;
     let report = out.join("report/report.html");
@@ -96,7 +96,7 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     Ok(exit::PASSED)
 }
 
-/// The number of shards with which the sweep `id` was begun in this folder, if it was.
+/// Returns the shard count of the sweep `id` if it was already started in this directory.
 fn shards_before(out: &Path, id: &str) -> Option<u64> {
     let names = std::fs::read_dir(out)
         .ok()?
@@ -106,14 +106,14 @@ fn shards_before(out: &Path, id: &str) -> Option<u64> {
         .max()
 }
 
-/// Submits the array, and what follows it; the numbers of both.
+/// Submits the array and the merge job, and returns both job IDs.
 fn submit(array: &Path, after: &Path) -> Result<[String; 2], CliError> {
     let id = sbatch(array, None)?;
     let merge = sbatch(after, Some(&id))?;
     Ok([id, merge])
 }
 
-/// What is wrong with an option of sbatch; `None` if nothing is.
+/// Validates an sbatch option and returns the problem, if any.
 fn wrong(option: &str) -> Option<String> {
     const OWN: [&str; 3] = ["array", "output", "job-name"];
     let name = option.split('=').next().unwrap_or_default();
@@ -125,10 +125,10 @@ fn wrong(option: &str) -> Option<String> {
         ));
     }
     OWN.contains(&name)
-        .then(|| format!("--option {name}: the scripts have their own"))
+        .then(|| format!("--option {name}: the scripts set this themselves"))
 }
 
-/// A path for jobs that may start elsewhere; a built-in scenario stays its name.
+/// Makes a scenario path absolute, since jobs may start elsewhere. Built-in names are unchanged.
 fn absolute(name: &str) -> String {
     match Path::new(name).exists() {
         true => std::path::absolute(name).map_or_else(|_| name.to_owned(), |path| path.display().to_string()),
@@ -151,16 +151,16 @@ fn sbatch(script: &Path, after: Option<&str>) -> Result<String, CliError> {
         let said = String::from_utf8_lossy(&answer.stderr).trim().to_owned();
         return Err(CliError::Usage(format!("sbatch refused {}: {said}", script.display())));
     }
-    // With several clusters, the name of one follows.
+    // In a multi-cluster setup, the cluster name follows the ID.
     let id = String::from_utf8_lossy(&answer.stdout);
     Ok(id.trim().split(';').next().unwrap_or_default().to_owned())
 }
 
-/// What all job scripts say.
+/// The parameters shared by the job scripts.
 struct Jobs<'a> {
     program: String,
     out: String,
-    /// The folder in that for the shards of just this sweep.
+    /// The subdirectory of `out` for this sweep's shards.
     id: &'a str,
     options: &'a [String],
 }
@@ -178,7 +178,7 @@ impl Jobs<'_> {
         )
     }
 
-    /// A shard for each job of an array.
+    /// Renders the array script, which runs one shard per job.
     fn array(&self, shards: u64, what: &str, max_fail: u32) -> String {
         let Self { program, out, id, .. } = self;
         let more = [
@@ -202,7 +202,7 @@ shard={out}/{id}/shard-$SLURM_ARRAY_TASK_ID
 for journal in "$shard"-*/journal.jsonl; do
     if [ -e "$journal" ] && [ -z "$(tail -c 1 "$journal")" ] && tail -n 1 "$journal" | grep -q '^{{"kind":"end"'; then exit 0; fi
 done
-{limit}# Each attempt has a folder of its own, since an earlier one may still be running where nobody sees it.
+{limit}# Each attempt has its own directory, since an earlier one may still be running unnoticed.
 folder=$shard-$SLURM_JOB_ID-${{SLURM_RESTART_COUNT:-0}}
 longest=$(ls -S "$shard"-*/journal.jsonl 2>/dev/null | head -n 1)
 if [ -n "$longest" ] && [ "$(wc -l <"$longest")" -gt 1 ] && mkdir -p "$folder" && cp "$longest" "$folder"; then

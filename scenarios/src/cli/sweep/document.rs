@@ -1,18 +1,18 @@
-//! What a sweep says in the end, as data: the document, and the suite for continuous integration.
+//! The final result of a sweep as a JSON document and as a CI suite.
 
-use super::failed::Run;
-use super::thin::Thin;
+use super::failed::ReplaySpec;
+use super::thin::ScenarioGaps;
 use crate::TOOL;
-use crate::campaign::Known;
-use crate::cli::ci::{Case, Failed, Suite};
+use crate::campaign::KnownFailure;
+use crate::cli::ci::{Case, CaseFailure, Suite};
 use crate::cli::exit;
 use crate::cli::output::grouped;
 use crate::cli::results::{Counts, Recovered};
 use crate::cli::seed;
-use crate::cli::shrink::Smallest;
+use crate::cli::shrink::ShrinkSummary;
 use crate::cli::signals;
 use crate::cli::subject::Subject;
-use crate::expectation::{self, What};
+use crate::expectation::{self, Goal};
 use crate::pairs::Pairs;
 use crate::program;
 use crate::scenario::Scenario;
@@ -25,47 +25,47 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The document of `squall sweep`. All but `time` is the same for any number of threads, unless a limit on time or an
-/// interruption ended the sweep.
+/// The JSON output of `squall sweep`. Everything except `time` is independent of the number of threads, unless a time
+/// limit or an interruption ended the sweep.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct SweepResult {
     /// `squall-sweep/1`.
     schema: &'static str,
-    /// What wrote it, with its version.
+    /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
     /// `pass`, `fail`, `interrupted`, or `incomplete` where parts are missing.
     pub(super) verdict: &'static str,
-    /// The exit code.
+    /// The process exit code.
     pub exit_code: u8,
-    /// Whether `--max-fail` ended it.
+    /// Whether `--max-fail` ended the sweep.
     pub(super) stopped_early: bool,
-    /// How many of the runs that were asked for were not begun because `--time` was up.
+    /// The number of requested runs that were not started because `--time` ran out.
     pub(super) out_of_time: u64,
-    /// Whether Ctrl-C ended it.
+    /// Whether a signal such as Ctrl-C ended the sweep.
     interrupted: bool,
-    /// Of a sweep that was put together, what is missing.
+    /// The missing parts of a merged sweep.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) missing: Vec<String>,
-    /// All scenarios together.
-    pub(super) total: Row,
-    /// Which changed settings met in the same runs, and which faults they met.
+    /// The totals over all scenarios.
+    pub(super) total: ScenarioRow,
+    /// The pairs of changed settings, and of settings and faults, that occurred in the same run.
     pub(super) pairs: Pairs,
-    /// Each scenario.
-    pub(super) scenarios: Vec<Row>,
-    /// Failures by signature, in the order in which they came up.
+    /// The results per scenario.
+    pub(super) scenarios: Vec<ScenarioRow>,
+    /// Failures by signature, in order of discovery.
     pub(super) failures: Vec<FailureGroup>,
-    /// Of a night of a campaign, what earlier nights have found and still fails.
+    /// In a campaign, the failures of earlier nights that still fail.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) known: Vec<FailureGroup>,
-    /// What was found beyond the run at which `--max-fail` ended the sweep, and told before that was known: it depends
-    /// on the machine.
+    /// Failures beyond the run at which `--max-fail` ended the sweep, reported before that cutoff was known. These
+    /// depend on the machine.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) beyond: Vec<Beyond>,
-    /// What has not come about, in too few runs for that to be a failure.
-    pub(super) thin_coverage: Vec<Thin>,
-    /// What it took.
+    /// Expected faults and situations that did not occur, in too few runs to count as a failure.
+    pub(super) thin_coverage: Vec<ScenarioGaps>,
+    /// The time spent.
     pub(super) time: Cost,
-    /// Whether it was put together from parts. Nobody knows then how long all of them took by the clock.
+    /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
     #[serde(skip)]
     pub(super) is_merged: bool,
     /// The fault classes that the scenarios switch on.
@@ -73,12 +73,12 @@ pub struct SweepResult {
     pub(super) due: BTreeSet<&'static str>,
 }
 
-/// The runs of one scenario, or of all.
+/// The statistics of one scenario or of the whole sweep.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct Row {
+pub(super) struct ScenarioRow {
     /// The scenario's name, or `total`.
     pub(super) name: String,
-    /// Runs.
+    /// The number of runs.
     pub(super) runs: u64,
     /// Runs that failed.
     pub(super) failed: u64,
@@ -90,26 +90,26 @@ pub(super) struct Row {
     pub(super) simulated_ms: u64,
     /// Operations that clients started.
     pub(super) operations: u64,
-    /// Of those, how many have an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub(super) unknown_outcomes: u64,
     /// Log entries committed.
     pub(super) committed: u64,
-    /// The digests of all runs, each hashed with its seed, added up: equal for equal builds, whatever the number of
-    /// threads.
+    /// The sum of all run digests, each hashed with its seed. It is the same for equal builds, regardless of the number
+    /// of threads.
     pub(super) digests: String,
-    /// How many election timeouts after the faults the slowest run reached each milestone of `[recovery]`.
+    /// The longest time from the end of the faults to each `[recovery]` milestone, in election timeouts.
     pub(super) slowest_recovery: Recovered,
-    /// In how many runs each milestone was reached within 1, 2, 4, … 256 election timeouts, and later.
+    /// For each milestone, the number of runs that reached it within 1, 2, 4, … 256 election timeouts, or later.
     pub(super) recoveries: [Recoveries; 4],
     /// How often each fault class fired.
     pub(super) faults: Counts,
     /// Planned faults that found no target.
     pub(super) faults_skipped: u64,
-    /// In how many runs each fault class fired.
+    /// The number of runs in which each fault class fired.
     pub(super) runs_with_fault: Counts,
     /// How often each situation was reached.
     pub(super) situations: Counts,
-    /// In how many runs each situation was reached.
+    /// The number of runs that reached each situation.
     pub(super) runs_with_situation: Counts,
     /// Fault classes that must fire, by `[expect] fired`, and situations that must be reached, by `[expect] reach`.
     #[serde(skip)]
@@ -119,54 +119,53 @@ pub(super) struct Row {
 /// Failures of one signature.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct FailureGroup {
-    /// What they share.
+    /// The signature that the failures share.
     pub(super) signature: String,
-    /// How many runs failed so; 0 for what only the whole sweep shows.
+    /// The number of runs with this signature; 0 for a failure of the sweep as a whole.
     pub(super) count: u64,
-    /// The scenario of the first.
+    /// The scenario of the first failure.
     pub(super) scenario: String,
-    /// Its seed; null for what only the whole sweep shows.
+    /// The seed of the first failure; null for a failure of the sweep as a whole.
     pub(super) seed: Option<String>,
-    /// The line that runs it again.
+    /// The command line that replays the first failure.
     pub(super) replay: Option<String>,
-    /// The same as data.
-    pub(super) run: Run,
+    /// The replay arguments in structured form.
+    pub(super) run: ReplaySpec,
     /// The first failure.
     pub(super) failure: Failure,
-    /// The folder with its trace, history and summary.
+    /// The directory with the trace, history and summary.
     pub(super) artefacts: Option<PathBuf>,
-    /// What it was made smaller to.
-    pub(super) shrunk: Option<Smallest>,
+    /// The result of shrinking the first failure.
+    pub(super) shrunk: Option<ShrinkSummary>,
 }
 
-/// A failure of a run that does not belong to the sweep any more.
+/// A failure in a run beyond the sweep's `--max-fail` cutoff.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Beyond {
-    /// Property and place.
+    /// The violated property and its location.
     pub(super) signature: String,
-    /// The scenario.
+    /// The scenario of the failing run.
     pub(super) scenario: String,
-    /// The seed.
+    /// The seed of the failing run.
     pub(super) seed: Option<String>,
-    /// The line that runs it again.
+    /// The command line that replays the run.
     pub(super) replay: Option<String>,
 }
 
-/// What a sweep took.
+/// The time spent on a sweep.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Cost {
-    /// Threads, or parts that were put together.
+    /// The number of threads, or of merged parts.
     pub(super) jobs: usize,
-    /// Wall time, in milliseconds; of parts that were put together, the longest.
+    /// Wall time in milliseconds; for a merged sweep, that of the longest part.
     pub(super) wall_ms: u64,
-    /// Processor time, in milliseconds; wall time times threads where the system does not tell.
+    /// CPU time in milliseconds; wall time multiplied by threads if the platform does not report it.
     pub(super) cpu_ms: u64,
-    /// Whether the processor time was measured.
+    /// Whether the CPU time was measured.
     pub(super) cpu_measured: bool,
-    /// Whether these are the times of all runs; otherwise those before the sweep was taken up again, or of a part that
-    /// did not end, are missing.
+    /// Whether the times cover all runs. If not, they exclude runs from before a resume or from an unfinished part.
     pub(super) is_whole: bool,
-    /// Runs (second ones to verify determinism included) per 1,000 seconds of processor time.
+    /// Runs per 1,000 seconds of CPU time, including reruns that verify determinism.
     pub(super) runs_per_1000_cpu_seconds: u64,
 }
 
@@ -202,24 +201,24 @@ impl SweepResult {
             out_of_time: report.out_of_time,
             interrupted: report.interrupted,
             scenarios: rows
-                .map(|(of, tally)| Row::new(of.scenario.name.clone(), tally, musts(of)))
+                .map(|(of, tally)| ScenarioRow::new(of.scenario.name.clone(), tally, musts(of)))
                 .collect(),
             failures,
             known: Vec::new(),
             is_merged: false,
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
-            thin_coverage: Thin::of(report, subjects.iter().map(|subject| &subject.scenario)),
+            thin_coverage: ScenarioGaps::of(report, subjects.iter().map(|subject| &subject.scenario)),
             time: Cost::new(&total, report, jobs),
             due: subjects
                 .iter()
                 .flat_map(|subject| classes_due(&subject.scenario))
                 .collect(),
-            total: Row::new("total".to_owned(), &total, Vec::new()),
+            total: ScenarioRow::new("total".to_owned(), &total, Vec::new()),
         }
     }
 
-    /// Of sweeps that were put together, with so many folders, and of which something may be missing.
+    /// Builds the result of a sweep merged from `parts` parts. `missing` describes any gaps.
     pub fn of_parts(
         subjects: &[Subject],
         report: &SweepReport,
@@ -242,7 +241,7 @@ impl SweepResult {
         self.total.runs > 0
     }
 
-    /// With failures that were known before and still are, and the exit code that follows from all.
+    /// Adds the known failures that still fail, and sets the overall exit code.
     pub fn with_known(mut self, known: Vec<FailureGroup>, exit_code: u8) -> Self {
         if self.verdict == "pass" && exit_code != exit::PASSED {
             self.verdict = "fail";
@@ -254,7 +253,7 @@ impl SweepResult {
         }
     }
 
-    /// For continuous integration: a case for each scenario that passed and for each signature.
+    /// Builds the CI suite: one case per passing scenario and one per failure signature.
     pub fn suite(&self, subjects: &[Subject]) -> Suite {
         let file = |name: &str| {
             subjects
@@ -274,7 +273,7 @@ impl SweepResult {
             scenario: group.scenario.clone(),
             file: file(&group.scenario),
             extent: grouped(group.count),
-            failed: Some(Failed {
+            failed: Some(CaseFailure {
                 failure: group.failure.clone(),
                 seed: group.seed.clone(),
                 replay: group.replay.clone(),
@@ -293,21 +292,21 @@ impl SweepResult {
 /// The fault classes that must fire in runs of a scenario.
 fn classes_due(scenario: &Scenario) -> impl Iterator<Item = &'static str> {
     expectation::due(scenario).into_iter().filter_map(|due| match due.what {
-        What::Class(class) => Some(class.name()),
-        What::Situation(_) | What::Fault(_) => None,
+        Goal::Class(class) => Some(class.name()),
+        Goal::Situation(_) | Goal::Fault(_) => None,
     })
 }
 
 impl FailureGroup {
-    /// A failure of an earlier night that still fails, with the line that runs it again and what was kept of it.
-    pub fn known(known: &Known, replay: String, artefacts: Option<PathBuf>) -> Self {
+    /// Builds the group for an earlier night's failure that still fails.
+    pub fn known(known: &KnownFailure, replay: String, artefacts: Option<PathBuf>) -> Self {
         Self {
             signature: known.failure.signature.clone(),
             count: 1,
             scenario: known.run.scenario.clone(),
             seed: Some(seed::shown(known.run.seed)),
             replay: Some(replay).filter(|replay| !replay.is_empty()),
-            run: Run::known(&known.run),
+            run: ReplaySpec::known(&known.run),
             failure: known.failure.clone(),
             artefacts,
             shrunk: None,
@@ -315,7 +314,7 @@ impl FailureGroup {
     }
 }
 
-impl Row {
+impl ScenarioRow {
     fn new(name: String, tally: &Tally, musts: Vec<String>) -> Self {
         Self {
             name,

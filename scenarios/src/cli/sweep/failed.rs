@@ -1,9 +1,9 @@
-//! `squall sweep --failed`: only what failed in the last sweep, again.
+//! `squall sweep --failed`: reruns only the failures of the last sweep.
 
 use crate::campaign;
 use crate::cli::error::CliError;
 use crate::cli::journal::Header;
-use crate::cli::progress::Display;
+use crate::cli::progress::SweepDisplay;
 use crate::cli::subject::{Changes, Subject};
 use crate::cli::{Global, isolate, seed};
 use crate::sweep::isolate::{Limits, PROCESS};
@@ -14,12 +14,12 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// What it takes to find a failure's run again, in `results.json`.
+/// The arguments in `results.json` that reproduce a failure's run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
-pub(super) struct Run {
-    /// The scenario as it was named: a built-in name or a path.
+pub(super) struct ReplaySpec {
+    /// The scenario's built-in name or path, as given on the command line.
     scenario: String,
-    /// Its changed settings.
+    /// The `--set` overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     set: Vec<(String, String)>,
     /// The planted bug.
@@ -27,7 +27,7 @@ pub(super) struct Run {
     bug: Option<String>,
 }
 
-impl Run {
+impl ReplaySpec {
     pub(super) fn of(subject: &Subject) -> Self {
         Self {
             scenario: subject.name.clone(),
@@ -37,9 +37,9 @@ impl Run {
     }
 }
 
-impl Run {
-    /// Of a campaign's ledger.
-    pub(super) fn known(run: &campaign::Run) -> Self {
+impl ReplaySpec {
+    /// Converts a run from a campaign's ledger.
+    pub(super) fn known(run: &campaign::RunSpec) -> Self {
         Self {
             scenario: run.scenario.clone(),
             set: run.set.clone(),
@@ -48,32 +48,32 @@ impl Run {
     }
 }
 
-/// What is read of `results.json`.
+/// The part of `results.json` that this module reads.
 #[derive(Deserialize)]
 struct Results {
-    failures: Vec<Kept>,
+    failures: Vec<FailureEntry>,
 }
 
 #[derive(Deserialize)]
-struct Kept {
+struct FailureEntry {
     signature: String,
-    run: Run,
+    run: ReplaySpec,
     seed: Option<String>,
 }
 
-/// What failed in a sweep.
-pub(super) struct Last {
+/// The failures of the last sweep.
+pub(super) struct LastFailures {
     /// The scenarios, each with the first seed of each signature.
     pub runs: Vec<(Subject, Vec<u64>)>,
-    /// Whether one of them harmed the process that it ran in.
+    /// Whether any of them was a process-level failure.
     pub is_harmful: bool,
 }
 
-/// Reads what failed in the sweep of a folder.
+/// Reads the failures of the sweep in a directory.
 ///
 /// # Errors
-/// When the folder has no results that can be read, or no failure of a seed, or when a scenario is not there any more.
-pub(super) fn of_last(folder: &Path) -> Result<Last, CliError> {
+/// Fails if the directory has no readable results, no seed failed, or a scenario no longer exists.
+pub(super) fn of_last(folder: &Path) -> Result<LastFailures, CliError> {
     let path = folder.join("results.json");
     let text = std::fs::read_to_string(&path).map_err(|error| CliError::Unreadable {
         path: path.clone(),
@@ -81,9 +81,9 @@ pub(super) fn of_last(folder: &Path) -> Result<Last, CliError> {
     })?;
     let results: Results = serde_json::from_str(&text).map_err(|error| CliError::BadFile {
         path: path.clone(),
-        what: format!("these are no results of a sweep that can be run again: {error}"),
+        what: format!("these are not sweep results that can be rerun: {error}"),
     })?;
-    let mut runs: Vec<(Run, Vec<u64>)> = Vec::new();
+    let mut runs: Vec<(ReplaySpec, Vec<u64>)> = Vec::new();
     let is_harmful = results
         .failures
         .iter()
@@ -103,7 +103,7 @@ pub(super) fn of_last(folder: &Path) -> Result<Last, CliError> {
             path.display()
         )));
     }
-    let load = |(run, seeds): (Run, Vec<u64>)| {
+    let load = |(run, seeds): (ReplaySpec, Vec<u64>)| {
         let changes = Changes {
             set: run.set,
             bug: run.bug,
@@ -111,13 +111,13 @@ pub(super) fn of_last(folder: &Path) -> Result<Last, CliError> {
         Ok((Subject::load(&run.scenario, &changes)?, seeds))
     };
     let runs = runs.into_iter().map(load).collect::<Result<_, CliError>>()?;
-    Ok(Last { runs, is_harmful })
+    Ok(LastFailures { runs, is_harmful })
 }
 
-/// Runs each scenario with its own seeds, without a journal; all of it is one report.
+/// Runs each scenario with its own seeds, without a journal, and returns one combined report.
 ///
 /// # Errors
-/// When runs are to be isolated and this binary does not know where it is.
+/// Fails if runs are isolated and the path of the current executable is unknown.
 pub(super) fn again(
     runs: &[(Subject, Vec<u64>)],
     isolated: Option<Limits>,
@@ -139,10 +139,10 @@ pub(super) fn again(
             verify_every: 0,
             isolation: isolation.as_ref(),
         };
-        let mut display = Display::new(global, subjects, None, time);
+        let mut display = SweepDisplay::new(global, subjects, None, time);
         let mut report = sweep(&plan, interrupted, &mut display);
         display.finish();
-        // What never came about in so few runs is no news.
+        // Missing coverage means nothing in so few runs.
         report.groups.retain(|group| group.seed.is_some());
         report.thin = vec![Vec::new()];
         report.groups.iter_mut().for_each(|group| group.scenario = number);

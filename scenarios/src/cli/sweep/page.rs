@@ -1,7 +1,7 @@
-//! `report.html`: a sweep to be looked at, on a screen, a telephone or on paper. One file without scripts, which asks
-//! for nothing.
+//! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
+//! requests.
 
-use super::document::{FailureGroup, Row, SweepResult};
+use super::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::cli::artefacts;
 use crate::cli::output::{grouped, span};
 use crate::cli::results::Counts;
@@ -15,19 +15,19 @@ use std::fmt::Write;
 use std::io::Read;
 use std::path::Path;
 
-/// How pages of results look.
+/// The stylesheet of the report pages.
 pub const STYLE: &str = include_str!("page.css");
-/// Most scenarios in a table, and most failures: the rest is in `results.json`.
+/// The maximum numbers of scenarios per table and of failures. The rest are in `results.json`.
 const ROWS_MAX: usize = 500;
 const FAILURES_MAX: usize = 100;
-/// Longest story of a failure, in bytes.
+/// The maximum size of an embedded story, in bytes.
 const STORY_MAX: u64 = 100 << 10;
 /// The legend of [`shade`].
 const SHADES: &str = "<span class=\"h1\"></span>any<span class=\"h2\"></span>5 %<span class=\"h3\"></span>25 %\
                       <span class=\"h4\"></span>60 %<span class=\"h5\"></span>95 %";
 
 impl SweepResult {
-    /// The page, for a file in the folder `out`.
+    /// Renders the page, with links relative to the directory `out`.
     pub(super) fn page(&self, out: &Path) -> String {
         let verdict = self.verdict_line();
         let verdict = text(anstream::adapter::strip_str(verdict.trim_end()).to_string().as_str());
@@ -66,10 +66,10 @@ impl SweepResult {
         let numbers = [
             ("runs", grouped(total.runs)),
             ("failed", grouped(total.failed)),
-            ("done twice and compared", grouped(total.verified)),
+            ("run twice and compared", grouped(total.verified)),
             ("events", grouped(total.events)),
             ("simulated", span(u128::from(total.simulated_ms) * 1_000_000)),
-            ("operations of clients", grouped(total.operations)),
+            ("client operations", grouped(total.operations)),
         ];
         let took = [
             (
@@ -96,7 +96,7 @@ impl SweepResult {
         page + &left_out(self.failures.len(), FAILURES_MAX, "signatures")
     }
 
-    /// What earlier nights of a campaign have found and still fails.
+    /// Renders the failures of a campaign's earlier nights that still fail.
     fn known(&self, out: &Path) -> String {
         if self.known.is_empty() {
             return String::new();
@@ -107,13 +107,13 @@ impl SweepResult {
         page + &left_out(self.known.len(), FAILURES_MAX, "failures")
     }
 
-    /// How soon the runs recovered, a chart for each milestone.
+    /// Renders a histogram of recovery times for each milestone.
     fn recovered(&self) -> String {
         let all = &self.total.recoveries;
         if all.iter().flatten().all(|runs| *runs == 0) {
             return String::new();
         }
-        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the election timeouts that they took to each \
+        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the number of election timeouts needed to reach each \
                         milestone.</p>\n<div class=\"charts\">"
             .to_owned();
         for (milestone, runs) in Milestone::ALL.into_iter().zip(all) {
@@ -157,8 +157,13 @@ impl SweepResult {
         page + "</table></div>\n" + &left_out(self.scenarios.len(), ROWS_MAX, "scenarios")
     }
 
-    /// In how many runs of each scenario each of the things came about: in how many, and how often in all.
-    fn heat<'a>(&'a self, title: &str, verb: &str, counts: impl Fn(&'a Row) -> (&'a Counts, &'a Counts)) -> String {
+    /// Renders a heat map by scenario. For each item, `counts` returns the number of runs with it and its total count.
+    fn heat<'a>(
+        &'a self,
+        title: &str,
+        verb: &str,
+        counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts),
+    ) -> String {
         let all = &counts(&self.total).0.0;
         let is_told = |name: &str, runs: u64| {
             runs > 0
@@ -172,8 +177,8 @@ impl SweepResult {
             return String::new();
         }
         let mut page = format!(
-            "<h2>{title}</h2>\n<p class=\"soft key\">In which share of a scenario's runs each {verb}:{SHADES}\
-             <span class=\"never\"></span>expected, and never</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
+            "<h2>{title}</h2>\n<p class=\"soft key\">The share of a scenario's runs in which each {verb}:{SHADES}\
+             <span class=\"never\"></span>expected, but never seen</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
         );
         page.extend(columns.iter().map(|at| format!("<th>{}</th>", text(all[*at].0))));
         page += "</tr></thead>\n";
@@ -265,18 +270,18 @@ impl FailureGroup {
             text(&self.scenario),
             match self.count {
                 0 => String::new(),
-                1 => "; one run failed so".to_owned(),
-                count => format!("; {} runs failed so", grouped(count)),
+                1 => "; one run failed this way".to_owned(),
+                count => format!("; {} runs failed this way", grouped(count)),
             }
         );
         if let Some(replay) = &self.replay {
             let _ = writeln!(page, "<pre>{}</pre>", text(replay));
         }
         if let Some(folder) = &self.artefacts {
-            // The page stands beside the folder of failures.
+            // The page is next to the `failures` directory.
             let linked = folder.strip_prefix(out).unwrap_or(folder);
             let files = [
-                (artefacts::PAGE, "look at it"),
+                (artefacts::PAGE, "view"),
                 ("capsule.json", "the smallest run"),
                 ("trace.jsonl.zst", "the whole trace"),
                 ("history.jsonl", "what the clients saw"),
@@ -291,7 +296,7 @@ impl FailureGroup {
             if let Some(story) = story(&folder.join(artefacts::STORY)) {
                 let _ = writeln!(
                     page,
-                    "<details open><summary>How it came to this</summary><pre>{}</pre></details>",
+                    "<details open><summary>How it happened</summary><pre>{}</pre></details>",
                     text(&story)
                 );
             }
@@ -300,7 +305,7 @@ impl FailureGroup {
     }
 }
 
-/// The story in a file; `None` if there is none, or one that is no text.
+/// Reads a story file. Returns `None` if it is missing or not text.
 fn story(path: &Path) -> Option<String> {
     let mut story = String::new();
     let file = std::fs::File::open(path).ok()?;
@@ -308,7 +313,7 @@ fn story(path: &Path) -> Option<String> {
     Some(story)
 }
 
-/// Bars for the runs within each bound.
+/// Renders one bar per recovery bound.
 fn chart(runs: &Recoveries) -> String {
     const WIDTH: usize = 34;
     const HEIGHT: u64 = 60;
@@ -319,7 +324,7 @@ fn chart(runs: &Recoveries) -> String {
         HEIGHT + 16
     );
     for (place, &count) in runs.iter().enumerate() {
-        // A single run is seen too.
+        // Round up so that a single run is visible.
         let height = (count * HEIGHT).div_ceil(most);
         let (x, y) = (place * WIDTH, HEIGHT - height);
         let within = RECOVERY_BOUNDS
@@ -339,7 +344,7 @@ fn chart(runs: &Recoveries) -> String {
     svg + "</svg>"
 }
 
-/// From 1, any run at all, to 5, nearly all.
+/// Returns a shade from 1 (any run at all) to 5 (nearly all runs).
 fn shade(with: u64, runs: u64) -> usize {
     const FROM_PERCENT: [u64; 4] = [5, 25, 60, 95];
     1 + FROM_PERCENT
@@ -358,7 +363,7 @@ fn left_out(all: usize, shown: usize, what: &str) -> String {
     )
 }
 
-/// A text from anywhere as text of the page.
+/// Escapes untrusted text for HTML.
 fn text(text: &str) -> String {
     escaped(&plain::block(text))
 }

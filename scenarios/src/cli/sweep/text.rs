@@ -1,19 +1,19 @@
-//! What a sweep says on a terminal: what failed, and five lines of all that ran; with `--verbose` its tables too.
+//! A sweep's terminal output: the failures and a five-line summary, plus tables with `--verbose`.
 
-use super::document::{FailureGroup, Row, SweepResult};
+use super::document::{FailureGroup, ScenarioRow, SweepResult};
 use super::thin;
 use crate::cli::artefacts;
 use crate::cli::output::{BAD, DIM, GOOD, Table, compact, counted, grouped, indented, labelled, span};
 use crate::cli::results::{Counts, failed};
 use std::fmt::Write;
 
-/// Most scenarios beside each other in a table.
+/// The maximum number of scenario columns in a table.
 const COLUMNS_MAX: usize = 12;
-/// Spaces before what belongs to a failure.
+/// The indentation of a failure's details.
 const INDENT: usize = 5;
 
 impl SweepResult {
-    /// For a person; with `all`, what came about in each scenario too.
+    /// Renders the result for the terminal. With `all`, includes the coverage of each scenario.
     pub fn text(&self, all: bool) -> String {
         let mut text = String::new();
         if all {
@@ -34,7 +34,7 @@ impl SweepResult {
         text + &self.verdict_line() + &self.summary()
     }
 
-    /// The verdict, with the reason if it is none to be glad of.
+    /// Renders the verdict, with the reason unless the sweep passed.
     pub(super) fn verdict_line(&self) -> String {
         let more = if self.stopped_early {
             "; stopped early (--max-fail)"
@@ -64,7 +64,7 @@ impl SweepResult {
         }
     }
 
-    /// Why the sweep failed: runs, or what all of them never showed, or both.
+    /// Describes why the sweep failed: failing runs, missing coverage, or both.
     fn reasons(&self) -> String {
         let signatures = self.failures.iter().filter(|group| group.count > 0).count() as u64;
         let missing = self.failures.len() as u64 - signatures;
@@ -74,25 +74,25 @@ impl SweepResult {
             grouped(self.total.failed),
             counted(signatures, "signature")
         );
-        let never = format!("{} that must come about never did", counted(missing, "thing"));
+        let never = format!("{} never met", counted(missing, "expectation"));
         let reasons = match (signatures, missing) {
             (_, 0) => failed,
-            (0, _) => format!("{never}; of {runs} runs none failed by itself"),
+            (0, _) => format!("{never}; none of {runs} runs failed by itself"),
             _ => format!("{failed}; {never}"),
         };
         match self.known.len() as u64 {
             0 => reasons,
-            known => format!("{reasons}; {} of earlier nights", counted(known, "open failure")),
+            known => format!("{reasons}; {} from earlier nights", counted(known, "open failure")),
         }
     }
 
-    /// What all runs came to.
+    /// Renders the summary of all runs.
     fn summary(&self) -> String {
         let (total, time) = (&self.total, &self.time);
         let rate = time.runs_per_1000_cpu_seconds;
         let simulated = span(u128::from(total.simulated_ms) * 1_000_000);
         let events = format!("{} events", grouped(total.events));
-        // A speed needs the time of all that ran.
+        // A rate can only be computed if the time covers all runs.
         let ran = if time.is_whole {
             let took = match self.is_merged {
                 true => span(u128::from(time.cpu_ms) * 1_000_000) + " of CPU time",
@@ -114,9 +114,9 @@ impl SweepResult {
         let situations = format!("of {} reached", reached.0.len());
         let mut text = labelled("ran", &ran);
         if due > 0 {
-            text += &labelled("faults", &came_about(fired, &of));
+            text += &labelled("faults", &coverage_summary(fired, &of));
         }
-        text += &labelled("situations", &came_about(reached, &situations));
+        text += &labelled("situations", &coverage_summary(reached, &situations));
         if let Some(note) = thin::note(&self.thin_coverage) {
             text += &labelled("coverage", &[note]);
         }
@@ -139,9 +139,9 @@ impl SweepResult {
 
     fn tables(&self) -> String {
         let mut text = self.runs_table();
-        text += "\nFault classes: in how many runs, and how often, each fired (! : expected, and never did)\n";
+        text += "\nFault classes: in how many runs, and how often, each fired (! : expected, but never did)\n";
         text += &self.counts_table(|row| (&row.faults, &row.runs_with_fault));
-        text += "\nSituations: in how many runs, and how often, each was reached (! : expected, and never was)\n";
+        text += "\nSituations: in how many runs, and how often, each was reached (! : expected, but never was)\n";
         text += &self.counts_table(|row| (&row.situations, &row.runs_with_situation));
         text.push('\n');
         let time = &self.time;
@@ -156,9 +156,9 @@ impl SweepResult {
         text + &self.risk().map_or_else(String::new, |risk| format!("{risk}\n\n"))
     }
 
-    /// What runs without a failure say of others: with a share p of failing seeds, N runs all pass with a chance of
-    /// (1 - p)^N, which is below 5 % from p = 3/N on (the rule of three). Seeds on which the code has been mended say
-    /// nothing of others, so that is a condition.
+    /// Bounds the failure rate after a passing sweep by the rule of three: if a share p of seeds fails, N runs all pass
+    /// with probability (1 - p)^N, which is below 5 % for p ≥ 3/N. Seeds that were used to fix the code say nothing
+    /// about others, so the sentence is conditional.
     pub(super) fn risk(&self) -> Option<String> {
         let one_in = self.total.runs.saturating_mul(1_000) / 2_996;
         (self.verdict == "pass" && one_in > 1).then(|| {
@@ -208,8 +208,9 @@ impl SweepResult {
         table.text()
     }
 
-    /// Names down, scenarios across by their numbers; first of all, the runs of all scenarios in which it came about.
-    fn counts_table<'a>(&'a self, counts: impl Fn(&'a Row) -> (&'a Counts, &'a Counts)) -> String {
+    /// Renders one row per counter and one numbered column per scenario, after a column with the total number of runs
+    /// that hit the counter.
+    fn counts_table<'a>(&'a self, counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts)) -> String {
         let mut text = String::new();
         for (block, rows) in self.scenarios.chunks(COLUMNS_MAX).enumerate() {
             let numbers = (1..=rows.len()).map(|number| (block * COLUMNS_MAX + number).to_string());
@@ -217,7 +218,7 @@ impl SweepResult {
             let mut table = Table::new(1, head.into_iter().chain(numbers));
             let (_, runs) = counts(&self.total);
             for (line, (name, runs)) in runs.0.iter().enumerate() {
-                let cell = |row: &'a Row| match counts(row).0.0[line].1 {
+                let cell = |row: &'a ScenarioRow| match counts(row).0.0[line].1 {
                     0 if row.runs > 0 && row.musts.iter().any(|must| must == name) => "!".to_owned(),
                     count => compact(count),
                 };
@@ -261,8 +262,8 @@ impl FailureGroup {
     }
 }
 
-/// How many of them came about, and the one that did in the fewest runs.
-fn came_about(runs: &Counts, of: &str) -> Vec<String> {
+/// Describes how many items occurred, and the one that occurred in the fewest runs.
+fn coverage_summary(runs: &Counts, of: &str) -> Vec<String> {
     let all: Vec<_> = runs.0.iter().filter(|(_, runs)| *runs > 0).collect();
     let mut words = vec![format!("{} {of}", all.len())];
     if let Some((name, runs)) = all.iter().min_by_key(|(_, runs)| *runs) {

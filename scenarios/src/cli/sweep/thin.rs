@@ -1,4 +1,5 @@
-//! What a sweep says of things that have not come about in so few runs that their absence says nothing.
+//! Reports thin coverage: expected faults and situations that did not occur, in too few runs for that to be
+//! significant.
 
 use crate::cli::output::{grouped, indented, width, wrapped};
 use crate::scenario::Scenario;
@@ -6,21 +7,21 @@ use crate::sweep::SweepReport;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Most scenarios that are named one by one.
+/// The maximum number of scenarios listed individually.
 const SHOWN_MAX: usize = 8;
-/// So few scenarios are named without being asked for.
+/// The maximum number of scenarios listed without `--verbose`.
 const FEW: usize = 2;
-/// Most things that are named of one scenario.
+/// The maximum number of missing items listed per scenario.
 const NAMES_MAX: usize = 12;
 
-/// What has not come about in the runs of one scenario.
+/// The expected items that did not occur in one scenario's runs.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct Thin {
-    /// The scenario.
+pub(super) struct ScenarioGaps {
+    /// The scenario's name.
     scenario: String,
-    /// Its runs.
+    /// The number of runs of the scenario.
     runs: u64,
-    /// What, each with the rate that is expected of it and the runs that would tell.
+    /// The missing items, each with its expected rate and the number of runs needed to decide.
     missing: Vec<Missing>,
 }
 
@@ -28,34 +29,36 @@ pub(super) struct Thin {
 struct Missing {
     /// A fault class, a situation, or the number of a `[[fault]]`.
     what: String,
-    /// In which share of the runs it is expected at least.
+    /// The minimum share of runs in which the item is expected.
     rate: String,
-    /// From so many runs on, its absence would be a finding.
+    /// The number of runs at which its absence would be a failure.
     enough_runs: u64,
 }
 
-impl Thin {
-    /// Of all scenarios of which something is missing.
+impl ScenarioGaps {
+    /// Returns an entry for each scenario with missing items.
     pub(super) fn of<'a>(report: &SweepReport, scenarios: impl Iterator<Item = &'a Scenario>) -> Vec<Self> {
         let rows = scenarios.zip(&report.thin).zip(&report.scenarios);
         let thin = rows.filter(|((_, thin), _)| !thin.is_empty());
-        let of =
-            |((scenario, thin), tally): ((&'a Scenario, &Vec<crate::expectation::Thin>), &crate::sweep::Tally)| Self {
-                scenario: scenario.name.clone(),
-                runs: tally.runs,
-                missing: thin
-                    .iter()
-                    .map(|thin| Missing {
-                        what: thin.what.clone(),
-                        rate: thin.rate.to_string(),
-                        enough_runs: thin.enough,
-                    })
-                    .collect(),
-            };
+        let of = |((scenario, thin), tally): (
+            (&'a Scenario, &Vec<crate::expectation::MissedGoal>),
+            &crate::sweep::Tally,
+        )| Self {
+            scenario: scenario.name.clone(),
+            runs: tally.runs,
+            missing: thin
+                .iter()
+                .map(|thin| Missing {
+                    what: thin.what.clone(),
+                    rate: thin.rate.to_string(),
+                    enough_runs: thin.enough,
+                })
+                .collect(),
+        };
         thin.map(of).collect()
     }
 
-    /// So many runs would be enough for all that is missing.
+    /// Returns the number of runs needed to decide all missing items.
     fn enough(&self) -> u64 {
         self.missing
             .iter()
@@ -76,7 +79,7 @@ impl Thin {
             more => format!(" and {more} more"),
         };
         format!(
-            "{}: {}{more} did not come about in {}; {} would tell",
+            "{}: {}{more} did not occur in {}; {} would tell",
             self.scenario,
             names.join(", "),
             runs(self.runs),
@@ -85,18 +88,18 @@ impl Thin {
     }
 }
 
-/// In words, as lines; empty if nothing is missing. Of many scenarios only if `whole`: the verdict has a note of them.
-pub(super) fn text(all: &[Thin], whole: bool) -> String {
+/// Lists the missing items, if any. More than a few scenarios are listed only with `whole`, since the summary has a
+/// note about them.
+pub(super) fn text(all: &[ScenarioGaps], whole: bool) -> String {
     if all.is_empty() || all.len() > FEW && !whole {
         return String::new();
     }
-    let mut text =
-        "Thin coverage: what is expected and has not come about, in too few runs to say anything\n".to_owned();
+    let mut text = "Thin coverage: expected but not seen, in too few runs to draw a conclusion\n".to_owned();
     for thin in all.iter().take(SHOWN_MAX) {
         text += &indented(&wrapped(&thin.line(), width() - 2).join("\n"), 2);
     }
     if all.len() > SHOWN_MAX {
-        let enough = all.iter().map(Thin::enough).max().unwrap_or(0);
+        let enough = all.iter().map(ScenarioGaps::enough).max().unwrap_or(0);
         let more = all.len() - SHOWN_MAX;
         text += &indented(
             &format!("and {more} more scenarios; {} of each would tell for all", runs(enough)),
@@ -106,15 +109,13 @@ pub(super) fn text(all: &[Thin], whole: bool) -> String {
     text + "\n"
 }
 
-/// In a line; `None` if nothing is missing.
-pub(super) fn note(all: &[Thin]) -> Option<String> {
+/// Returns a one-line summary, or `None` if nothing is missing.
+pub(super) fn note(all: &[ScenarioGaps]) -> Option<String> {
     let missing: usize = all.iter().map(|thin| thin.missing.len()).sum();
-    let enough = runs(all.iter().map(Thin::enough).max()?);
+    let enough = runs(all.iter().map(ScenarioGaps::enough).max()?);
     Some(match missing {
-        1 => format!("thin: 1 thing that is expected has not come about; {enough} would tell"),
-        _ => format!(
-            "thin: {missing} things that are expected have not come about; {enough} of each scenario would tell"
-        ),
+        1 => format!("thin: 1 expectation not met yet; {enough} would tell"),
+        _ => format!("thin: {missing} expectations not met yet; {enough} of each scenario would tell"),
     })
 }
 

@@ -1,49 +1,49 @@
 //! A bank: accounts, transfers, and sagas.
 //!
-//! A saga is a transfer in two steps, for when the two accounts are not in one hand: `reserve` takes the money,
-//! `confirm` delivers it, and `cancel` compensates and gives it back. Each step is an entry of the log. A saga that its
-//! client has left lying is cancelled by whoever finds it, through the log as well, and never by a node's own timer: a
-//! timer strikes at different places of the log on different nodes.
+//! A saga is a two-step transfer, for accounts that are managed separately: `reserve` withdraws the money, `confirm`
+//! delivers it, and `cancel` compensates by returning it. Each step is a log entry. Any client that finds an abandoned
+//! saga cancels it, also through the log. Nodes never cancel on a timer, because it would fire at a different log
+//! position on each node.
 
-use super::{Answer, Datum, State};
+use super::{CallResult, Datum, ObjectState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// How many accounts every bank has: `0..ACCOUNTS`.
+/// The number of accounts in every bank. They are numbered `0..ACCOUNTS`.
 pub const ACCOUNTS: i64 = 6;
 
-/// What each account holds at first.
+/// The initial balance of each account.
 pub const OPENING_BALANCE: i64 = 100;
 
-/// What can be asked of a bank.
+/// An operation on a bank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BankCall {
-    /// Move an amount at once; refused when the first account holds less.
+    /// Move an amount atomically. Refused if the paying account has insufficient funds.
     Transfer {
         /// The account that pays.
         from: i64,
         /// The account that receives.
         to: i64,
-        /// From 0.
+        /// The amount to move; must not be negative.
         amount: i64,
     },
-    /// Take an amount and hold it under the name of a saga; refused when the account holds less or the saga is known.
+    /// Withdraw an amount and hold it for a saga. Refused if funds are insufficient or the saga ID has been used.
     Reserve {
-        /// The saga.
+        /// The saga's unique ID.
         saga: i64,
         /// The account that pays.
         from: i64,
-        /// The account that is to receive.
+        /// The account to credit on confirmation.
         to: i64,
-        /// From 0.
+        /// The amount to hold; must not be negative.
         amount: i64,
     },
-    /// Deliver what a saga holds; refused when it holds nothing.
+    /// Deliver a saga's reserved amount. Refused if there is no reservation.
     Confirm(i64),
-    /// Give back what a saga holds; refused when it holds nothing.
+    /// Return a saga's reserved amount. Refused if there is no reservation.
     Cancel(i64),
-    /// All balances.
+    /// Read all balances.
     Read,
 }
 
@@ -67,12 +67,12 @@ impl BankCall {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bank {
     balances: BTreeMap<i64, i64>,
-    /// What each saga holds; nothing once it is over.
-    sagas: BTreeMap<i64, Option<Held>>,
+    /// Each saga's reservation, or `None` once it is settled.
+    sagas: BTreeMap<i64, Option<Reservation>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Held {
+struct Reservation {
     from: i64,
     to: i64,
     amount: i64,
@@ -88,8 +88,8 @@ impl Default for Bank {
 }
 
 impl Bank {
-    /// Takes an amount out of an account, if it is there and there is somewhere to go with it.
-    fn debit(&mut self, Held { from, to, amount }: Held) -> bool {
+    /// Withdraws the amount if the funds suffice and the destination account exists.
+    fn debit(&mut self, Reservation { from, to, amount }: Reservation) -> bool {
         let known = self.balances.contains_key(&to);
         match self.balances.get_mut(&from) {
             Some(balance) if known && (0..=*balance).contains(&amount) => {
@@ -106,8 +106,8 @@ impl Bank {
         }
     }
 
-    /// Ends a saga; whether there was anything to end.
-    fn settle(&mut self, saga: i64, to: impl FnOnce(Held) -> i64) -> bool {
+    /// Ends a saga. Returns whether it had a reservation.
+    fn settle(&mut self, saga: i64, to: impl FnOnce(Reservation) -> i64) -> bool {
         let held = self.sagas.get_mut(&saga).and_then(Option::take);
         if let Some(held) = held {
             self.credit(to(held), held.amount);
@@ -116,20 +116,20 @@ impl Bank {
     }
 }
 
-impl State for Bank {
+impl ObjectState for Bank {
     type Call = BankCall;
 
-    fn apply(&mut self, call: &BankCall) -> Answer {
-        Answer::Done(match *call {
+    fn apply(&mut self, call: &BankCall) -> CallResult {
+        CallResult::Done(match *call {
             BankCall::Transfer { from, to, amount } => {
-                let done = self.debit(Held { from, to, amount });
+                let done = self.debit(Reservation { from, to, amount });
                 if done {
                     self.credit(to, amount);
                 }
                 done
             }
             BankCall::Reserve { saga, from, to, amount } => {
-                let held = Held { from, to, amount };
+                let held = Reservation { from, to, amount };
                 let done = !self.sagas.contains_key(&saga) && self.debit(held);
                 if done {
                     self.sagas.insert(saga, Some(held));
@@ -142,7 +142,7 @@ impl State for Bank {
                 let pair = |(account, balance): (&i64, &i64)| {
                     Datum::List(vec![Datum::Number(*account), Datum::Number(*balance)])
                 };
-                return Answer::Value(Datum::List(self.balances.iter().map(pair).collect()));
+                return CallResult::Value(Datum::List(self.balances.iter().map(pair).collect()));
             }
         })
     }

@@ -1,50 +1,50 @@
 //! Collections of numbers: set, queue, stack, priority queue.
 
-use super::{Answer, State};
+use super::{CallResult, ObjectState};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What can be asked of a set.
+/// An operation on a set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SetCall {
-    /// Put it in; the answer tells whether it was not there.
+    /// Add an element. Returns whether it was new.
     Add(i64),
-    /// Take it out; the answer tells whether it was there.
+    /// Remove an element. Returns whether it was present.
     Remove(i64),
-    /// Whether it is there.
+    /// Test whether an element is present.
     Contains(i64),
-    /// All of it, ascending.
+    /// Read all elements in ascending order.
     Read,
 }
 
-/// What can be asked of a queue.
+/// An operation on a queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum QueueCall {
-    /// Put it at the end.
+    /// Add an element at the back.
     Enqueue(i64),
-    /// Take the first.
+    /// Remove and return the front element.
     Dequeue,
 }
 
-/// What can be asked of a stack.
+/// An operation on a stack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StackCall {
-    /// Put it on top.
+    /// Add an element on top.
     Push(i64),
-    /// Take the top.
+    /// Remove and return the top element.
     Pop,
 }
 
-/// What can be asked of a priority queue.
+/// An operation on a priority queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PriorityQueueCall {
-    /// Put it in; it is its own priority.
+    /// Insert an element. Its value is its priority.
     Insert(i64),
-    /// Take the least.
+    /// Remove and return the smallest element.
     PopMin,
 }
 
@@ -102,71 +102,71 @@ impl PriorityQueueCall {
     }
 }
 
-/// The elements.
+/// A set of integers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Set(BTreeSet<i64>);
 
-impl State for Set {
+impl ObjectState for Set {
     type Call = SetCall;
 
-    fn apply(&mut self, call: &SetCall) -> Answer {
+    fn apply(&mut self, call: &SetCall) -> CallResult {
         match call {
-            SetCall::Add(element) => Answer::Done(self.0.insert(*element)),
-            SetCall::Remove(element) => Answer::Done(self.0.remove(element)),
-            SetCall::Contains(element) => Answer::Done(self.0.contains(element)),
-            SetCall::Read => Answer::numbers(self.0.iter().copied()),
+            SetCall::Add(element) => CallResult::Done(self.0.insert(*element)),
+            SetCall::Remove(element) => CallResult::Done(self.0.remove(element)),
+            SetCall::Contains(element) => CallResult::Done(self.0.contains(element)),
+            SetCall::Read => CallResult::numbers(self.0.iter().copied()),
         }
     }
 }
 
-/// The elements, first first.
+/// A queue of integers, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Queue(VecDeque<i64>);
 
-impl State for Queue {
+impl ObjectState for Queue {
     type Call = QueueCall;
 
-    fn apply(&mut self, call: &QueueCall) -> Answer {
+    fn apply(&mut self, call: &QueueCall) -> CallResult {
         match call {
             QueueCall::Enqueue(element) => {
                 self.0.push_back(*element);
-                Answer::Ok
+                CallResult::Ok
             }
             QueueCall::Dequeue => self.0.pop_front().into(),
         }
     }
 }
 
-/// The elements, top last.
+/// A stack of integers, with the top last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stack(Vec<i64>);
 
-impl State for Stack {
+impl ObjectState for Stack {
     type Call = StackCall;
 
-    fn apply(&mut self, call: &StackCall) -> Answer {
+    fn apply(&mut self, call: &StackCall) -> CallResult {
         match call {
             StackCall::Push(element) => {
                 self.0.push(*element);
-                Answer::Ok
+                CallResult::Ok
             }
             StackCall::Pop => self.0.pop().into(),
         }
     }
 }
 
-/// How often each element is in it.
+/// A priority queue, stored as a count per element.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PriorityQueue(BTreeMap<i64, u32>);
 
-impl State for PriorityQueue {
+impl ObjectState for PriorityQueue {
     type Call = PriorityQueueCall;
 
-    fn apply(&mut self, call: &PriorityQueueCall) -> Answer {
+    fn apply(&mut self, call: &PriorityQueueCall) -> CallResult {
         match call {
             PriorityQueueCall::Insert(element) => {
                 *self.0.entry(*element).or_default() += 1;
-                Answer::Ok
+                CallResult::Ok
             }
             PriorityQueueCall::PopMin => {
                 let least = self.0.first_entry().map(|mut entry| {

@@ -1,15 +1,15 @@
 //! A counter.
 
-use super::{Answer, State};
+use super::{CallResult, ObjectState};
 use serde::{Deserialize, Serialize};
 
-/// What can be asked of a counter.
+/// An operation on a counter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CounterCall {
-    /// Add this; the answer is the new total.
+    /// Add an amount. Returns the new total.
     Add(i64),
-    /// The total.
+    /// Read the total.
     Read,
 }
 
@@ -26,14 +26,14 @@ impl CounterCall {
     }
 }
 
-/// The total.
+/// A counter that wraps on overflow.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counter(i64);
 
-impl State for Counter {
+impl ObjectState for Counter {
     type Call = CounterCall;
 
-    fn apply(&mut self, call: &CounterCall) -> Answer {
+    fn apply(&mut self, call: &CounterCall) -> CallResult {
         if let CounterCall::Add(amount) = call {
             self.0 = self.0.wrapping_add(*amount);
         }

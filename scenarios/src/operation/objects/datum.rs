@@ -1,41 +1,41 @@
-//! What an object answers.
+//! The results of calls on objects.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// A value as it travels to a client.
+/// A value returned to a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Datum {
-    /// There is none: an empty queue, an unset register, a lock that somebody holds.
+    /// No value: the queue is empty, the register is unset, or the lock is already held.
     Nothing,
     /// A number.
     Number(i64),
     /// A name, such as the state of an order.
     Name(String),
-    /// Several, in order.
+    /// An ordered list of values.
     List(Vec<Datum>),
 }
 
-/// The answer to a call.
+/// The result of a call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
-    /// It is done, and there is no more to say.
+pub enum CallResult {
+    /// The call succeeded and returns no value.
     Ok,
-    /// Whether it was done, or is so. What was not done has changed nothing.
+    /// Whether the call succeeded, or the result of a test. A call that returns `false` has changed nothing.
     Done(bool),
-    /// A value.
+    /// The value that the call returned.
     Value(Datum),
 }
 
-impl Answer {
-    /// A number for each answer, for the hash of the session table.
+impl CallResult {
+    /// Returns a hash of the result, for hashing the session table.
     pub fn code(&self) -> u64 {
         xxh3_64(&self.bytes())
     }
 
-    /// A fixed encoding.
+    /// Returns a stable binary encoding.
     pub fn bytes(&self) -> Vec<u8> {
         postcard::to_allocvec(self).expect("an answer of numbers and names can be encoded")
     }
@@ -46,13 +46,13 @@ impl Answer {
     }
 }
 
-impl From<i64> for Answer {
+impl From<i64> for CallResult {
     fn from(number: i64) -> Self {
         Self::Value(Datum::Number(number))
     }
 }
 
-impl From<Option<i64>> for Answer {
+impl From<Option<i64>> for CallResult {
     fn from(number: Option<i64>) -> Self {
         Self::Value(number.map_or(Datum::Nothing, Datum::Number))
     }

@@ -1,25 +1,25 @@
-//! What grows at its end: a list, and a log of records with offsets.
+//! Append-only objects: a list, and a log of records with offsets.
 
-use super::{Answer, State};
+use super::{CallResult, ObjectState};
 use serde::{Deserialize, Serialize};
 
-/// What can be asked of a list.
+/// An operation on a list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ListCall {
-    /// Put it at the end.
+    /// Append an element.
     Append(i64),
-    /// All of it.
+    /// Read the whole list.
     Read,
 }
 
-/// What can be asked of a log.
+/// An operation on a log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogCall {
-    /// Put a record at the end; the answer is its offset, from 0 on.
+    /// Append a record. Returns its zero-based offset.
     Append(i64),
-    /// All records from this offset on.
+    /// Read all records starting at this offset.
     Fetch(i64),
 }
 
@@ -49,32 +49,32 @@ impl LogCall {
     }
 }
 
-/// The elements.
+/// An append-only list of integers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct List(Vec<i64>);
 
-impl State for List {
+impl ObjectState for List {
     type Call = ListCall;
 
-    fn apply(&mut self, call: &ListCall) -> Answer {
+    fn apply(&mut self, call: &ListCall) -> CallResult {
         match call {
             ListCall::Append(element) => {
                 self.0.push(*element);
-                Answer::Ok
+                CallResult::Ok
             }
-            ListCall::Read => Answer::numbers(self.0.iter().copied()),
+            ListCall::Read => CallResult::numbers(self.0.iter().copied()),
         }
     }
 }
 
-/// The records.
+/// An append-only log, indexed by offset.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Log(Vec<i64>);
 
-impl State for Log {
+impl ObjectState for Log {
     type Call = LogCall;
 
-    fn apply(&mut self, call: &LogCall) -> Answer {
+    fn apply(&mut self, call: &LogCall) -> CallResult {
         match call {
             LogCall::Append(record) => {
                 self.0.push(*record);
@@ -82,7 +82,7 @@ impl State for Log {
             }
             LogCall::Fetch(from) => {
                 let from = usize::try_from(*from).unwrap_or(0);
-                Answer::numbers(self.0.iter().skip(from).copied())
+                CallResult::numbers(self.0.iter().skip(from).copied())
             }
         }
     }

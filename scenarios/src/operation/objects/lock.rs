@@ -1,20 +1,20 @@
 //! A lock with fencing tokens, and the resource that it protects.
 //!
-//! Whoever holds the lock may be cut off or asleep while somebody else takes it over; so each acquisition gets a
-//! greater token, and the resource refuses whoever comes with a lesser one than it has seen.
+//! The holder may be partitioned or paused while another client takes over the lock. Each acquisition therefore gets a
+//! higher token, and the resource rejects any token lower than one it has already seen.
 
-use super::{Answer, State};
+use super::{CallResult, ObjectState};
 use serde::{Deserialize, Serialize};
 
-/// What can be asked of a lock.
+/// An operation on a lock.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LockCall {
-    /// Take it; the answer is the fencing token, or nothing while somebody holds it.
+    /// Acquire the lock. Returns the fencing token, or nothing if the lock is held.
     Acquire,
-    /// Give it back; refused unless this token holds it.
+    /// Release the lock. Refused unless this token holds it.
     Release(i64),
-    /// Use what it protects; refused once a greater token has been used.
+    /// Use the protected resource. Refused once a higher token has been used.
     Guard(i64),
 }
 
@@ -35,7 +35,7 @@ impl LockCall {
 /// A lock and its resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lock {
-    /// The token that was given out last; 0 before the first.
+    /// The most recently issued token, or 0 before the first.
     last: i64,
     /// Whether that token still holds the lock.
     held: bool,
@@ -43,10 +43,10 @@ pub struct Lock {
     used: i64,
 }
 
-impl State for Lock {
+impl ObjectState for Lock {
     type Call = LockCall;
 
-    fn apply(&mut self, call: &LockCall) -> Answer {
+    fn apply(&mut self, call: &LockCall) -> CallResult {
         match *call {
             LockCall::Acquire if self.held => None.into(),
             LockCall::Acquire => {
@@ -56,14 +56,14 @@ impl State for Lock {
             LockCall::Release(token) => {
                 let holds = self.held && token == self.last;
                 self.held &= !holds;
-                Answer::Done(holds)
+                CallResult::Done(holds)
             }
             LockCall::Guard(token) => {
                 let admitted = (1..=self.last).contains(&token) && token >= self.used;
                 if admitted {
                     self.used = token;
                 }
-                Answer::Done(admitted)
+                CallResult::Done(admitted)
             }
         }
     }

@@ -1,9 +1,9 @@
-//! Replicated objects beside the map of texts: counters, sets, lists, queues, a bank with sagas, locks, orders, logs
-//! and registers under transactions.
+//! Replicated objects other than strings: counters, sets, lists, queues, a bank with sagas, locks, orders, logs and
+//! transactional registers.
 //!
-//! Each file holds one type: its calls, its state, and what a call does to it. They are the *system under test*; the
-//! specifications that judge them are in `checker::models`, and share no code with these. Everything is a function of
-//! the log: no object reads a clock or draws a number, so every replica gets the same state (thesis, section 6.3).
+//! Each file defines one type's calls, state and transitions. These objects belong to the *system under test* and share
+//! no code with their specifications in `checker::models`. No object reads a clock or uses randomness, so the state is
+//! a function of the log and is the same on every replica (thesis, section 6.3).
 
 mod bank;
 mod collections;
@@ -17,7 +17,7 @@ mod registers;
 pub use bank::{ACCOUNTS, BankCall, OPENING_BALANCE};
 pub use collections::{PriorityQueueCall, QueueCall, SetCall, StackCall};
 pub use counter::CounterCall;
-pub use datum::{Answer, Datum};
+pub use datum::{CallResult, Datum};
 pub use list::{ListCall, LogCall};
 pub use lock::LockCall;
 pub use order::{OrderCall, OrderState};
@@ -26,24 +26,24 @@ pub use registers::{RegistersCall, RegistersStep};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A type of object: what can be asked of it, and what that does.
-trait State {
-    /// What can be asked.
+/// The state machine of one object type.
+trait ObjectState {
+    /// The operations that the object supports.
     type Call;
 
-    /// Carries out a call, at its place in the log.
-    fn apply(&mut self, call: &Self::Call) -> Answer;
+    /// Applies the next call in log order.
+    fn apply(&mut self, call: &Self::Call) -> CallResult;
 }
 
 macro_rules! objects {
     ($($(#[doc = $about:literal])* $variant:ident($state:ty, $call:ty),)*) => {
-        /// One object, of the type that its first call makes it.
+        /// An object. Its first call determines its type.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum Object {
             $($(#[doc = $about])* $variant($state),)*
         }
 
-        /// What can be asked of an object, by type.
+        /// An operation on an object, tagged with the object's type.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum Call {
@@ -51,31 +51,31 @@ macro_rules! objects {
         }
 
         impl Object {
-            /// The object that has seen no call yet, of the type that `call` is for.
+            /// Creates an object of the type that `call` targets, in its initial state.
             pub fn new(call: &Call) -> Self {
                 match call {
                     $(Call::$variant(_) => Self::$variant(<$state>::default()),)*
                 }
             }
 
-            /// Carries out a call at its place in the log. A call for another type of object is refused.
-            pub fn apply(&mut self, call: &Call) -> Answer {
+            /// Applies the next call in log order. A call for a different object type is refused.
+            pub fn apply(&mut self, call: &Call) -> CallResult {
                 match (self, call) {
                     $((Self::$variant(state), Call::$variant(call)) => state.apply(call),)*
-                    _ => Answer::Done(false),
+                    _ => CallResult::Done(false),
                 }
             }
         }
 
         impl Call {
-            /// Whether it leaves every object as it is, so that it needs no entry in the log.
+            /// Returns whether the call is read-only and therefore needs no log entry.
             pub fn is_query(&self) -> bool {
                 match self {
                     $(Self::$variant(call) => call.is_query(),)*
                 }
             }
 
-            /// Its name in traces.
+            /// Returns the call's name in traces.
             pub fn name(&self) -> &'static str {
                 match self {
                     $(Self::$variant(call) => call.name(),)*
@@ -86,7 +86,7 @@ macro_rules! objects {
 }
 
 objects! {
-    /// A number that is added to.
+    /// An integer counter.
     Counter(counter::Counter, CounterCall),
     /// A set of numbers.
     Set(collections::Set, SetCall),
@@ -94,32 +94,32 @@ objects! {
     Queue(collections::Queue, QueueCall),
     /// A last-in-first-out stack.
     Stack(collections::Stack, StackCall),
-    /// A queue of which the least comes first.
+    /// A queue that returns its smallest element first.
     PriorityQueue(collections::PriorityQueue, PriorityQueueCall),
-    /// A list that grows at its end.
+    /// An append-only list.
     List(list::List, ListCall),
     /// A log of records with offsets.
     Log(list::Log, LogCall),
-    /// Registers under transactions.
+    /// Transactional registers.
     Registers(registers::Registers, RegistersCall),
     /// Accounts, transfers and sagas.
     Bank(bank::Bank, BankCall),
-    /// A lock with fencing tokens, and what it protects.
+    /// A lock with fencing tokens, and the resource that it protects.
     Lock(lock::Lock, LockCall),
     /// An order that moves through a table of legal transitions.
     Order(order::Order, OrderCall),
 }
 
 impl Call {
-    /// A fixed encoding.
+    /// Returns a stable binary encoding.
     pub fn bytes(&self) -> Vec<u8> {
         postcard::to_allocvec(self).expect("a call of numbers can be encoded")
     }
 }
 
 impl Object {
-    /// The answer to a query; the object stays as it is.
-    pub fn query(&self, call: &Call) -> Answer {
+    /// Evaluates a read-only call without changing the object.
+    pub fn query(&self, call: &Call) -> CallResult {
         debug_assert!(
             call.is_query(),
             "a call that changes an object needs a place in the log"
@@ -127,7 +127,7 @@ impl Object {
         self.clone().apply(call)
     }
 
-    /// A hash of the whole, with `seed` mixed in.
+    /// Returns a hash of the whole state, seeded with `seed`.
     pub fn hash(&self, seed: u64) -> u64 {
         let bytes = postcard::to_allocvec(self).expect("an object of numbers can be encoded");
         xxh3_64_with_seed(&bytes, seed)

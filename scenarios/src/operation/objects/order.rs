@@ -1,33 +1,33 @@
-//! An order that moves from state to state, each transition an optimistic one: it names the state that it starts from.
+//! A purchase order as a state machine. Transitions are optimistic: each names the state that it expects.
 
-use super::{Answer, Datum, State};
+use super::{CallResult, Datum, ObjectState};
 use serde::{Deserialize, Serialize};
 
 /// The states of an order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OrderState {
-    /// Nobody has placed it yet.
+    /// Not placed yet.
     #[default]
     None,
-    /// Placed.
+    /// Placed and awaiting payment.
     Placed,
-    /// Paid.
+    /// Paid and awaiting shipment.
     Paid,
-    /// On its way.
+    /// In transit to the customer.
     Shipped,
-    /// With its customer.
+    /// Received by the customer.
     Delivered,
-    /// Called off before it was paid.
+    /// Cancelled before payment.
     Cancelled,
-    /// Sent back.
+    /// Sent back and awaiting a refund.
     Returned,
-    /// The money has been given back.
+    /// The payment has been returned.
     Refunded,
 }
 
 impl OrderState {
-    /// Its name; none for an order that does not exist yet.
+    /// Returns the state's name, or `None` if the order does not exist yet.
     pub const fn name(self) -> Option<&'static str> {
         Some(match self {
             Self::None => return None,
@@ -41,7 +41,7 @@ impl OrderState {
         })
     }
 
-    /// The states that may follow.
+    /// Returns the legal successor states.
     pub const fn next(self) -> &'static [Self] {
         match self {
             Self::None => &[Self::Placed],
@@ -53,7 +53,7 @@ impl OrderState {
         }
     }
 
-    /// The state of this name.
+    /// Looks up a state by name.
     pub fn from_name(name: &str) -> Option<Self> {
         let named = [
             Self::Placed,
@@ -68,13 +68,14 @@ impl OrderState {
     }
 }
 
-/// What can be asked of an order.
+/// An operation on an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OrderCall {
-    /// Move it from one state to another; refused when it is in another, or when that may not follow.
+    /// Move from the first state to the second. Refused if the order is in a different state or the transition is
+    /// illegal.
     Transition(OrderState, OrderState),
-    /// Its state.
+    /// Read the current state.
     Read,
 }
 
@@ -91,23 +92,23 @@ impl OrderCall {
     }
 }
 
-/// The state.
+/// A purchase order, which consists only of its state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order(OrderState);
 
-impl State for Order {
+impl ObjectState for Order {
     type Call = OrderCall;
 
-    fn apply(&mut self, call: &OrderCall) -> Answer {
+    fn apply(&mut self, call: &OrderCall) -> CallResult {
         match call {
             OrderCall::Transition(from, to) => {
                 let legal = self.0 == *from && from.next().contains(to);
                 if legal {
                     self.0 = *to;
                 }
-                Answer::Done(legal)
+                CallResult::Done(legal)
             }
-            OrderCall::Read => Answer::Value(
+            OrderCall::Read => CallResult::Value(
                 self.0
                     .name()
                     .map_or(Datum::Nothing, |name| Datum::Name(name.to_owned())),

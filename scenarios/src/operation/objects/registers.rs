@@ -1,6 +1,6 @@
-//! Registers under transactions: several reads and writes at one moment.
+//! Transactional registers: several reads and writes applied atomically.
 
-use super::{Answer, Datum, State};
+use super::{CallResult, Datum, ObjectState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -8,17 +8,17 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RegistersStep {
-    /// What the register holds, after the steps before this one.
+    /// Read a register. The read sees the transaction's earlier writes.
     Read(i64),
     /// Set a register.
     Write(i64, i64),
 }
 
-/// What can be asked of registers.
+/// An operation on a set of registers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RegistersCall {
-    /// Carry out all steps at one moment; the answer lists what the reads found.
+    /// Apply all steps atomically. Returns the list of values read.
     Txn(Vec<RegistersStep>),
 }
 
@@ -33,14 +33,14 @@ impl RegistersCall {
     }
 }
 
-/// What each register holds.
+/// The value of each register.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Registers(BTreeMap<i64, i64>);
 
-impl State for Registers {
+impl ObjectState for Registers {
     type Call = RegistersCall;
 
-    fn apply(&mut self, RegistersCall::Txn(steps): &RegistersCall) -> Answer {
+    fn apply(&mut self, RegistersCall::Txn(steps): &RegistersCall) -> CallResult {
         let mut found = Vec::new();
         for step in steps {
             match step {
@@ -56,6 +56,6 @@ impl State for Registers {
                 }
             }
         }
-        Answer::Value(Datum::List(found))
+        CallResult::Value(Datum::List(found))
     }
 }

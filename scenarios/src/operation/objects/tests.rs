@@ -1,4 +1,4 @@
-//! What each object does, and that equal calls give equal states.
+//! Tests each object's behaviour, and that equal calls produce equal states.
 
 use super::*;
 
@@ -6,8 +6,8 @@ fn object(call: &Call) -> Object {
     Object::new(call)
 }
 
-/// Carries out calls on a new object and gives the answers.
-fn answers(calls: &[Call]) -> Vec<Answer> {
+/// Applies `calls` to a new object and returns the results.
+fn answers(calls: &[Call]) -> Vec<CallResult> {
     let mut object = object(&calls[0]);
     calls.iter().map(|call| object.apply(call)).collect()
 }
@@ -16,7 +16,7 @@ fn answers(calls: &[Call]) -> Vec<Answer> {
 fn collections_give_back_in_their_own_order() {
     use {PriorityQueueCall as P, QueueCall as Q, StackCall as S};
     let taken = |calls: &[Call]| answers(calls)[2..].to_vec();
-    let some = |number: i64| Answer::from(Some(number));
+    let some = |number: i64| CallResult::from(Some(number));
     let queue = [Q::Enqueue(2), Q::Enqueue(1), Q::Dequeue, Q::Dequeue, Q::Dequeue].map(Call::Queue);
     assert_eq!(taken(&queue), [some(2), some(1), None.into()]);
     let stack = [S::Push(1), S::Push(2), S::Pop, S::Pop, S::Pop].map(Call::Stack);
@@ -37,14 +37,14 @@ fn a_set_tells_what_was_new_and_what_was_there() {
         S::Contains(3),
     ]
     .map(Call::Set);
-    let told = [true, false, true, true, false, false].map(Answer::Done);
+    let told = [true, false, true, true, false, false].map(CallResult::Done);
     assert_eq!(answers(&set), told);
 }
 
 #[test]
 fn a_saga_holds_the_money_until_it_is_settled_once() {
     let total = |object: &Object| match object.query(&Call::Bank(BankCall::Read)) {
-        Answer::Value(Datum::List(pairs)) => pairs
+        CallResult::Value(Datum::List(pairs)) => pairs
             .iter()
             .map(|pair| match pair {
                 Datum::List(pair) => match pair[1] {
@@ -65,10 +65,10 @@ fn a_saga_holds_the_money_until_it_is_settled_once() {
     let mut bank = object(&Call::Bank(reserve.clone()));
     let mut ask = |call| (bank.apply(&Call::Bank(call)), total(&bank));
     let all = ACCOUNTS * OPENING_BALANCE;
-    assert_eq!(ask(reserve.clone()), (Answer::Done(true), all - 30));
-    assert_eq!(ask(reserve), (Answer::Done(false), all - 30));
-    assert_eq!(ask(BankCall::Cancel(7)), (Answer::Done(true), all));
-    assert_eq!(ask(BankCall::Confirm(7)), (Answer::Done(false), all));
+    assert_eq!(ask(reserve.clone()), (CallResult::Done(true), all - 30));
+    assert_eq!(ask(reserve), (CallResult::Done(false), all - 30));
+    assert_eq!(ask(BankCall::Cancel(7)), (CallResult::Done(true), all));
+    assert_eq!(ask(BankCall::Confirm(7)), (CallResult::Done(false), all));
 }
 
 #[test]
@@ -84,16 +84,16 @@ fn an_old_token_is_refused_once_a_later_one_was_used() {
         L::Guard(1),
         L::Guard(3),
     ];
-    let some = |token: i64| Answer::from(Some(token));
+    let some = |token: i64| CallResult::from(Some(token));
     let expected = [
         some(1),
         None.into(),
-        Answer::Done(true),
+        CallResult::Done(true),
         some(2),
-        Answer::Done(true),
-        Answer::Done(true),
-        Answer::Done(false),
-        Answer::Done(false),
+        CallResult::Done(true),
+        CallResult::Done(true),
+        CallResult::Done(false),
+        CallResult::Done(false),
     ];
     assert_eq!(answers(&calls.map(Call::Lock)), expected);
 }
@@ -109,11 +109,11 @@ fn an_order_moves_only_along_the_table_and_only_from_where_it_is() {
         O::Read,
     ];
     let told = [
-        Answer::Done(false),
-        Answer::Done(true),
-        Answer::Done(false),
-        Answer::Done(true),
-        Answer::Value(Datum::Name("paid".to_owned())),
+        CallResult::Done(false),
+        CallResult::Done(true),
+        CallResult::Done(false),
+        CallResult::Done(true),
+        CallResult::Value(Datum::Name("paid".to_owned())),
     ];
     assert_eq!(answers(&calls.map(Call::Order)), told);
     assert_eq!(S::from_name("paid"), Some(S::Paid));
@@ -127,7 +127,7 @@ fn a_transaction_reads_what_stands_before_it_and_what_it_wrote_itself() {
         txn(&[Read(1), Write(1, 5), Read(1)]),
         txn(&[Write(1, 6), Read(2), Read(1)]),
     ];
-    let list = |items: [Datum; 2]| Answer::Value(Datum::List(items.to_vec()));
+    let list = |items: [Datum; 2]| CallResult::Value(Datum::List(items.to_vec()));
     assert_eq!(
         answers(&calls),
         [
@@ -141,7 +141,7 @@ fn a_transaction_reads_what_stands_before_it_and_what_it_wrote_itself() {
 fn a_call_of_another_type_is_refused_and_changes_nothing() {
     let mut counter = object(&Call::Counter(CounterCall::Read));
     let before = counter.hash(1);
-    assert_eq!(counter.apply(&Call::Queue(QueueCall::Dequeue)), Answer::Done(false));
+    assert_eq!(counter.apply(&Call::Queue(QueueCall::Dequeue)), CallResult::Done(false));
     assert_eq!(counter.hash(1), before);
     counter.apply(&Call::Counter(CounterCall::Add(1)));
     assert_ne!(counter.hash(1), before);
@@ -157,10 +157,10 @@ fn a_log_gives_offsets_and_what_comes_after_them() {
     ]
     .map(Call::Log);
     let expected = [
-        Answer::from(0),
-        Answer::from(1),
-        Answer::numbers([8]),
-        Answer::numbers([]),
+        CallResult::from(0),
+        CallResult::from(1),
+        CallResult::numbers([8]),
+        CallResult::numbers([]),
     ];
     assert_eq!(answers(&calls), expected);
 }

@@ -1,4 +1,4 @@
-//! What is on and can have no effect is named with its place; what can have one is not.
+//! Tests that ineffective settings are reported with their location, and that effective ones are not.
 
 use super::*;
 use crate::scenario::parse;
@@ -6,7 +6,7 @@ use crate::scenario::parse;
 fn idle_in(text: &str) -> Vec<(String, String)> {
     let text = format!("schema = \"squall-scenario/1\"\nname = \"idle\"\n{text}");
     let scenario = parse("idle.toml", &text, &[], &crate::raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
-    let of = |idle: Idle| (idle.path, idle.why);
+    let of = |idle: Ineffective| (idle.path, idle.why);
     idle(&scenario).into_iter().map(of).collect()
 }
 

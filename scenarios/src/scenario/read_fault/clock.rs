@@ -1,8 +1,8 @@
-//! Faults of clocks: their keys and settings.
+//! The keys and settings of clock faults.
 
 use super::{Kind, lasts, target};
 use crate::scenario::Result;
-use crate::scenario::error::Misfit;
+use crate::scenario::error::ReadError;
 use crate::scenario::fault::{FaultKind, Thaw};
 use crate::scenario::read::HOUR;
 use crate::scenario::section::Section;
@@ -16,7 +16,7 @@ pub const KINDS: [Kind; 3] = [
 
 pub const THAWS: [(&str, Thaw); 3] = [("any", Thaw::Any), ("leap", Thaw::Leap), ("on", Thaw::On)];
 
-/// Reads the settings of a kind; `None` if it is not one of these.
+/// Reads the settings of `kind`, or returns `None` if it is not a clock fault.
 pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);
@@ -26,7 +26,7 @@ pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<
             let by = section.offsets("by", -hour..=hour)?;
             let by = by.ok_or_else(|| section.missing("by", "by = \"-500ms..500ms\", how far the clock jumps"))?;
             if (by.min_ns, by.max_ns) == (0, 0) {
-                return Err(Misfit::unfit(
+                return Err(ReadError::unfit(
                     section.mark_of(&["by"]),
                     format!("`{}` moves no clock", section.path("by")),
                     "write a range such as \"-500ms..500ms\", how far the clock jumps, or remove the fault",

@@ -1,4 +1,4 @@
-//! Faults of disks: their keys and settings.
+//! The keys and settings of disk faults.
 
 use super::{Kind, lasts, target};
 use crate::scenario::Result;
@@ -22,7 +22,7 @@ pub const ROT_FORMS: [(&str, RotForm); 3] = [
     ("sector", RotForm::Sector),
 ];
 
-/// Reads the settings of a kind; `None` if it is not one of these.
+/// Reads the settings of `kind`, or returns `None` if it is not a disk fault.
 pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);

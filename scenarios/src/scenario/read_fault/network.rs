@@ -1,8 +1,8 @@
-//! Faults of the network: their keys and settings.
+//! The keys and settings of network faults.
 
 use super::{Kind, lasts, target};
 use crate::scenario::Result;
-use crate::scenario::error::Misfit;
+use crate::scenario::error::ReadError;
 use crate::scenario::fault::{Direction, FaultKind, Side, Split};
 use crate::scenario::read::{HOUR, millis};
 use crate::scenario::section::Section;
@@ -59,7 +59,7 @@ pub const DIRECTIONS: [(&str, Direction); 3] =
     [("any", Direction::Any), ("in", Direction::In), ("out", Direction::Out)];
 pub const SIDES: [(&str, Side); 3] = [("both", Side::Both), ("in", Side::In), ("out", Side::Out)];
 
-/// Reads the settings of a kind; `None` if it is not one of these.
+/// Reads the settings of `kind`, or returns `None` if it is not a network fault.
 pub fn settings(
     section: &Section<'_>,
     kind: &str,
@@ -130,14 +130,14 @@ pub fn settings(
     }))
 }
 
-/// One of the kinds of messages that the system names.
+/// Reads `message`, which must be a message kind that the system declares.
 fn message(section: &Section<'_>, kinds: &'static [&'static str]) -> Result<Option<&'static str>> {
     if let (true, Some(node)) = (kinds.is_empty(), section.get("message")) {
         let what = format!(
             "`{}` names a kind of message, and the system names none",
             section.path("message")
         );
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             node.mark,
             what,
             "leave it out: messages of every kind are held",

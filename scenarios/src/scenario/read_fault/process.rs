@@ -1,8 +1,8 @@
-//! Faults of processes: their keys and settings.
+//! The keys and settings of process faults.
 
 use super::{Kind, lasts, target};
 use crate::scenario::Result;
-use crate::scenario::error::Misfit;
+use crate::scenario::error::ReadError;
 use crate::scenario::fault::{FaultKind, Identity};
 use crate::scenario::flips;
 use crate::scenario::read::{HOUR, WHOLE, millis};
@@ -25,7 +25,7 @@ pub const KINDS: [Kind; 8] = [
 
 pub const IDENTITIES: [(&str, Identity); 2] = [("new", Identity::New), ("old", Identity::Old)];
 
-/// Reads the settings of a kind; `None` if it is not one of these.
+/// Reads the settings of `kind`, or returns `None` if it is not a process fault.
 pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);
@@ -76,7 +76,7 @@ fn identity(section: &Section<'_>, cluster: &Cluster) -> Result<Identity> {
     let identity = section.word("identity", Identity::New, &IDENTITIES)?;
     let is_strict = section.get("when").is_some();
     if identity == Identity::New && is_strict {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["when"]),
             format!(
                 "`{}` waits for a situation, and the operator must know beforehand whom to replace",
@@ -86,7 +86,7 @@ fn identity(section: &Section<'_>, cluster: &Cluster) -> Result<Identity> {
         ));
     }
     if identity == Identity::New && cluster.spares.smallest() == 0 {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["identity", "kind"]),
             "a node that comes back under a new name takes that of a spare, and `cluster.spares` may be 0",
             "write spares = 1 or more in [cluster], or identity = \"old\"",

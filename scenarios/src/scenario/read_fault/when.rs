@@ -1,23 +1,23 @@
-//! When a fault strikes: once, again and again, or whenever a situation is reached; and which situation ends it.
+//! Reads a fault's schedule (once, repeatedly or on a situation) and the situation that ends it.
 
-use crate::scenario::error::Misfit;
+use crate::scenario::error::ReadError;
 use crate::scenario::fault::{FaultKind, Trigger, When};
 use crate::scenario::feasible::{in_time, soon};
 use crate::scenario::read::{HOUR, MILLISECOND, WHOLE, duration, millis};
 use crate::scenario::section::{Section, unknown_word};
 use crate::scenario::spec::Timing;
-use crate::scenario::{Known, Result};
+use crate::scenario::{KnownNames, Result};
 
 /// The keys of a fault that waits for a situation; every kind has them.
 pub const OF_TRIGGERS: [&str; 4] = ["when", "probability", "after", "limit"];
 
-/// Reads when a fault strikes.
-pub fn when(section: &Section<'_>, time: &Timing, known: &Known) -> Result<When> {
+/// Reads a fault's schedule.
+pub fn when(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<When> {
     if section.get("when").is_some() {
         return reached(section, time, known).map(When::Reached);
     }
     if let Some(stray) = OF_TRIGGERS.iter().find(|key| section.get(key).is_some()) {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&[*stray]),
             format!("`{}` belongs to `when`, which is not given", section.path(stray)),
             "write `when` with a situation (`squall list situations`), or leave it out",
@@ -34,8 +34,8 @@ pub fn when(section: &Section<'_>, time: &Timing, known: &Known) -> Result<When>
                 "`{}` is {at}, when the faults are over: `time.chaos` is {chaos}",
                 section.path("at")
             );
-            let remedy = in_time("let it strike", &section.path("at"), ns, &duration(time.chaos_ns / 2));
-            Err(Misfit::unfit(section.mark_of(&["at"]), what, remedy))
+            let remedy = in_time("fire it", &section.path("at"), ns, &duration(time.chaos_ns / 2));
+            Err(ReadError::unfit(section.mark_of(&["at"]), what, remedy))
         }
         (None, Some(_)) => {
             let pause = section.durations("every", millis(1, 1), MILLISECOND..=HOUR)?;
@@ -44,38 +44,38 @@ pub fn when(section: &Section<'_>, time: &Timing, known: &Known) -> Result<When>
             }
             let (every, chaos) = (duration(pause.min_ns), duration(time.chaos_ns));
             let what = format!(
-                "`{}` starts at {every} and never strikes: `time.chaos` is {chaos}",
+                "`{}` starts at {every} and never fires: `time.chaos` is {chaos}",
                 section.path("every")
             );
-            let remedy = in_time("let it strike", &section.path("every"), pause.min_ns, &soon(time.chaos_ns));
-            Err(Misfit::unfit(section.mark_of(&["every"]), what, remedy))
+            let remedy = in_time("fire it", &section.path("every"), pause.min_ns, &soon(time.chaos_ns));
+            Err(ReadError::unfit(section.mark_of(&["every"]), what, remedy))
         }
-        (Some(_), Some(second)) => Err(Misfit::unfit(
+        (Some(_), Some(second)) => Err(ReadError::unfit(
             second.mark,
             format!(
                 "`{}` and `{}` are both given",
                 section.path("at"),
                 section.path("every")
             ),
-            "keep `at` for a fault that strikes once, or `every` for one that strikes again and again",
+            "keep `at` for a fault that fires once, or `every` for one that repeats",
         )),
         (None, None) => Err(section.missing(
             "every",
-            "every = \"2s..4s\" to strike again and again, at = \"3s\" for once, or when = \"leader-elected\" for each time",
+            "every = \"2s..4s\" to fire repeatedly, at = \"3s\" for once, or when = \"leader-elected\" for each time",
         )),
     }
 }
 
-fn reached(section: &Section<'_>, time: &Timing, known: &Known) -> Result<Trigger> {
+fn reached(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<Trigger> {
     if let Some(other) = ["at", "every"].into_iter().find(|key| section.get(key).is_some()) {
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&[other]),
             format!(
                 "`{}` and `{}` are both given",
                 section.path("when"),
                 section.path(other)
             ),
-            "keep `when` for a fault that waits for a situation, or the other for one that goes by the clock",
+            "keep `when` for a fault that waits for a situation, or the other for a timed one",
         ));
     }
     let Some((word, mark)) = section.text("when", "\"leader-elected\"")? else {
@@ -86,13 +86,13 @@ fn reached(section: &Section<'_>, time: &Timing, known: &Known) -> Result<Trigge
     if after.min_ns >= time.chaos_ns {
         let after_ns = after.min_ns;
         let (after, chaos) = (duration(after_ns), duration(time.chaos_ns));
-        return Err(Misfit::unfit(
+        return Err(ReadError::unfit(
             section.mark_of(&["after"]),
             format!(
                 "`{}` starts at {after}, when the faults are over: `time.chaos` is {chaos}",
                 section.path("after")
             ),
-            in_time("let it strike", &section.path("after"), after_ns, &soon(time.chaos_ns)),
+            in_time("fire it", &section.path("after"), after_ns, &soon(time.chaos_ns)),
         ));
     }
     Ok(Trigger {
@@ -103,19 +103,19 @@ fn reached(section: &Section<'_>, time: &Timing, known: &Known) -> Result<Trigge
     })
 }
 
-/// Reads which situation ends a fault, if one does.
-pub fn until(section: &Section<'_>, kind: &FaultKind, known: &Known) -> Result<Option<&'static str>> {
+/// Reads the situation that ends a fault, if any.
+pub fn until(section: &Section<'_>, kind: &FaultKind, known: &KnownNames) -> Result<Option<&'static str>> {
     if !kind.may_end_early() {
         return match section.get("until") {
             None => Ok(None),
-            Some(node) => Err(Misfit::unfit(
+            Some(node) => Err(ReadError::unfit(
                 node.mark,
                 format!(
                     "`{}` cannot end a fault of kind \"{}\"",
                     section.path("until"),
                     kind.name()
                 ),
-                "leave it out: a situation ends what is one thing and lasts, such as a cut, a crash, a pause or a full disk",
+                "leave it out: a situation can only end a single ongoing fault, such as a cut, a crash, a pause or a full disk",
             )),
         };
     }

@@ -100,7 +100,10 @@ fn what_a_sweep_must_show_is_no_list() {
     let error = read("[expect]\nverdict = [\"pass\", \"inconclusive\"]")
         .unwrap_err()
         .to_string();
-    assert!(error.contains("expect.verdict") && error.contains("a text"), "{error}");
+    assert!(
+        error.contains("expect.verdict") && error.contains("a string"),
+        "{error}"
+    );
 }
 
 #[test]

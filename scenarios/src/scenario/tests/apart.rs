@@ -1,7 +1,7 @@
-//! Settings that some nodes have apart.
+//! Per-node overrides of settings.
 
 use super::errors::HEAD;
-use crate::draw::Draw;
+use crate::draw::Parameters;
 use crate::raft_kv::{RaftKv, known};
 use crate::scenario::{Scenario, ScenarioError, json_schema, log, parse};
 use crate::system::{Cluster, System};
@@ -19,7 +19,7 @@ fn refused(text: &str) -> String {
 fn a_node_boots_with_what_it_has_apart() {
     let text = "[cluster]\nmax_inflight = 8\n[[node]]\nnodes = [\"n1\", \"n2\"]\nmax_inflight = 1\nquiesce = \"1s\"\n";
     let scenario = read(text).unwrap();
-    let draw = Draw::new(&scenario, 0);
+    let draw = Parameters::new(&scenario, 0);
     let booted = |node| {
         let node = NodeId(node);
         let config = RaftKv.boot(&Cluster::new(&scenario, &draw).at(node), node).raft;
@@ -47,8 +47,8 @@ fn what_nodes_have_apart_is_held_against_the_rest() {
 fn mistakes_in_it_have_their_place() {
     let of = |keys: &str| refused(&format!("[[node]]\n{keys}\n"));
     assert!(of("max_inflight = 1").contains("[[node]] 0 lacks `nodes`"));
-    assert!(of("nodes = [\"n1\"]").contains("sets nothing apart"));
-    assert!(of("nodes = []\nmax_inflight = 1").contains("sets nothing apart"));
+    assert!(of("nodes = [\"n1\"]").contains("overrides nothing"));
+    assert!(of("nodes = []\nmax_inflight = 1").contains("overrides nothing"));
     assert!(of("nodes = [\"n7\"]\nmax_inflight = 1").contains("mine.toml:4:10: `node.0.nodes` names \"n7\""));
     assert!(of("nodes = [\"n1\"]\nelection = \"1s\"").contains("[[node]] 0 has no key `election`"));
     let twice = "nodes = [\"n1\"]\nmax_inflight = 1\n[[node]]\nnodes = [\"n0\", \"n1\"]\nmax_inflight = 2";

@@ -1,4 +1,4 @@
-//! `[cluster]` beyond its size, and `[operator]`: what is read, what is default, and the wording of mistakes.
+//! Parsing, defaults and error messages for `[operator]` and for `[cluster]` keys other than its size.
 
 use super::errors::{HEAD, refused, says};
 use super::{KNOWN, MS, read};
@@ -187,7 +187,7 @@ mine.toml:5:17: `cluster.lease` may be on while `check_quorum` may be false
   |
 5 | lease = ["off", "1%"]
   |                 ^^^^
-  = write check_quorum = true, without which voters do not keep a lease, or lease = "off"
+  = write check_quorum = true, without which voters do not honour a lease, or lease = "off"
 "#,
     );
     refused(
@@ -195,7 +195,7 @@ mine.toml:5:17: `cluster.lease` may be on while `check_quorum` may be false
         &[("cluster.check_quorum", "false")],
         r#"
 mine.toml, --set cluster.check_quorum=false: `cluster.lease` may be on while `check_quorum` may be false
-  = write check_quorum = true, without which voters do not keep a lease, or lease = "off"
+  = write check_quorum = true, without which voters do not honour a lease, or lease = "off"
 "#,
     );
     says(
@@ -239,17 +239,17 @@ mine.toml:4:7: `operator.mix` leaves nothing to do
   |
 4 | mix = { change = 0 }
   |       ^^^^^^^^^^^^^^
-  = give at least one kind of order a weight, such as { transfer = 1 }, or leave [operator] out
+  = give at least one kind of command a weight, such as { transfer = 1 }, or leave [operator] out
 "#,
     );
     says(
         "[operator]\nevery = \"20s..30s\"\n",
         r#"
-mine.toml:4:9: `operator.every` starts at 20s and no order is given: `time.chaos` is 20s
+mine.toml:4:9: `operator.every` starts at 20s and no command is issued: `time.chaos` is 20s
   |
 4 | every = "20s..30s"
   |         ^^^^^^^^^^
-  = let `time.chaos` be longer than 20s, or let the orders begin sooner, as with --set operator.every=5s..10s
+  = make `time.chaos` longer than 20s, or start the commands sooner, as with --set operator.every=5s..10s
 "#,
     );
     says(
@@ -286,8 +286,8 @@ mine.toml:3:12: `operator` must be a section, not the flag true
         HEAD,
         &[("operator.every", "1h")],
         r#"
-mine.toml, --set operator.every=1h: `operator.every` starts at 1h and no order is given: `time.chaos` is 20s
-  = let `time.chaos` be longer than 1h, or let the orders begin sooner, as with --set operator.every=5s..10s
+mine.toml, --set operator.every=1h: `operator.every` starts at 1h and no command is issued: `time.chaos` is 20s
+  = make `time.chaos` longer than 1h, or start the commands sooner, as with --set operator.every=5s..10s
 "#,
     );
 }

@@ -1,8 +1,8 @@
-//! The wording of mistakes in faults, of values that do not go together, and of overrides, character by character.
+//! Exact error messages for invalid faults, conflicting values and bad overrides.
 
 use super::errors::{HEAD, refused, says};
 
-/// A fault without a mistake, for lines 3 to 6.
+/// A valid fault, occupying lines 3 to 6.
 const FAULT: &str = "[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\n";
 
 #[test]
@@ -48,7 +48,7 @@ mine.toml:3:1: [[fault]] 0 lacks `every`
   |
 3 | [[fault]]
   | ^^^^^^^^^
-  = add every = "2s..4s" to strike again and again, at = "3s" for once, or when = "leader-elected" for each time
+  = add every = "2s..4s" to fire repeatedly, at = "3s" for once, or when = "leader-elected" for each time
 "#,
     );
     says(
@@ -132,7 +132,7 @@ mine.toml:5:9: `fault.0.at` and `fault.0.every` are both given
   |
 5 | every = "1s"
   |         ^^^^
-  = keep `at` for a fault that strikes once, or `every` for one that strikes again and again
+  = keep `at` for a fault that fires once, or `every` for one that repeats
 "#,
     );
     says(
@@ -142,17 +142,17 @@ mine.toml:5:6: `fault.0.at` is 30s, when the faults are over: `time.chaos` is 20
   |
 5 | at = "30s"
   |      ^^^^^
-  = let `time.chaos` be longer than 30s, or let it strike sooner, as with --set fault.0.at=10s
+  = make `time.chaos` longer than 30s, or fire it sooner, as with --set fault.0.at=10s
 "#,
     );
     says(
         "[[fault]]\nkind = \"crash\"\nevery = \"20s\"\nfor = \"1s\"\n",
         r#"
-mine.toml:5:9: `fault.0.every` starts at 20s and never strikes: `time.chaos` is 20s
+mine.toml:5:9: `fault.0.every` starts at 20s and never fires: `time.chaos` is 20s
   |
 5 | every = "20s"
   |         ^^^^^
-  = let `time.chaos` be longer than 20s, or let it strike sooner, as with --set fault.0.every=5s..10s
+  = make `time.chaos` longer than 20s, or fire it sooner, as with --set fault.0.every=5s..10s
 "#,
     );
     says(
@@ -221,7 +221,7 @@ mine.toml, --set cluster..nodes=5: "cluster..nodes" is not the path of a key
         HEAD,
         &[("name.first", "x")],
         r#"
-mine.toml, --set name.first=x: `name` is the text "mine", which has no keys
+mine.toml, --set name.first=x: `name` is the string "mine", which has no keys
   = write the path of a key that exists, such as cluster.nodes
 "#,
     );

@@ -1,13 +1,13 @@
-//! The wording of every class of mistake, character by character: what is wrong, where, and what to write
-//! instead. Here the mistakes in one key or value; those of faults, of values together and of overrides are in
-//! `contradictions.rs`.
+//! Exact error messages (problem, location and suggested fix) for a single bad key or value. Errors in faults,
+//! combinations of values and overrides are tested in `contradictions.rs`.
 
 use super::overridden;
 
 /// Every file here starts with this, so that the line under test is the third or a later one.
 pub(super) const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n";
 
-/// An expected text that ends with " …" is the beginning: a list that grows with the format goes on there.
+/// Asserts that `text` is rejected with `expected`. A trailing " …" makes it a prefix match, for messages that end in a
+/// list that grows with the format.
 #[track_caller]
 pub(super) fn refused(text: &str, overrides: &[(&str, &str)], expected: &str) {
     let error = overridden(text, overrides)
@@ -20,7 +20,7 @@ pub(super) fn refused(text: &str, overrides: &[(&str, &str)], expected: &str) {
     }
 }
 
-/// Refused after [`HEAD`].
+/// Asserts that [`HEAD`] followed by `body` is rejected with `expected`.
 #[track_caller]
 pub(super) fn says(body: &str, expected: &str) {
     refused(&format!("{HEAD}{body}"), &[], expected);
@@ -31,11 +31,11 @@ fn text_that_is_not_toml() {
     says(
         "[cluster]\nheartbeat = 50ms\n",
         r#"
-mine.toml:4:13: this is not TOML: a text must stand in double quotes
+mine.toml:4:13: this is not TOML: a string must be in double quotes
   |
 4 | heartbeat = 50ms
   |             ^^^^
-  = write `key = value` with texts in double quotes, and sections as [network] or [[fault]]
+  = write `key = value` with strings in double quotes, and sections as [network] or [[fault]]
 "#,
     );
     says(
@@ -45,7 +45,7 @@ mine.toml:4:8: this is not TOML: there is no value here
   |
 4 | nodes =
   |        ^
-  = write `key = value` with texts in double quotes, and sections as [network] or [[fault]]
+  = write `key = value` with strings in double quotes, and sections as [network] or [[fault]]
 "#,
     );
     says(
@@ -55,7 +55,7 @@ mine.toml:3:9: this is not TOML: unclosed table, expected `]`
   |
 3 | [cluster
   |         ^
-  = write `key = value` with texts in double quotes, and sections as [network] or [[fault]]
+  = write `key = value` with strings in double quotes, and sections as [network] or [[fault]]
 "#,
     );
     refused(
@@ -66,7 +66,7 @@ mine.toml:1:3: this is not TOML: key with no value, expected `=`
   |
 1 |   [31m
   |   ^
-  = write `key = value` with texts in double quotes, and sections as [network] or [[fault]]
+  = write `key = value` with strings in double quotes, and sections as [network] or [[fault]]
 "#,
     );
 }
@@ -218,7 +218,7 @@ mine.toml:3:1: `fault` must be a list of sections, not a table
     says(
         "[expect]\nfired = \"crash\"\n",
         r#"
-mine.toml:4:9: `expect.fired` must be a list of texts, not the text "crash"
+mine.toml:4:9: `expect.fired` must be a list of strings, not the string "crash"
   |
 4 | fired = "crash"
   |         ^^^^^^^
@@ -426,7 +426,7 @@ mine.toml:4:8: `fault.0.kind` cannot be "crsh"
   |
 4 | kind = "crsh"
   |        ^^^^^^
-  = did you mean `crash`? possible are partition, cut-clients, cut-links, isolate, one-way, …
+  = did you mean `crash`? expected one of partition, cut-clients, cut-links, isolate, one-way, …
 "#,
     );
     says(
@@ -436,7 +436,7 @@ mine.toml:7:10: `fault.0.target` cannot be "leadr"
   |
 7 | target = "leadr"
   |          ^^^^^^^
-  = did you mean `leader`? possible are leader, backup, any, observed, n0, n1, ... for one node
+  = did you mean `leader`? expected one of leader, backup, any, observed, n0, n1, ... for one node
 "#,
     );
     says(
@@ -446,7 +446,7 @@ mine.toml:4:15: `expect.properties` cannot be "linearisable"
   |
 4 | properties = ["linearisable"]
   |               ^^^^^^^^^^^^^^
-  = did you mean `linearizable`? possible are election-safety, log-matching, linearizable
+  = did you mean `linearizable`? expected one of election-safety, log-matching, linearizable
 "#,
     );
     says(
@@ -456,7 +456,7 @@ mine.toml:4:11: `expect.verdict` cannot be "fail"
   |
 4 | verdict = "fail"
   |           ^^^^^^
-  = possible are pass, safety-violation, liveness-violation, inconclusive
+  = expected one of pass, safety-violation, liveness-violation, inconclusive
 "#,
     );
     says(

@@ -1,5 +1,4 @@
-//! Faults of links, the kinds that keep messages waiting, and those in the life of a process: read with their settings,
-//! bounded, written back.
+//! Parsing, bounds and round trips for link faults, message holds and process faults.
 
 use super::super::{
     DurationRange, FaultKind, Flip, Identity, Impaired, Impairment, SettingValue, Shape, Side, Target, Thaw, log,
@@ -60,7 +59,7 @@ fn waiting_faults_are_read_with_their_settings() {
 
 #[test]
 fn faults_in_the_life_of_a_process_are_read_with_their_defaults_and_settings() {
-    // Upgrades may flip everything here, with members that come and go: that it recovers is not expected.
+    // Upgrades may flip any setting here while the membership changes, so recovery is not expected.
     let operator = "[operator]\nmix = { transfer = 1, replace = 1 }\n[expect]\nverdict = \"liveness-violation\"\n";
     let head = format!("{HEAD}[cluster]\nspares = 1\n{operator}[[fault]]\nevery = \"1s\"\nfor = \"1s\"\n");
     let fault = |keys: &str| read(&format!("{head}{keys}")).faults[0].kind;
@@ -184,7 +183,7 @@ fn links_are_impaired_around_a_node_between_groups_or_one_by_one() {
         both.contains("`fault.0.links` and `fault.0.target` both say which links"),
         "{both}"
     );
-    assert!(refused("between = \"n0 n1 n2\"\nloss = \"1%\"").contains("parts nobody"));
+    assert!(refused("between = \"n0 n1 n2\"\nloss = \"1%\"").contains("separates no nodes"));
 }
 
 #[test]

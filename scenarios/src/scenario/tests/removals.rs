@@ -1,4 +1,4 @@
-//! Members that are removed in a cluster with neither pre-vote nor the quorum check all the time.
+//! Removing members when neither pre-vote nor check-quorum is always on.
 
 use super::errors::{HEAD, says};
 use crate::raft_kv::builtin;
@@ -23,15 +23,15 @@ fn an_upgrade_that_flips_both_while_members_change() {
     says(
         &format!("{UPGRADE}{CHANGES}"),
         r#"
-mine.toml:4:8: [[fault]] 0 flips `pre_vote` and [[fault]] 0 flips `check_quorum`, while [operator] takes nodes out of the cluster: one that misses its removal may stand for election for ever, and depose each leader (Raft thesis, section 4.2.3)
+mine.toml:4:8: [[fault]] 0 flips `pre_vote` and [[fault]] 0 flips `check_quorum`, while [operator] takes nodes out of the cluster: one that misses its removal may campaign forever and depose every leader (Raft thesis, section 4.2.3)
   |
 4 | kind = "upgrade"
   |        ^^^^^^^^^
-  = keep pre-vote or check-quorum on in all nodes all the time, or let nobody be removed, or write verdict = "liveness-violation" in [expect] if that is what the scenario is to show
+  = keep pre-vote or check-quorum on in all nodes all the time, or remove no nodes, or write verdict = "liveness-violation" in [expect] if that is what the scenario should show
 "#,
     );
     let flips = |names: &str| format!("{UPGRADE}flips = [{names}]\n");
-    // The place is that of the setting.
+    // The error points at the setting.
     let error = refused(&format!(
         "{}{CHANGES}",
         flips("\"pre-vote\", \"check-quorum\", \"window\"")
@@ -42,7 +42,7 @@ mine.toml:4:8: [[fault]] 0 flips `pre_vote` and [[fault]] 0 flips `check_quorum`
         flips("\"pre-vote\"")
     ));
     assert!(error.contains("`cluster.check_quorum` may be false"), "{error}");
-    // Either of them protects, if it is on all the time; and who is never removed can't miss it.
+    // Either setting is enough if it is always on, and neither is needed without removals.
     is_read(&format!("{}{CHANGES}", flips("\"pre-vote\"")));
     is_read(&format!("{}{CHANGES}", flips("\"check-quorum\", \"batches\"")));
     is_read(&format!(
@@ -81,7 +81,7 @@ fn a_cluster_without_both_whose_members_change() {
     ] {
         is_read(&at(order));
     }
-    // Who was added may be left out again.
+    // Omitting a node that was added earlier also removes it.
     refused(&format!(
         "{}[[operator]]\nat = \"2s\"\nmembers = [\"n0\", \"n1\", \"n2\"]\n",
         at("add = \"n3\"")

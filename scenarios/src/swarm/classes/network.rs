@@ -1,7 +1,6 @@
-//! The classes of a swarm that make links unlike each other, narrow, and full of messages that come when nobody expects
-//! them.
+//! Swarm classes for uneven links, limited bandwidth and messages that arrive at unexpected times.
 
-use super::{Class, MILLISECOND, again, cut, when};
+use super::{Class, MILLISECOND, add_repeating, cut, when};
 use crate::scenario::{FaultKind, Impaired, Impairment, Shape, Side, Target};
 
 const SIDES: [Side; 3] = [Side::Both, Side::In, Side::Out];
@@ -36,7 +35,7 @@ pub(super) const HUGE_DELAY: Class = Class {
 
 pub(super) const BANDWIDTH: Class = Class {
     name: "bandwidth",
-    about: "links are narrow, and their queues overflow",
+    about: "links have limited bandwidth, and their queues overflow",
     apply: |scenario, draws| {
         let links = &mut scenario.network.links;
         links.bandwidth = Some(draws.log_uniform(16 << 10, 512 << 10));
@@ -47,7 +46,7 @@ pub(super) const BANDWIDTH: Class = Class {
 
 pub(super) const CORRUPT: Class = Class {
     name: "corrupt",
-    about: "frames are damaged on their way",
+    about: "frames are corrupted in transit",
     apply: |scenario, draws| scenario.network.links.corrupt_ppm = draws.ppm(1_000, 50_000),
 };
 
@@ -66,13 +65,13 @@ pub(super) const IMPAIR: Class = Class {
             clients: draws.flag(),
         };
         let lasts = draws.lasts();
-        again(scenario, draws, FaultKind::Impair { links, by, lasts });
+        add_repeating(scenario, draws, FaultKind::Impair { links, by, lasts });
     },
 };
 
 pub(super) const CLOG: Class = Class {
     name: "clog",
-    about: "nodes or links stand still, and then deliver everything at once",
+    about: "nodes or links stall, then deliver everything at once",
     apply: |scenario, draws| {
         let lasts = draws.lasts();
         let node = FaultKind::Clog {
@@ -82,51 +81,51 @@ pub(super) const CLOG: Class = Class {
             clients: draws.flag(),
         };
         let kind = draws.of(&[node, FaultKind::ClogLink { lasts }]);
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const SWIZZLE: Class = Class {
     name: "swizzle",
-    about: "nodes are clogged one after another, and unclogged in another order",
+    about: "nodes are clogged one after another, and unclogged in a different order",
     apply: |scenario, draws| {
         let kind = FaultKind::SwizzleClog {
             lasts: draws.lasts(),
             gap: draws.up_to(10, 300),
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const HOLD: Class = Class {
     name: "hold",
-    about: "messages of one kind are kept until their time is over",
+    about: "messages of one kind are held back and delivered late",
     apply: |scenario, draws| {
         let kinds = scenario.known.message_kinds;
         let kind = FaultKind::Hold {
             target: draws.of(&[Target::Leader, Target::Any]),
             side: draws.of(&SIDES),
-            // Where the system names no kinds, any message.
+            // If the system declares no message kinds, hold any message.
             message: (!kinds.is_empty()).then(|| draws.of(kinds)),
             skip: draws.of(&[0, 0, 1, 3]),
             count: draws.of(&[1, 2, 6, 20]),
             lasts: draws.lasts(),
             reversed: draws.flag(),
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const OLD_MESSAGES: Class = Class {
     name: "old-messages",
-    about: "messages of long ago arrive again",
+    about: "old messages arrive again",
     apply: |scenario, draws| {
         let network = &mut scenario.network;
         if network.duplicate_ppm > 0 {
             network.duplicate_delay_ns = draws.log_uniform(5_000, 120_000) * MILLISECOND;
         }
         let messages = draws.of(&[1, 3, 10]);
-        again(scenario, draws, FaultKind::ReplayOld { messages });
+        add_repeating(scenario, draws, FaultKind::ReplayOld { messages });
     },
 };
 
@@ -141,7 +140,7 @@ pub(super) const NEW_LEADER: Class = Class {
 
 pub(super) const HANDOVER: Class = Class {
     name: "handover",
-    about: "the network falls apart while leadership is handed over, inherited or rolled back",
+    about: "the network partitions while leadership is handed over, inherited or rolled back",
     apply: |scenario, draws| {
         let kind = cut(draws);
         when(scenario, draws, "transfer-received", 300_000, kind);

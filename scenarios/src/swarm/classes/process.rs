@@ -1,6 +1,6 @@
-//! The classes of a swarm that kill processes in unusual ways, take disks away, and change settings under way.
+//! Swarm classes that kill processes in unusual ways, wipe disks and change settings mid-run.
 
-use super::{Class, MILLISECOND, again, order};
+use super::{Class, MILLISECOND, add_repeating, order};
 use crate::scenario::{DurationRange, FaultKind, Flip, Flips, Identity, OrderMix, SettingValue, Target, Thaw, log};
 
 const TARGETS: [Target; 3] = [Target::Leader, Target::Any, Target::Backup];
@@ -15,13 +15,13 @@ pub(super) const CRASH_AT_DISK: Class = Class {
             within: draws.of(&[1, 3, 10, 100]),
             middle_ppm: draws.of(&[0, 500_000, 1_000_000]),
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const CRASH_LOOP: Class = Class {
     name: "crash-loop",
-    about: "nodes crash again and again, soon after they started",
+    about: "nodes crash repeatedly, soon after each restart",
     apply: |scenario, draws| {
         let kind = FaultKind::CrashLoop {
             target: draws.of(&TARGETS),
@@ -29,13 +29,13 @@ pub(super) const CRASH_LOOP: Class = Class {
             up: draws.up_to(1, 300),
             times: draws.of(&[2, 4, 10]),
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const WIPE: Class = Class {
     name: "wipe",
-    about: "disks of a minority are gone: the nodes come back with empty ones, or an operator replaces them",
+    about: "disks of a minority are wiped: the nodes come back with empty ones, or an operator replaces them",
     apply: |scenario, draws| {
         let has_spares = scenario.cluster.spares.smallest() > 0;
         let identity = if has_spares {
@@ -57,7 +57,7 @@ pub(super) const WIPE: Class = Class {
             );
         }
         let lasts = draws.lasts();
-        again(scenario, draws, FaultKind::Wipe { lasts, identity });
+        add_repeating(scenario, draws, FaultKind::Wipe { lasts, identity });
     },
 };
 
@@ -66,7 +66,7 @@ pub(super) const UPGRADE: Class = Class {
     about: "settings are flipped, node by node",
     apply: |scenario, draws| {
         let has_lease = scenario.log_rules().lease;
-        // Where members change, pre-vote stays on; where there is a lease, check-quorum does.
+        // Pre-vote must stay on if the membership changes, and check-quorum must stay on if leases are enabled.
         let has_changes = scenario.cluster.spares.largest() > 0;
         let is_drawn: [bool; 4] = std::array::from_fn(|_| draws.flag());
         let picks = |flip| match flip {
@@ -82,20 +82,20 @@ pub(super) const UPGRADE: Class = Class {
             gap: draws.up_to(10, 1_000),
             flips,
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
 pub(super) const CLOCK_FREEZE: Class = Class {
     name: "clock-freeze",
-    about: "clocks stand still, and go on or leap",
+    about: "clocks freeze, then resume or leap ahead",
     apply: |scenario, draws| {
         let kind = FaultKind::ClockFreeze {
             target: draws.of(&[Target::Leader, Target::Any]),
             lasts: draws.lasts(),
             then: draws.of(&[Thaw::Any, Thaw::Leap, Thaw::On]),
         };
-        again(scenario, draws, kind);
+        add_repeating(scenario, draws, kind);
     },
 };
 
@@ -113,7 +113,7 @@ pub(super) const SLOW_APPLY: Class = Class {
 
 pub(super) const CODEC: Class = Class {
     name: "codec",
-    about: "messages are encoded and decoded on their way",
+    about: "messages are encoded and decoded in transit",
     apply: |scenario, draws| {
         let codec = draws.of(&[SettingValue::Word("plain"), SettingValue::Word("lz4")]);
         scenario.set(&log::CODEC, codec);

@@ -1,12 +1,13 @@
-// The two axes. On that of time a second is as long as any other; on that of events each moment at which something happened takes the same
-// room, so that what lies microseconds apart can be read beside what took seconds. A place on the axis in use is nanoseconds, or a count of moments.
+// The two axes. The time axis is linear. The event axis gives equal space to every instant that has an event, so gaps
+// of microseconds and of seconds are readable together. A position is in nanoseconds or in instants, depending on the
+// current axis.
 
 const axis = { byEvents: false, key: null, places: null, end: 1 };
 
-/** What the places of events depend on: on the axis of events only what is shown takes room. */
+/** Returns the inputs that event positions depend on. On the event axis, only visible events take up space. */
 const axisKey = () => (axis.byEvents ? [...view.hiddenFamilies, "", ...view.hiddenLanes, view.cone, view.cone ? view.selected : ""].join() : "time");
 
-/** Brings all places up to date, and the window with them. */
+/** Updates all positions and the window. */
 function syncAxis() {
   const key = axisKey();
   if (axis.key === key) return;
@@ -23,7 +24,7 @@ function syncAxis() {
   setWindow(Math.min(first, last) - margin, Math.max(first, last) + margin);
 }
 
-/** For each event the number of its moment: what one node does at one instant is one. */
+/** Numbers each event's moment. Everything one node does at one instant is a single moment. */
 function momentsOf(data) {
   const places = new Float64Array(data.count);
   let at = 0, time = -1, lane = -2;
@@ -34,7 +35,7 @@ function momentsOf(data) {
   return places;
 }
 
-/** Where everything that lasts begins and ends on the axis: `x0` and `x1`. */
+/** Computes the start and end of every interval on the axis, as `x0` and `x1`. */
 function placeAll(data) {
   const { places, byEvents, end } = axis;
   const place = (time, row) => (!byEvents ? time : row >= 0 ? places[row] : end);
@@ -54,14 +55,14 @@ function placeAll(data) {
   for (let index = 0; index < list.count; index++) list.blocks[index >> 8] = Math.max(list.blocks[index >> 8], list.x1[index]);
 }
 
-/** The last event at or before a place; -1 before the first. */
+/** Returns the last event at or before a position, or -1. */
 const rowAtPlace = (place) => lastAtOrBefore(axis.places, place);
 
-/** The place of a time, and the time of a place. */
+/** Conversions between times and axis positions. */
 const placeAt = (time) => (axis.byEvents ? axis.places[Math.max(rowAt(view.data, time), 0)] ?? 0 : time);
 const timeAt = (place) => (axis.byEvents ? view.data.t[Math.max(rowAtPlace(place), 0)] ?? 0 : Math.min(Math.max(place, 0), view.data.end));
 
-/** How much time is in sight, in nanoseconds. */
+/** Returns the visible duration, in nanoseconds. */
 const timeInSight = () => Math.max(timeAt(view.to) - timeAt(view.from), 1000);
 
 function setByEvents(byEvents) {
@@ -71,7 +72,7 @@ function setByEvents(byEvents) {
   changed();
 }
 
-/** Whether most of what happens in a span of time would lie on top of each other, so that the axis of events shows more. */
+/** Returns whether most events in a time span would overlap, so that the event axis shows more. */
 function isCrowded(data, from, to) {
   const least = (to - from) / 250;
   let moments = 0, close = 0, before = -Infinity, lane = -2;
@@ -85,7 +86,7 @@ function isCrowded(data, from, to) {
   return moments < 400 && close > moments * 0.5;
 }
 
-// --- how it is drawn ---
+// --- drawing ---
 
 function drawAxis(pen) {
   pen.fillStyle = colours.dim;
@@ -107,7 +108,7 @@ function drawTime(pen, place, label) {
   if (view.down) upright(pen, x + 8, 4, () => pen.fillText(label, 0, 0)); else pen.fillText(label, x + 3, diagram.axis / 2);
 }
 
-/** The times of some moments, with so many digits that neighbours differ, and a broken line where much time passed from one to the next. */
+/** Labels some moments with enough digits to tell neighbours apart, and marks long gaps with a dashed line. */
 function drawMoments(pen) {
   const { data } = view;
   const step = Math.max(Math.ceil(((view.to - view.from) * 120) / (diagram.width - diagram.gutter)), 1);

@@ -1,5 +1,5 @@
-// The lanes of clients: a bar from call to return for each operation, and where it took effect.
-// Red: the first operation that cannot be placed; ringed: what is impossible together with it.
+// Client lanes: a bar from call to return for each operation, with its linearization point. The first operation that
+// cannot be linearized is red, and the operations that contradict it are outlined.
 
 const PART = { stuck: 1, core: 2, context: 3 };
 
@@ -9,7 +9,7 @@ function operationsInSight() {
   });
 }
 
-/** What a bar says. */
+/** Returns the label of an operation's bar. */
 function operationText({ asked, answer, outcome }) {
   return outcome === 0 && answer && answer !== "done" ? `${asked} = ${answer}` : asked;
 }
@@ -23,7 +23,7 @@ function drawOperations(pen) {
   pen.font = `11px ${colours.sans}`;
 }
 
-/** Whether an operation belongs to the longest order that leads to the one under the mouse. */
+/** Returns whether an operation is in the longest linearization leading to the hovered one. */
 const leadsTo = (operation, hovered) => hovered && operation.key === hovered.key && operation.number > 0 && operation.number <= hovered.number;
 
 function drawOperation(pen, operation, hovered) {

@@ -1,10 +1,10 @@
-// The data of the page: decoded once, then looked up by row (the number of an event on this page) or by time.
-// Texts of a trace are only ever drawn or put into text nodes.
+// The page's data, decoded once and then looked up by row (an event's index on this page) or by time. Strings from a
+// trace are only ever drawn or put into text nodes.
 
 const byId = (id) => document.getElementById(id);
 const head = JSON.parse(byId("head").textContent);
 
-/** An element with a class, a text, and children. */
+/** Creates an element with a class, text and children. */
 function element(name, className, text, ...children) {
   const made = document.createElement(name);
   if (className) made.className = className;
@@ -22,7 +22,7 @@ async function unpacked() {
   return JSON.parse(await new Response(stream).text());
 }
 
-/** The last position whose value is not above `value` in an ascending array; -1 if there is none. */
+/** Returns the last index in a sorted array whose value is at most `value`, or -1. */
 function lastAtOrBefore(array, value, count = array.length) {
   let low = 0, high = count;
   while (low < high) {
@@ -32,7 +32,7 @@ function lastAtOrBefore(array, value, count = array.length) {
   return low - 1;
 }
 
-/** First position whose value is not below `value` in an ascending array. */
+/** Returns the first index in a sorted array whose value is at least `value`. */
 function lowerBound(array, value, count = array.length) {
   let low = 0, high = count;
   while (low < high) {
@@ -42,7 +42,7 @@ function lowerBound(array, value, count = array.length) {
   return low;
 }
 
-/** The families of messages: what a chip switches, and one colour each. Sorts of messages that are none of these get a family each, as far as there are colours. */
+/** Message families, each with a toggle and a colour. Other message types get their own family while colours last. */
 const FAMILIES = [
   { id: "append", name: "append", types: ["append-entries", "append-accepted", "append-rejected"] },
   { id: "heartbeat", name: "heartbeat", types: ["heartbeat"], off: true },
@@ -57,14 +57,15 @@ const FAMILIES = [
 const FAMILY = Object.fromEntries(FAMILIES.map((family, index) => [family.id, index]));
 const FOREIGN_MAX = 8;
 
-/** A family for each sort of message of another protocol; of so many that colours run out, the rest are `other`. */
+/** Adds a family for each message type of another protocol. Once colours run out, the rest go under `other`. */
 function addFamilies(data) {
   const known = new Set(FAMILIES.flatMap((family) => family.types)), sorts = new Set();
   for (let row = 0; row < data.count; row++) {
     const isMessage = data.kind[row] === data.kinds.send && data.lane[row] < data.nodes && data.peer[row] >= 0 && data.peer[row] < data.nodes;
     if (isMessage && data.sort[row] >= 0 && !known.has(data.names[data.sort[row]])) sorts.add(data.names[data.sort[row]]);
   }
-  // Few sorts of many names are another protocol's; in a trace of a replicated log whatever is strange is `other`.
+  // Other protocols get a family for each of their first few message types. In a replicated log's trace, unknown types
+  // go under `other`.
   if (data.tells.roles) return;
   [...sorts].slice(0, FOREIGN_MAX).forEach((name, colour) => {
     const id = `sort${colour}`;
@@ -84,7 +85,7 @@ function sums(differences) {
   return out;
 }
 
-/** Everything that the page knows, as columns. */
+/** Decodes the page's data into columns. */
 function decode(raw) {
   const { events } = raw;
   const count = events.seq.length;
@@ -105,7 +106,7 @@ function decode(raw) {
       ({ lane, call, back, from, to, asked, answer, outcome, number, point, part, key: keyOf(asked) })),
     compared: raw.compared ? { ...raw.compared, side: Uint8Array.from(raw.compared.side) } : null,
   };
-  // The second trace's operations have an order of their own.
+  // The second trace's operations are ordered separately.
   if (data.compared) for (const operation of data.operations) if (data.compared.side[operation.call]) operation.key += "′";
   if (data.compared) uniteNames(data);
   data.kinds = Object.fromEntries(data.names.map((name, index) => [name, index]));
@@ -117,7 +118,7 @@ function decode(raw) {
   return data;
 }
 
-/** Two traces bring their names each: equal ones become one. */
+/** Deduplicates the name tables of two traces. */
 function uniteNames(data) {
   const first = new Map();
   const place = data.names.map((name, index) => { if (!first.has(name)) first.set(name, index); return first.get(name); });
@@ -128,10 +129,10 @@ function uniteNames(data) {
   data.names = data.names.map((name, index) => (place[index] === index ? name : ""));
 }
 
-/** The number of an event as it is shown and linked to: those of a second trace have a prime. */
+/** Returns an event's number for display and links. Events of the second trace get a prime. */
 const numberOf = (data, row) => `${data.seq[row]}${data.compared?.side[row] ? "′" : ""}`;
 
-/** The event with a number, as `numberOf` gives it; -1 if there is none. */
+/** The inverse of `numberOf`. Returns -1 if there is no such event. */
 function rowOf(data, number) {
   const found = /^(\d+)(′?)$/.exec(number);
   if (!found) return -1;
@@ -148,7 +149,7 @@ function keyOf(asked) {
 
 const kindIs = (data, row, ...names) => names.includes(data.names[data.kind[row]]);
 
-/** Every copy of every message as columns; `blocks` has the latest end of each 256, to skip what is not in sight. */
+/** Builds columns for every copy of every message. `blocks` holds the latest end per 256, to skip those out of view. */
 function messages(data) {
   const send = data.kinds.send, drop = data.kinds.drop;
   const isEnd = new Set(["deliver", "request", "response", "drop"].map((name) => data.kinds[name]));
@@ -190,14 +191,14 @@ function familyOf(data, row, families) {
   const family = data.sort[row] < 0 ? -1 : families[data.sort[row]];
   if (family < 0) return FAMILY.other;
   if (family === FAMILY.append && data.names[data.sort[row]] !== "append-entries") {
-    // The answer to a heartbeat is part of the heartbeat.
+    // A heartbeat's reply counts as a heartbeat.
     const cause = data.cause[row];
     if (cause >= 0 && data.sort[cause] >= 0 && data.names[data.sort[cause]] === "heartbeat") return FAMILY.heartbeat;
   }
   return family;
 }
 
-/** For each event how much it matters to a person who steps through them: 2 changes of state, 1 messages, 0 the rest. */
+/** Ranks each event's importance for stepping: 2 for state changes, 1 for messages, 0 for the rest. */
 function ranks(data) {
   const high = new Set(["role", "stand", "vote", "append", "truncate", "commit", "crash", "restart", "pause", "resume", "cut", "mend", "impair-links", "restore", "network", "heal", "clock",
     "violation", "install", "snapshot", "boot", "configuration", "compact", "torn", "lost", "invoke", "return", "order", "ordered"]);
@@ -206,7 +207,7 @@ function ranks(data) {
   return Uint8Array.from(data.kind, (kind) => rank[kind]);
 }
 
-/** Who led, from when to when, in which term or epoch. */
+/** Returns the leadership intervals, each with its node and its term or epoch. */
 function leaders(data) {
   const spans = [];
   data.lives.forEach((life, node) => {
@@ -223,20 +224,20 @@ function leaders(data) {
   return spans.sort((a, b) => a.from - b.from);
 }
 
-/** What a node is: its system's own word, or ours. */
+/** Returns a node's status, preferring the system's own role name. */
 const standName = (life, at) => (at < 0 ? "–" : life.paused[at] ? "paused" : life.word[at] ?? STANDS[life.stand[at]]);
 
-/** Its term or its epoch, as it is written beside that; nothing where there are none. */
+/** Returns the term or epoch label shown next to the status, or an empty string. */
 function markOf(data, life, at) {
   if (at < 0) return "";
   if (life.word[at] !== null) return data.tells.epochs ? `E${life.epoch[at]}` : "";
   return data.tells.roles ? `T${life.term[at]}` : "";
 }
 
-/** The place in a node's life just after the event `row`; -1 before its first. */
+/** Returns the index of a node's state just after event `row`, or -1. */
 const lifeAt = (life, row) => lowerBound(life.row, row + 1) - 1;
 
-/** The terms of a node's log just after the event `row`: [term, last index] pairs. Each log came as so many of the one before, and its own. */
+/** Returns a node's log just after event `row`, as [term, last index] pairs. Each version is stored as a delta. */
 function logAt(life, row) {
   if (!life.whole) {
     let before = [];
@@ -246,10 +247,10 @@ function logAt(life, row) {
   return at < 0 ? [] : life.whole[at];
 }
 
-/** The last event at or before a time; -1 before the first. */
+/** Returns the last event at or before a time, or -1. */
 const rowAt = (data, time) => lastAtOrBefore(data.t, time);
 
-/** The events that an event made happen, through an index that is built when first asked for. */
+/** Returns an event's direct effects, using a lazily built index. */
 function effects(data, row) {
   if (!data.children) {
     const starts = new Int32Array(data.count + 2);
@@ -262,21 +263,21 @@ function effects(data, row) {
   return data.children.list.subarray(data.children.starts[row], data.children.starts[row + 1]);
 }
 
-/** The events from one back to its first cause. */
+/** Returns the causal chain from an event back to its first cause. */
 function chainOf(data, row, most = 1000) {
   const chain = [];
   for (let at = row; at >= 0 && chain.length < most; at = data.cause[at]) chain.push(at);
   return chain;
 }
 
-/** Why an event happened, as far as it is a reason: back to the timer, the call or the start that set it off. What that had come from is another matter. */
+/** Returns an event's causes back to the timer, invocation or boot that started the chain, and no further. */
 function reasonOf(data, row, most = 1000) {
   const chain = chainOf(data, row, most);
   const first = chain.findIndex((one, index) => index > 0 && kindIs(data, one, "timer", "invoke", "boot", "restart", "order"));
   return first < 0 ? chain : chain.slice(0, first + 1);
 }
 
-/** All that led to an event: causes, and what happened before at the same places (happened-before). */
+/** Returns an event's happened-before set: its causes, and earlier events on the same lanes. */
 function pastOf(data, row) {
   const inside = new Uint8Array(data.count);
   const until = new Int32Array(data.lanes.length).fill(-1);
@@ -296,7 +297,7 @@ function pastOf(data, row) {
   return inside;
 }
 
-/** All that followed from an event, cause by cause. */
+/** Returns an event's transitive effects. */
 function futureOf(data, row) {
   const inside = new Uint8Array(data.count);
   inside[row] = 1;
@@ -304,7 +305,7 @@ function futureOf(data, row) {
   return inside;
 }
 
-/** What an event says, as text: its own, or that of what was sent. */
+/** Returns an event's detail text, or that of its send. */
 function detailOf(data, row) {
   const own = data.detail[row];
   const cause = data.cause[row];
@@ -315,7 +316,7 @@ function detailOf(data, row) {
   return own || "";
 }
 
-/** JSON spread over lines without reading its numbers: those of 64 bits would suffer. */
+/** Pretty-prints JSON without parsing it, which would round 64-bit numbers. */
 function pretty(json) {
   let out = "", depth = 0, inText = false;
   for (let i = 0; i < json.length; i++) {
@@ -337,13 +338,13 @@ function pretty(json) {
   return out;
 }
 
-/** Nanoseconds as seconds, with the digits that a span of `window` nanoseconds needs. */
+/** Formats nanoseconds as seconds, with enough digits for a span of `window` nanoseconds. */
 function seconds(ns, window = 1e9) {
   const digits = window > 1e11 ? 0 : window > 2e9 ? 2 : window > 2e7 ? 4 : window > 2e5 ? 6 : 9;
   return `${(ns / 1e9).toFixed(digits)} s`;
 }
 
-/** A span in its natural unit. */
+/** Formats a duration in its natural unit. */
 function span(ns) {
   if (ns >= 1e9) return `${(ns / 1e9).toFixed(3)} s`;
   if (ns >= 1e6) return `${(ns / 1e6).toFixed(2)} ms`;

@@ -1,10 +1,11 @@
-// So many messages that their lines would be a smear, as a picture of who hears whom. A node's lane has a row for each other node, those above it
-// above its bar and those below it below: what arrives from there, by kind and by how much. Red is what was lost on the way, and a link that is cut is empty.
+// A density view of traffic per link, used when individual lines would blur together. A node's lane has one row per
+// peer, above or below its bar to match the peer's position, showing the kind and volume of arrivals. Losses are red,
+// and a cut link is empty.
 
-/** The messages in sight, counted by link, column and family; lost ones by themselves. */
+/** Counts the visible messages by link, column and family. Lost messages are counted separately. */
 function countedMessages(total) {
   const { data } = view, list = data.messages, { nodes } = data;
-  // Columns are so wide that a link in use is a row, and not a row of dots.
+  // Make columns wide enough that an active link looks solid rather than dotted.
   const links = diagram.shownNodes.length * (diagram.shownNodes.length - 1);
   const cell = Math.min(Math.max(Math.round(((diagram.width - diagram.gutter) * links) / total), 3), 8);
   const columns = Math.ceil((diagram.width - diagram.gutter) / cell) + 1, families = FAMILIES.length;
@@ -26,7 +27,7 @@ function countedMessages(total) {
   return { cell, columns, families, counts, sums, seen: [...seen], most };
 }
 
-/** The row of a link in the lane of who receives: the nearest neighbour next to the bar. */
+/** Returns a link's row in the receiver's lane. The nearest neighbour is closest to the bar. */
 function linkRow(to, from) {
   const place = diagram.lanes[to], shown = diagram.shownNodes;
   const [own, other] = [shown.indexOf(to), shown.indexOf(from)];
@@ -44,7 +45,7 @@ function drawDensity(pen, total) {
   for (const to of diagram.shownNodes) for (const from of diagram.shownNodes) {
     if (to === from) continue;
     const row = linkRow(to, from), first = (to * nodes + from) * columns;
-    // Where there is room, a column is as high as there are messages; else it is as strong.
+    // Show the message count as height if there is room, and as opacity otherwise.
     const isHigh = row.height >= 8;
     for (const family of seen) {
       pen.fillStyle = colourOf(family);
@@ -65,7 +66,7 @@ function drawDensity(pen, total) {
   pen.globalAlpha = 1;
 }
 
-/** The link whose row is at a point of the dense picture, and what arrived there. */
+/** Returns the link at a point in the density view, and the messages that arrived there. */
 function linkAt(x, y) {
   if (!diagram.isDense) return null;
   const { nodes } = view.data, { cell: wide, columns, families, counts, sums, seen } = diagram.counted;

@@ -1,7 +1,8 @@
 // The space-time diagram: a lane for each node and each client, events along them, messages between them.
 //
-// With `view.down` the axis runs down instead of to the right. All is laid out and drawn as before, x along the axis and y across lanes; the canvas
-// mirrors it at its diagonal, texts are turned along the axis or set upright, and the mouse is mirrored back.
+// With `view.down` the axis runs down instead of right. Layout and drawing still use x along the axis and y across
+// lanes. The canvas transposes the result, text is rotated along the axis or set upright, and mouse coordinates are
+// transposed back.
 
 const CLIENT_LANE = 24;
 const diagram = { height: 0, width: 0, gutter: GUTTER, axis: 22, lanes: [], shownNodes: [], tracks: [], isDense: false };
@@ -10,7 +11,7 @@ const xOf = (place) => diagram.gutter + ((place - view.from) / (view.to - view.f
 const placeOf = (x) => view.from + ((x - diagram.gutter) / (diagram.width - diagram.gutter)) * (view.to - view.from);
 const yOf = (lane) => diagram.lanes[lane]?.y ?? -100;
 
-/** Where the lanes lie: as high as the room allows, clients below. In a node's lane its bar has `bar` of the height, its tracks the rest. */
+/** Lays out the lanes to fill the height, clients last. A node's bar takes `bar` of its lane, and its tracks the rest. */
 function layOut(pen, width, room) {
   const { data } = view;
   diagram.width = width;
@@ -29,7 +30,7 @@ function layOut(pen, width, room) {
   diagram.lanes = [];
   let y = top;
   for (const lane of diagram.shownNodes) {
-    // Between two traces there is a gap.
+    // Leave a gap between two traces.
     if (data.compared && lane === data.compared.nodes && lane !== diagram.shownNodes[0]) { diagram.gap = y + 5; y += 10; }
     diagram.lanes[lane] = { top: y, y: y + bar / 2, bar, height: bar + tracks };
     y += bar + tracks;
@@ -75,7 +76,7 @@ function drawDiagram() {
   drawGutter(pen);
 }
 
-/** A text along time. */
+/** Draws text along the time axis. */
 function along(pen, text, x, y, how = "fillText") {
   if (!view.down) { pen[how](text, x, y); return; }
   pen.save();
@@ -85,7 +86,7 @@ function along(pen, text, x, y, how = "fillText") {
   pen.restore();
 }
 
-/** Draws around a point as if nothing were mirrored. */
+/** Draws around a point without the transposition. */
 function upright(pen, x, y, draw) {
   pen.save();
   pen.translate(x, y);
@@ -94,7 +95,7 @@ function upright(pen, x, y, draw) {
   pen.restore();
 }
 
-/** Calls back for each event of a node in sight. */
+/** Visits each visible event of a node. */
 function eachEvent(visit) {
   const { data } = view;
   const last = rowAtPlace(view.to);
@@ -103,7 +104,7 @@ function eachEvent(visit) {
   }
 }
 
-/** Marks of events on the lanes: what changed a node, and what a search found. */
+/** Draws marks for state changes and search matches. */
 function drawTicks(pen) {
   const { data } = view;
   const inSight = rowAtPlace(view.to) - rowAtPlace(view.from);
@@ -141,7 +142,7 @@ function drawViolation(pen, x, y) {
   upright(pen, x, y, () => { pen.fillRect(-1.2, -5, 2.4, 6); pen.fillRect(-1.2, 2.4, 2.4, 2.4); });
 }
 
-/** Why the selected event happened: one thick line through its causes. */
+/** Draws a thick line through the causes of the selected event. */
 function drawChain(pen) {
   const { data, selected, pointed } = view;
   if (pointed >= 0 && diagram.lanes[data.lane[pointed]]) {
@@ -161,7 +162,7 @@ function drawChain(pen) {
   pen.globalAlpha = 1;
   if (chain[0] !== selected) return;
   const x = xOf(axis.places[selected]), y = yOf(data.lane[selected]);
-  // For whoever tests: where on the canvas it lies.
+  // Expose the selection's canvas position to tests.
   byId("diagram-canvas").dataset.selected = (view.down ? [y, x] : [x, y]).map(Math.round).join(" ");
   pen.lineWidth = 2;
   pen.fillStyle = colours.page;
@@ -181,7 +182,7 @@ function drawCursor(pen) {
   pen.globalAlpha = 1;
 }
 
-/** Of two traces, where they part: up to there both are the same. */
+/** Marks the point where two traces diverge. */
 function drawParting(pen) {
   const { compared } = view.data;
   if (!compared) return;
@@ -196,19 +197,19 @@ function drawParting(pen) {
   pen.fillStyle = colours.fail;
   pen.fillRect(x - 1, diagram.axis - 6, 2, diagram.height);
   pen.font = `600 11px ${colours.sans}`;
-  const label = "they part";
+  const label = "diverge";
   along(pen, label, x + 5 + pen.measureText(label).width > diagram.width ? x - 5 - pen.measureText(label).width : x + 5, diagram.axis + 8);
   pen.font = `11px ${colours.sans}`;
 }
 
-/** Names at the beginning of the lanes, with what each node is at the cursor. */
+/** Draws the lane names, with each node's status at the cursor. */
 function drawGutter(pen) {
   const { data } = view;
   pen.fillStyle = colours.page;
   pen.fillRect(0, 0, diagram.gutter, diagram.height);
   pen.fillStyle = colours.line;
   pen.fillRect(diagram.gutter - 1, diagram.axis, 1, diagram.height);
-  // At the left a name stands above what its node is; at the top, in the middle of the lane.
+  // In a left gutter, the name goes above the node's status. In a top gutter, it is centred in the lane.
   const name = (text, y, shift) => {
     if (view.down) upright(pen, diagram.gutter / 2 + shift, y, () => pen.fillText(text, 0, 0));
     else pen.fillText(text, diagram.gutter - 9, y + shift);
@@ -232,7 +233,7 @@ function drawGutter(pen) {
   pen.textAlign = "left";
 }
 
-/** The last event that has happened at the cursor: the selected one, if the cursor is at its place. */
+/** Returns the last event at the cursor, or the selected event if the cursor is on it. */
 function rowAtCursor() {
   const { selected, cursor } = view;
   return selected >= 0 && axis.places[selected] === cursor ? selected : rowAtPlace(cursor);

@@ -1,11 +1,11 @@
-// Faults as bands above the lanes: each with its label while there is room for all, and else a row for each kind of them.
+// Draws faults as bands above the lanes: individually labelled if they all fit, otherwise one row per kind.
 
 const FAULT_ROW = 15, FAULT_TRACKS = 6;
 const BAND_COLOUR = { cut: "cut", crash: "dim", pause: "accent", network: "cut", clock: "dim" };
 const BAND_ROWS = [["cuts", "cut"], ["crashes", "crash"], ["pauses", "pause"], ["other faults", ""]];
 const bandRow = (band) => { const row = BAND_ROWS.findIndex(([, kind]) => kind === band.kind); return row < 0 ? BAND_ROWS.length - 1 : row; };
 
-/** The faults of a trace. What strikes several clients, or several clocks, at one instant and for as long is one fault here. */
+/** Returns the faults, merging those that hit several clients or clocks over the same interval. */
 function unitedBands(raw) {
   const united = new Map();
   for (const [kind, label, row, from, to, lanes] of raw.bands) {
@@ -20,7 +20,7 @@ function unitedBands(raw) {
   return [...united.values()];
 }
 
-/** What a fault is called: clients that are cut off by their names, clocks by their number. */
+/** Returns a merged fault's label, which names cut-off clients and counts clocks. */
 function bandLabel({ kind, labels, lanes }, raw) {
   if (kind === "clock" && labels.length > 1) return `${labels.length} clocks change`;
   const clients = labels.reduce((sum, label) => sum + Number(/\+(\d+) clients/.exec(label)?.[1] ?? 0), 0);
@@ -29,7 +29,7 @@ function bandLabel({ kind, labels, lanes }, raw) {
   return labels[0].replace(/ ?\+\d+ clients/, (found, at) => (at > 0 && !/[∥⇥] ?$/.test(labels[0].slice(0, at)) ? ` ${names}` : names)).replace(/ +/g, " ");
 }
 
-/** The event that ended a fault; -1 for one that lasts to the end. */
+/** Returns the event that ended a fault, or -1 if it lasts to the end. */
 function endOf(data, band) {
   if (band.to === band.from) return band.row;
   const isOfNode = band.kind === "crash" || band.kind === "pause";
@@ -41,10 +41,10 @@ function endOf(data, band) {
   return band.to < data.end && first < data.count ? first : -1;
 }
 
-/** What a fault says beside its bar. */
+/** Returns the text shown next to a fault's bar. */
 const bandText = (band) => (band.kind === "cut" ? `cut ${band.label}` : band.label);
 
-/** The faults in sight, each in the first track that is free for it and its label; where that takes too many tracks, by kinds. */
+/** Puts each visible fault and its label in the first free track, or groups by kind if that needs too many tracks. */
 function placedBands(pen) {
   const inSight = view.data.bands.filter((band) => band.x1 >= view.from && band.x0 <= view.to);
   const scale = (view.to - view.from) / (diagram.width - diagram.gutter);
@@ -89,10 +89,10 @@ function drawBands(pen) {
   }
 }
 
-/** The events after which no fault lasts, but for those of the beginning. */
+/** Returns the events that end all faults, except those at the start of the run. */
 const healsOf = (data) => (data.heals ??= Array.from(data.kind.keys()).filter((row) => data.kind[row] === data.kinds.heal && data.t[row] > 0));
 
-/** Where the faults are over and the run has to recover, and until when it had to where it did not. */
+/** Marks the end of the fault phase and, if recovery failed, its deadline. */
 function drawHeal(pen) {
   const { data } = view;
   const isLate = (row) => data.kind[row] === data.kinds.verdict && head.signature.startsWith("recovers/");

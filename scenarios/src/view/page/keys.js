@@ -1,13 +1,13 @@
-// Mouse and keys.
+// Keyboard shortcuts and help.
 
 const HELP = [
-  ["← →", "previous, next event of the lane"], ["Shift ← →", "previous, next event anywhere"], ["[ ]", "the other end of the message: back, on"], ["w", "why: to the cause"],
-  ["j k", "the next and the previous step of the story"], ["f", "to the failure"], ["n N", "next, previous fault"], ["/", "search; Enter and Shift Enter go through what was found"], ["+ - 0", "zoom in, out, the whole run"],
-  ["a d", "move the window"], ["e", "axis of events, axis of time"], ["space", "play, and stop"], ["m", "measure: from the cursor, up to the cursor, no longer"], ["b B", "mark the event, to the next mark; links keep them"], ["1 … 9", "follow one node: step along its lane"], ["p o", "only the past of the selection, only what followed from it"], ["t", "the axis to the right, or down (then ↑ ↓ step too)"], ["h", "heartbeats"], ["l", "the logs"], ["c", "messages of clients"], ["Esc", "let go"], ["?", "this"],
+  ["← →", "previous, next event in the lane"], ["Shift ← →", "previous, next event anywhere"], ["[ ]", "follow the message back, forward"], ["w", "why: go to the cause"],
+  ["j k", "next, previous step of the story"], ["f", "go to the failure"], ["n N", "next, previous fault"], ["/", "search; Enter and Shift Enter step through the matches"], ["+ - 0", "zoom in, out, the whole run"],
+  ["a d", "move the window"], ["e", "event axis or time axis"], ["space", "play or pause"], ["m", "measure: set the start, set the end, clear"], ["b B", "mark the event, go to the next mark; links keep them"], ["1 … 9", "follow one node: step along its lane"], ["p o", "show only the selection's past, future"], ["t", "horizontal or vertical axis (then ↑ ↓ step too)"], ["h", "heartbeats"], ["l", "show or hide the logs"], ["c", "client messages"], ["Esc", "cancel or deselect"], ["?", "this"],
   ["drag, wheel", "move, zoom; on the strip above too"], ["Shift drag", "measure a range"],
 ];
 
-/** What is under the mouse: an event, an operation, a message or a fault. */
+/** Returns the event, operation, message or fault under the mouse. */
 function under(x, y) {
   const { data } = view;
   if (y > diagram.axis && y < diagram.top) {
@@ -43,7 +43,7 @@ function toLine(x, y, [x0, y0, x1, y1]) {
   return Math.hypot(x - x0 - share * (x1 - x0), y - y0 - share * (y1 - y0));
 }
 
-/** The next event in a direction: in the lane of the selection, or anywhere. */
+/** Steps to the next event in a direction, in the selection's lane or in any lane. */
 function step(by, anywhere) {
   const { data } = view;
   let row = view.selected >= 0 ? view.selected : rowAtPlace(view.cursor) + (by > 0 ? 0 : 1);
@@ -54,7 +54,7 @@ function step(by, anywhere) {
   }
 }
 
-/** Whether an event has a mark or a line that is not switched off. */
+/** Returns whether an event has a visible mark or line. */
 function isSeen(row) {
   const { data } = view;
   if (data.ranks[row] === 2) return true;
@@ -111,7 +111,7 @@ function toggleFamily(id) {
   changed();
 }
 
-/** Escape leaves what is innermost: a field, the menu, playing, a range, the selection. */
+/** Escape cancels the innermost of: a field, the menu, playback, a range, the selection. */
 function letGo(target, isTyping) {
   if (isTyping) target.blur();
   else if (byId("shown").open) byId("shown").open = false;

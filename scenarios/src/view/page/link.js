@@ -1,4 +1,4 @@
-// The address of the page says what it shows: a link leads others to the same picture, with the marks that somebody made.
+// Keeps the view in the URL, so that a shared link shows the same picture and marks.
 
 function linkNow() {
   const { data } = view;
@@ -25,16 +25,16 @@ let saving = 0;
 function saveLink() {
   clearTimeout(saving);
   saving = setTimeout(() => {
-    try { history.replaceState(null, "", linkNow()); } catch { /* a page in a frame may not: the button still copies */ }
+    try { history.replaceState(null, "", linkNow()); } catch { /* may be forbidden in a frame; the copy button still works */ }
   }, 120);
 }
 
-/** A part of a link as text; of a damaged one nothing. */
+/** Decodes part of a link, or returns an empty string if it is malformed. */
 function plainly(part) {
   try { return decodeURIComponent(part); } catch { return ""; }
 }
 
-/** Takes what a link says; whether it said anything. */
+/** Applies the view stored in the link. Returns whether there was one. */
 function loadLink() {
   const { data } = view;
   const parts = new Map(location.hash.slice(1).split("&").map((part) => { const at = part.indexOf("="); return [part.slice(0, at), part.slice(at + 1)]; }));
@@ -60,7 +60,7 @@ function loadLink() {
   const window = /^(-?\d+)-(\d+)$/.exec(parts.get("w") || "");
   const row = rowOf(data, plainly(parts.get("e") || ""));
   const found = row >= 0;
-  // The axis of a link without one is that of time; the page itself opens on the one that shows more.
+  // A link with a window defaults to the time axis. Otherwise the page opens on the axis that shows more.
   axis.byEvents = window ? parts.get("x") === "events" : parts.get("x") === "events" || (data.passed ? false : isCrowded(data, ...firstTimes(data)));
   view.cone = "";
   view.past = null;
@@ -69,7 +69,7 @@ function loadLink() {
   if (found) select(row, !window);
   else if (!window) select(data.focus >= 0 ? data.focus : firstStep(data), false);
   if (!found && !view.cursor) view.cursor = view.to;
-  // What a link says of the window is said of what is left by its filters.
+  // The link's window refers to the axis after filtering.
   if (cone) { setCone(cone); syncAxis(); if (window) setWindow(Number(window[1]), Number(window[2])); }
   if (parts.has("q")) {
     const query = plainly(parts.get("q"));

@@ -1,8 +1,8 @@
-// The bars of the nodes: thick for who leads, striped for a candidate, thin for others; the colour is the term, or the epoch of another system.
+// Node bars: thick for a leader, striped for a candidate, thin otherwise. The colour shows the term or epoch.
 
-// What changes so often that its parts are slivers is one striped bar, with the terms that it went through.
+// Runs of very short states merge into one striped bar, labelled with their range of terms.
 
-/** A part of a life is a sliver below so many pixels, and so many of them in a row are one bar. */
+/** A state narrower than `SLIVER` pixels is a sliver, and `SLIVERS` of them in a row merge into one bar. */
 const SLIVER = 7, SLIVERS = 4;
 
 function drawLives(pen) {
@@ -34,7 +34,7 @@ function drawSlivers(pen, y, slivers, life) {
   const isOne = slivers.length >= SLIVERS && !slivers.some(([, , index]) => isDown(index));
   if (isOne) {
     const [[from], [, to, last]] = [slivers[0], slivers.at(-1)];
-    // A node that has just started knows no term yet.
+    // A node that has just started has no term yet.
     const [, , first] = slivers.find(([, , index]) => life.stand[index] !== STAND.up) ?? slivers[0];
     const [before, after] = [first, last].map((index) => markOf(view.data, life, index));
     const x = Math.max(xOf(from), diagram.gutter), width = Math.min(xOf(to), diagram.width) - x;
@@ -42,7 +42,7 @@ function drawSlivers(pen, y, slivers, life) {
     pen.fillRect(x, y - 5, width, 10);
     diagram.labels.push({ x, y, half: 5, room: width - 4, leads: false, colour: colours.dim, text: before === after ? before : `${before}–${after}` });
   }
-  // Who leads is seen, however short.
+  // Always draw a leader, however briefly it led.
   for (const [from, to, index] of slivers) if (!isOne || life.leads[index]) drawStand(pen, y, from, to, life, index);
 }
 
@@ -52,10 +52,10 @@ function drawStand(pen, y, from, to, life, index) {
   const x = Math.max(xOf(from), diagram.gutter - 4), width = Math.max(xOf(to) - x, 1);
   const word = life.word[index];
   const stands = word === null && (stand === STAND.candidate || stand === STAND["pre-candidate"]);
-  // Where nodes have words of their own, somebody always is something: what leads is thick, and no word is thinner than another.
+  // With system-specific roles, the leading role is thick and all others are equally thin.
   const half = leads ? 9 : stands ? 6 : 2.5;
   const colour = standColour(view.data, life, index);
-  // Of an attempt that is no wider than a line there are no stripes to see.
+  // Stripes would be invisible on a campaign that is no wider than a line.
   const isWide = width > 4;
   pen.globalAlpha = life.paused[index] ? 0.35 : leads || stands ? (isWide || leads ? 1 : 0.45) : 0.75;
   pen.fillStyle = stands && isWide ? hatched(pen, colour, 4) : colour;
@@ -71,7 +71,7 @@ function drawStand(pen, y, from, to, life, index) {
     text: `${word ?? (stand === STAND.follower || stand === STAND.up ? "" : STANDS[stand])} ${markOf(view.data, life, index)}`.trim() });
 }
 
-/** What the bars mean, on top of the arrows; what stands there already is not said again. */
+/** Draws the bar labels over the arrows, skipping repeated ones. */
 function drawStandLabels(pen) {
   pen.font = `600 10px ${colours.sans}`;
   pen.lineWidth = 3;

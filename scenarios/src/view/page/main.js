@@ -6,7 +6,7 @@ async function copy(text, button) {
     await navigator.clipboard.writeText(text);
     button.textContent = "copied";
   } catch {
-    button.textContent = "not allowed: select it";
+    button.textContent = "blocked: copy by hand";
   }
   setTimeout(() => { button.textContent = said; }, 1200);
 }
@@ -55,7 +55,7 @@ function toggleLogs() {
   changed();
 }
 
-/** On paper the page is light, whatever the screen is. */
+/** Always prints with the light theme. */
 function watchSurroundings() {
   const themed = () => { readColours(); byId("matrix-key").replaceChildren(); fillMatrixKey(); drawAll(); };
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", themed);
@@ -77,7 +77,7 @@ async function main() {
   byId("search").placeholder = `search: text, ${example}  ( / )`;
   if (view.data.focus < 0) byId("to-failure").hidden = true;
   listeners.push(drawOverview, drawDiagram, drawToolbar, drawStory, drawInspector, drawMatrix);
-  // Two traces have lanes enough for one screen.
+  // The lanes of two traces already fill the screen.
   view.logs = !view.data.compared;
   loadLink();
   watchOverview();
@@ -88,7 +88,7 @@ async function main() {
   watchMarks();
   watchSurroundings();
   drawAll();
-  // For whoever tests and measures: how long it took from opening the page, in milliseconds.
+  // Expose the load time to tests and benchmarks, in milliseconds.
   document.documentElement.dataset.ready = performance.now().toFixed(0);
 }
 

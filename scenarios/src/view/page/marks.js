@@ -1,7 +1,7 @@
-// Marks of one's own: events with a word about them, which a link takes along.
+// User marks: notes on events, which are stored in the link.
 
 const MARK_MAX = 80;
-/** The texts of marks by the rows of their events. */
+/** The note of each mark, keyed by event row. */
 const marks = new Map();
 
 function toggleMark() {
@@ -14,14 +14,14 @@ function toggleMark() {
   if (marks.has(selected)) byId("mark-text").focus();
 }
 
-/** To the next or previous mark. */
+/** Moves to the next or previous mark. */
 function toMark(by) {
   const rows = [...marks.keys()].sort((a, b) => a - b), here = rowAtCursor();
   const row = by > 0 ? rows.find((one) => one > here) ?? rows[0] : rows.findLast((one) => one < here) ?? rows.at(-1);
   if (row !== undefined) select(row);
 }
 
-/** The field for the words, while a marked event is selected. */
+/** Shows the note field while a marked event is selected. */
 function drawMarkText() {
   const box = byId("mark-text"), isMarked = marks.has(view.selected);
   box.hidden = !isMarked;
@@ -37,7 +37,7 @@ function drawMarks(pen) {
     const at = Math.round(xOf(axis.places[row])), label = text || `#${numberOf(view.data, row)}`;
     const width = pen.measureText(label).width + 10, x = at <= diagram.width ? Math.min(at, diagram.width - width) : at;
     if (at < diagram.gutter || at > diagram.width) continue;
-    // Flags that would hide each other hang one below the other.
+    // Stagger flags that would overlap.
     step = x < until ? (step + 1) % 4 : 0;
     until = Math.max(until, x + width);
     const y = diagram.top + 2 + step * 17;

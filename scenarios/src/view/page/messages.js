@@ -1,6 +1,6 @@
-// Messages as lines between the lanes, while they can be told apart. More of them are drawn by `density.js`.
+// Draws messages as lines between lanes. When there are too many to tell apart, `density.js` takes over.
 
-/** Calls back for each message in sight that no filter hides. */
+/** Visits each message that is in view and not filtered out. */
 function eachMessage(visit) {
   const { data } = view, list = data.messages;
   const until = lastAtOrBefore(list.x0, view.to) + 1;
@@ -14,7 +14,7 @@ function eachMessage(visit) {
   }
 }
 
-/** The two ends of a message's line: what is lost at once dies on the way. */
+/** Returns the ends of a message's line. The line of a message dropped at send stops partway. */
 function lineOf(index) {
   const { data } = view, list = data.messages;
   const from = yOf(data.lane[list.sent[index]]), to = yOf(data.peer[list.sent[index]]);
@@ -32,7 +32,7 @@ function drawMessages(pen) {
   let total = 0;
   eachMessage((index) => { lines[list.family[index]][list.lost[index] ? 2 : list.reply[index]].push(index); total++; });
   diagram.isDense = total > Math.max((diagram.width - diagram.gutter) * 0.8, 300);
-  // For whoever tests.
+  // Exposed for tests.
   byId("diagram-canvas").dataset.messages = diagram.isDense ? "counted" : "lines";
   if (diagram.isDense) { drawDensity(pen, total); return; }
   const isSparse = total < 400;

@@ -1,8 +1,9 @@
-// What happened in a run that passed: who came to lead, which faults struck, who votes. Such a run has no story of a failure, and opens where most of this is.
+// The highlights of a passing run: new leaders, faults and membership changes. Such a run has no failure story, so the
+// page opens where the highlights are densest.
 
 const MOMENTS_MAX = 200;
 
-/** The steps that a person would tell, in the form of the story's. */
+/** Returns the highlights, in the same form as story steps. */
 function momentsTold(data) {
   const told = [];
   const add = (row, lane, text) => told.push({ row, seq: data.seq[row], t: data.t[row], place: lane >= 0 ? data.lanes[lane] : "world", text });
@@ -13,7 +14,7 @@ function momentsTold(data) {
   }
   for (const band of data.bands) {
     const isOfNode = band.kind === "crash" || band.kind === "pause";
-    // What befalls one node is told of it, and not of the world.
+    // Attribute a single-node fault to that node, not to the world.
     const name = band.kind !== "cut" && band.lanes.length === 1 ? data.lanes[band.lanes[0]] : null;
     const isOwn = name !== null && band.label.startsWith(`${name} `);
     const what = band.kind === "cut" ? `the network is cut: ${band.label}` : isOfNode ? (band.kind === "crash" ? "crashes" : "is paused") : isOwn ? band.label.slice(name.length + 1) : band.label;
@@ -25,10 +26,10 @@ function momentsTold(data) {
 
 const markInWords = (data, mark) => `${data.tells.roles ? "term" : "epoch"} ${mark.slice(1)}`;
 
-/** How much of each sort of event makes a span worth a look. */
+/** How much each event kind contributes to a span's interest. */
 const WEIGHTS = { role: 3, stand: 3, vote: 2, crash: 5, restart: 4, pause: 3, cut: 5, mend: 3, truncate: 6, install: 5, configuration: 4, violation: 9, append: 1, commit: 1, return: 1, drop: 1 };
 
-/** The span of time in which most happened, of those with so many events to see: many of one sort count for less than some of each. */
+/** Returns the most eventful time span of a given number of events. Variety counts for more than repetition. */
 function mostEventful(data, size = 260) {
   const sorts = Object.keys(WEIGHTS), weightOf = data.names.map((name) => sorts.indexOf(name));
   const rows = [], counts = new Float64Array(sorts.length);
@@ -48,7 +49,7 @@ function mostEventful(data, size = 260) {
   return [from - length * 0.04, to + length * 0.06];
 }
 
-/** The event that a run without a failure opens with: the first step in sight, or else the first answer that a client got. */
+/** Returns the event that a passing run opens at: the first visible step, or else the first client response. */
 function firstStep(data) {
   const [from, to] = [timeAt(view.from), timeAt(view.to)];
   const step = steps.find(({ row, t }) => row >= 0 && t > 0 && t >= from && t <= to);

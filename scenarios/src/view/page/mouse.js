@@ -1,4 +1,4 @@
-// The mouse and fingers on the diagram: drag moves, Shift and drag measures, two fingers zoom, a click selects.
+// Mouse and touch input on the diagram: drag to pan, Shift-drag to measure, pinch to zoom, click to select.
 
 function watchDiagram() {
   const canvas = byId("diagram-canvas");

@@ -1,4 +1,4 @@
-// The whole run in one strip: how much went on, who led in which term or epoch (where somebody may), which faults lasted how long, where it failed.
+// An overview strip of the whole run: activity, leaders by term or epoch (if any), fault intervals and the failure.
 // Dragging moves the window.
 
 const overview = { width: 0, height: 40, rows: [], drag: null, busy: null, gutter: GUTTER };
@@ -7,7 +7,7 @@ const ROW = 12.5, OVERVIEW_TOP = 6, VEIL = 0.35;
 const overviewX = (place) => overview.gutter + (place / axis.end) * (overview.width - overview.gutter - 8);
 const overviewPlace = (x) => ((x - overview.gutter) / (overview.width - overview.gutter - 8)) * axis.end;
 
-/** The rows that there is something for, by what they are called. */
+/** Returns the names of the rows that have content. */
 function overviewRows() {
   const { bands, compared, tells, leaders } = view.data;
   const name = tells.roles ? "leader" : leaders[0]?.word ?? "";
@@ -37,7 +37,7 @@ function drawOverview() {
   for (const row of healsOf(view.data)) pen.fillRect(overviewX(axis.places[row]) - 1, 3, 1.5, overview.height - 8);
   drawFailure(pen);
   drawWindow(pen);
-  // Above the veil over what is not in the window, so that they can be read there too.
+  // Draw labels over the dimmed area outside the window, so that they stay readable there.
   const [from, to] = [overviewX(view.from), overviewX(view.to)];
   for (const [label, x, y, epoch] of overview.labels) {
     pen.fillStyle = inkOn(x >= from && x <= to ? termColour(epoch) : mixed(termColour(epoch), colours.panel, VEIL));
@@ -47,7 +47,7 @@ function drawOverview() {
 
 const rowY = (index) => OVERVIEW_TOP + index * ROW + 1;
 
-/** How many events there are in each stretch of the run. */
+/** Counts the events in each stretch of the run. */
 function drawBusy(pen) {
   const { data } = view, columns = Math.max(Math.floor((overview.width - overview.gutter - 8) / 2), 1), key = `${axis.key}/${columns}`;
   if (overview.busy?.key !== key) {

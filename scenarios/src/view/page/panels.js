@@ -1,11 +1,11 @@
-// The panels of text: the head, the inspector of one event, the logs at the cursor, the tip under the mouse.
+// The text panels: the header, the event inspector, the logs at the cursor, and the tooltip.
 
 function fillHead() {
   const bar = byId("verdict");
   bar.classList.add(head.compared ? "both" : head.verdict === "PASS" ? "pass" : "fail");
   byId("badge").textContent = head.verdict;
   byId("signature").textContent = head.verdict === "PASS" ? head.scenario : head.signature;
-  // What the line that runs it again says already is not said twice.
+  // Omit facts that the replay command already shows.
   const isNew = (text) => text && !(head.replay || "").includes(text);
   const facts = [head.verdict !== "PASS" && isNew(head.scenario) ? head.scenario.slice(0, 60) : "", isNew(head.bug) ? `bug ${head.bug}` : "", isNew(head.seed) ? `seed ${head.seed}` : "", `digest ${head.digest.slice(0, 8)}`, `${view.data.total.toLocaleString("en")} events`,
     seconds(view.data.end, 1e10)];
@@ -18,24 +18,24 @@ function fillHead() {
   const notice = byId("notice");
   if (view.data.count < view.data.total) {
     notice.hidden = false;
-    notice.textContent = `${view.data.count.toLocaleString("en")} of ${view.data.total.toLocaleString("en")} events are here, to keep the page small: ${view.data.tells.roles ? "changes of role, " : view.data.tells.words ? "what nodes became, " : ""}faults, ` +
-      "clients' operations, what led to the failure, and all that happened shortly before it. `squall view --max-size` makes room for more.";
+    notice.textContent = `${view.data.count.toLocaleString("en")} of ${view.data.total.toLocaleString("en")} events are included, to keep the page small: ${view.data.tells.roles ? "role changes, " : view.data.tells.words ? "status changes, " : ""}faults, ` +
+      "client operations, the causes of the failure, and everything shortly before it. `squall view --max-size` makes room for more.";
   }
 }
 
-/** Of two traces: what each came to, and where they part. */
+/** Shows the verdicts of two traces and where they diverge. */
 function fillComparison() {
   const { a, b, equal, differs, open, t, seq } = head.compared;
   byId("badge").textContent = differs ? "DIFFERENT" : open ? "INCONCLUSIVE" : "SAME";
   byId("signature").textContent = `${a}   ↔   ${b} ′`;
   byId("message").textContent = differs
-    ? `${equal.toLocaleString("en")} equal events, then they part at ${seconds(t, 1e6)} with event #${seq}. Lanes with a prime (′) are the second trace's.`
-    : `${open ? "One is cut short: the" : "All"} ${equal.toLocaleString("en")} events${open ? " that both have" : ""} are equal. Lanes with a prime (′) are the second trace's.`;
+    ? `${equal.toLocaleString("en")} equal events, then the traces diverge at ${seconds(t, 1e6)} with event #${seq}. Lanes with a prime (′) belong to the second trace.`
+    : `${open ? "One is cut short: the" : "All"} ${equal.toLocaleString("en")} events${open ? " that both have" : ""} are equal. Lanes with a prime (′) belong to the second trace.`;
 }
 
 const eventTitle = (data, row) => [data.names[data.kind[row]], data.sort[row] >= 0 ? data.names[data.sort[row]] : ""].filter(Boolean).join(" ");
 
-/** In a few words what an event says, for a line of a list. */
+/** Summarizes an event for a list item. */
 function eventWords(data, row) {
   const kind = data.names[data.kind[row]];
   const peer = data.peer[row] >= 0 ? data.lanes[data.peer[row]] : "";
@@ -66,20 +66,20 @@ function section(panel, title, ...content) {
 
 // --- the story ---
 
-/** A span of nanoseconds with three digits. */
+/** Formats a duration in nanoseconds to three significant digits. */
 function rounded(ns) {
   const [unit, name] = [[1e9, "s"], [1e6, "ms"], [1e3, "µs"]].find(([least]) => ns >= least) || [1, "ns"];
   const value = ns / unit;
   return `${value.toFixed(value >= 100 || unit === 1 ? 0 : value >= 10 ? 1 : 2)} ${name}`;
 }
 
-/** The steps of the story with their rows; those that are not on this page have none. */
+/** The story's steps with their rows. Steps omitted from this page have no row. */
 let steps = [];
 
 function fillStory() {
   const { data } = view;
   const isStory = Boolean(head.story?.length);
-  // Of two traces only what their comparison says is told.
+  // A comparison of two traces shows no highlights.
   steps = isStory ? head.story.map((step) => ({ ...step, row: rowOf(data, String(step.seq)) })) : data.passed && !data.compared ? momentsTold(data) : [];
   const panel = byId("story");
   panel.hidden = !steps.length;
@@ -96,19 +96,19 @@ function fillStory() {
     line.append(element("span", "when", !isStory ? seconds(step.t, 1e10) : before === 0 ? "·" : `−${rounded(before)}`), element("span", "place", step.place), element("span", "", step.text));
     line.title = `#${step.seq} at ${seconds(step.t, 1)}`;
     line.addEventListener("click", () => select(step.row));
-    // A step under the mouse is ringed in the diagram.
+    // Hovering over a step circles it in the diagram.
     line.addEventListener("pointerenter", () => { view.pointed = step.row; changed(); });
     line.addEventListener("pointerleave", () => { view.pointed = -1; changed(); });
     return element("li", "", null, line);
   });
   const list = element("ol", "steps", null, ...lines);
   list.style.setProperty("--place", `${widest}ch`);
-  panel.append(element("h2", "", isStory ? "How it came to this" : "What happened"), list);
+  panel.append(element("h2", "", isStory ? "How it happened" : "What happened"), list);
   panel.setAttribute("aria-label", panel.firstChild.textContent);
   if (left) panel.append(element("p", "hint", `${left.toLocaleString("en")} more: n and N go through the faults.`));
 }
 
-/** The last step that had begun when the selected event came. */
+/** Returns the last step that began at or before the selected event. */
 const stepAt = (row) => (row < 0 ? -1 : steps.findLastIndex((step) => step.row >= 0 && step.row <= row));
 
 let told = null;
@@ -126,7 +126,7 @@ function drawStory() {
   if (!isFirst) lines[here]?.scrollIntoView({ block: "nearest" });
 }
 
-/** To the next or the previous step of the story. */
+/** Moves to the next or previous step of the story. */
 function tell(by) {
   const at = stepAt(view.selected) + (by > 0 ? 1 : steps[stepAt(view.selected)]?.row === view.selected ? -1 : 0);
   const step = steps[Math.min(Math.max(at, 0), steps.length - 1)];
@@ -135,7 +135,7 @@ function tell(by) {
 
 // --- the selected event ---
 
-/** An event in a sentence, for those who hear the page. */
+/** Describes an event in one sentence for screen readers. */
 function spoken(data, row) {
   const step = steps.find((one) => one.row === row);
   return `${data.lane[row] >= 0 ? data.lanes[data.lane[row]] : "the world"}, ${seconds(data.t[row], 1e8)}: ${step?.text ?? eventWords(data, row).replace("→", "to").replace("←", "from")}`;
@@ -167,18 +167,18 @@ function drawInspector() {
   if (data.refusal && !kindIs(data, selected, "violation") && selected === data.focus) section(panel, "No linearization", element("pre", "refusal", data.refusal));
   if (data.lives[lane]) section(panel, `${data.lanes[lane]} before and after`, changeTable(data.lives[lane], selected));
   const chain = reasonOf(data, selected, 60);
-  section(panel, "Why: cause by cause", listOf(chain, selected));
+  section(panel, "Causes", listOf(chain, selected));
   const before = data.cause[chain[chain.length - 1]];
   if (before >= 0) panel.append(furtherBack(before, selected));
   const next = Array.from(effects(data, selected).subarray(0, 12));
-  if (next.length) section(panel, "What it led to", listOf(next, selected));
+  if (next.length) section(panel, "Effects", listOf(next, selected));
   const detail = detailOf(data, selected);
-  if (detail) section(panel, "What it says", element("pre", "", detail.split("\n").map(pretty).join("\n")));
+  if (detail) section(panel, "Details", element("pre", "", detail.split("\n").map(pretty).join("\n")));
 }
 
-/** What set off the reason of an event: shown when asked for, since it is mostly another matter. */
+/** Shows the earlier causes of an event on request only, since they are usually unrelated. */
 function furtherBack(row, reference) {
-  const more = element("button", "more", "and what had set that off");
+  const more = element("button", "more", "earlier causes");
   more.type = "button";
   more.addEventListener("click", () => more.replaceWith(listOf(chainOf(view.data, row, 40), reference)));
   return more;
@@ -236,7 +236,7 @@ function drawMatrix() {
   const room = Math.max(Math.floor((byId("matrix").clientWidth - 28 - 180) / 27), 4);
   view.logShift = Math.min(Math.max(view.logShift, 0), Math.max(last - room, 0));
   const until = Math.max(last - view.logShift, Math.min(last, room)), from = Math.max(until - room + 1, 1);
-  // Who has committed most says what is right; of two traces each for itself.
+  // The node with the highest commit index is the reference, separately for each trace.
   const sideOf = (node) => (data.compared && node >= data.compared.nodes ? 1 : 0);
   const best = (some) => some.reduce((most, one) => ((one.life.commit[one.at] || 0) > (most ? most.life.commit[most.at] || 0 : -1) ? one : most), null);
   const judges = [0, 1].map((side) => best(nodes.filter((one) => sideOf(one.node) === side)));
@@ -269,11 +269,11 @@ function logRow({ node, life, at, log }, judge, from, until) {
     else if (index <= life.applied[at]) cell.classList.add("applied");
     if (index <= life.snapshot[at]) cell.classList.add("snapshot");
     const right = judge && index <= certain ? termIn(judge.log, index) : 0;
-    // Two that have committed different entries have diverged; who has not committed its own has it overwritten yet.
+    // Nodes that committed different entries have diverged. An uncommitted conflicting entry will be overwritten.
     const differs = right && term && right !== term;
     if (differs) cell.classList.add(index <= life.commit[at] ? "diverges" : "conflicts");
     const more = differs ? `; ${data.lanes[judge.node]} has committed one of term ${right} there` : "";
-    cell.title = `entry ${index} of ${term ? `term ${term}` : "a term that only the snapshot knew"} on ${data.lanes[node]}${more}`;
+    cell.title = `entry ${index} of ${term ? `term ${term}` : "an unknown term (compacted)"} on ${data.lanes[node]}${more}`;
     line.append(cell);
   }
   return line;
@@ -281,7 +281,7 @@ function logRow({ node, life, at, log }, judge, from, until) {
 
 function fillMatrixKey() {
   const key = byId("matrix-key");
-  for (const [name, className, title] of [["committed", ""], ["applied", "applied"], ["uncommitted", "uncommitted"], ["in the snapshot", "snapshot"], ["conflicts", "conflicts", "Another entry is committed here elsewhere"], ["diverges", "diverges", "Committed, and another entry is committed elsewhere"]]) {
+  for (const [name, className, title] of [["committed", ""], ["applied", "applied"], ["uncommitted", "uncommitted"], ["in the snapshot", "snapshot"], ["conflicts", "conflicts", "Another node has committed a different entry here"], ["diverges", "diverges", "Committed, but another node has committed a different entry"]]) {
     const cell = element("span", `cell sample ${className}`, "3");
     const colour = className === "snapshot" ? mixed(termColour(3), colours.panel, 0.6) : termColour(3);
     cell.style.background = cell.style.borderColor = colour;
@@ -292,7 +292,7 @@ function fillMatrixKey() {
   }
 }
 
-// --- the tip ---
+// --- the tooltip ---
 
 function showTip(x, y, lines) {
   const tip = byId("tip");
@@ -311,8 +311,8 @@ function tipOf({ row, message, operation, band, link, track }) {
   if (track) return [`${data.lanes[track.lane]} ${track.track.name}`, track.span?.text || "", track.track.about].filter(Boolean);
   if (operation) {
     const took = operation.to === null ? "never answered" : `took ${span(operation.to - operation.from)}`;
-    const ends = operation.outcome === 1 ? "nobody knows whether it took effect" : operation.outcome === 2 ? "under way at the end" : "";
-    const parts = ["", "the first operation that cannot be placed", "impossible together with the red one", "context of the contradiction"];
+    const ends = operation.outcome === 1 ? "may or may not have taken effect" : operation.outcome === 2 ? "in flight at the end" : "";
+    const parts = ["", "the first operation that cannot be placed", "contradicts the red one", "context of the contradiction"];
     return [operationText(operation), `${data.lanes[operation.lane]}  ${seconds(operation.from, 1e9)}  ${took}`,
       operation.number ? `takes effect as number ${operation.number} of ${operation.key}` : "", ends, parts[operation.part]].filter(Boolean);
   }
@@ -320,7 +320,7 @@ function tipOf({ row, message, operation, band, link, track }) {
   if (message !== undefined) {
     const list = data.messages, sent = list.sent[message];
     const fate = list.lost[message] ? `lost: ${(/"reason":"([^"]*)"/.exec(data.detail[list.ended[message]] || "") || [])[1] || "dropped"}`
-      : list.ended[message] < 0 ? "still under way at the end" : `took ${span(list.to[message] - list.from[message])}`;
+      : list.ended[message] < 0 ? "still in flight at the end" : `took ${span(list.to[message] - list.from[message])}`;
     return [`${data.names[data.sort[sent]] || "message"}  ${data.lanes[data.lane[sent]]} → ${data.lanes[data.peer[sent]]}`, `sent ${seconds(list.from[message], timeInSight())}, ${fate}`,
       (data.detail[sent] || "").slice(0, 220)].filter(Boolean);
   }

@@ -1,4 +1,4 @@
-// The run as a film: from event to event, those that are shown.
+// Playback: steps through the visible events.
 
 const PLAY_STEP = 450;
 let playing = 0;
@@ -21,7 +21,7 @@ function stopPlaying() {
   changed();
 }
 
-/** The last event that playing comes to. */
+/** Returns the event at which playback stops. */
 function lastShown(data) {
   let row = data.count - 1;
   while (row >= 0 && !(isShown(row) && isSeen(row))) row--;

@@ -1,17 +1,17 @@
-// Measuring: a span between two events, with what happened in it. Drawn with Shift and the mouse, or from the cursor with m.
+// Measures the interval between two events and summarizes it. Select it with Shift-drag, or with m at the cursor.
 
 const range = { from: null, to: null, isArmed: false };
 
-/** Rows of events, in any order; without the second one the range has only begun. */
+/** Sets the range from two event rows in any order. Without the second, the range stays open. */
 function setRange(from, to = null) {
   const isWhole = from !== null && to !== null;
   [range.from, range.to] = isWhole ? [Math.min(from, to), Math.max(from, to)] : [from, null];
   byId("range").hidden = range.from === null;
-  if (range.from !== null) byId("range-text").textContent = isWhole ? rangeText() : "Measuring from here: m again at the other end";
+  if (range.from !== null) byId("range-text").textContent = isWhole ? rangeText() : "Measuring from here: press m again at the other end";
   byId("range-show").hidden = !isWhole;
 }
 
-/** From the cursor on, up to the cursor, or no longer. */
+/** Starts the range at the cursor, ends it there, or clears it. */
 function measure() {
   const row = Math.max(rowAtCursor(), 0);
   if (range.from === null) setRange(row); else if (range.to === null && row !== range.from) setRange(range.from, row); else setRange(null);

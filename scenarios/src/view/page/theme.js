@@ -1,4 +1,4 @@
-// Colours, taken from the style sheet so that light, dark and paper are told apart in one place; and how a canvas is sized.
+// Colours and canvas sizing. Colours come from the style sheet, which alone defines the light, dark and print themes.
 
 const colours = {};
 
@@ -13,7 +13,7 @@ function readColours() {
   colours.patterns = {};
 }
 
-/** What can be read on a colour: black or white, whichever is further from it; one of them always has a contrast of 4.5 and more. */
+/** Returns black or white, whichever is more legible on a colour. One of them always has a contrast of at least 4.5. */
 function inkOn(colour) {
   if (!inks.has(colour)) {
     const channels = [1, 3, 5].map((at) => parseInt(colour.slice(at, at + 2), 16) / 255).map((part) => (part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4));
@@ -23,7 +23,7 @@ function inkOn(colour) {
 }
 const inks = new Map();
 
-/** A colour with so much of another in it. */
+/** Blends a given share of another colour into a colour. */
 function mixed(colour, other, share) {
   const part = (at) => Math.round(parseInt(colour.slice(at, at + 2), 16) * (1 - share) + parseInt(other.slice(at, at + 2), 16) * share);
   return `#${[1, 3, 5].map((at) => part(at).toString(16).padStart(2, "0")).join("")}`;
@@ -31,10 +31,10 @@ function mixed(colour, other, share) {
 
 const termColour = (term) => colours.terms[term % colours.terms.length];
 
-/** The colour of what a node is: of its term or epoch; of a node of which neither is told, one of its own. */
+/** Returns the colour of a node's term or epoch, or a separate colour if it reports neither. */
 const standColour = (data, life, at) => (markOf(data, life, at) ? termColour(life.epoch[at]) : colours.dim);
 
-/** A pattern of slanted lines: what is not there. */
+/** Returns a hatch pattern, which marks something absent. */
 function hatched(context, colour, gap = 7) {
   const key = `${colour}/${gap}`;
   if (!colours.patterns[key]) {
@@ -54,7 +54,7 @@ function hatched(context, colour, gap = 7) {
 
 const pixelRatio = () => Math.min(window.devicePixelRatio || 1, 2.5);
 
-/** Sizes a canvas to so many CSS pixels and gives its context, cleared. */
+/** Sizes a canvas in CSS pixels and returns its cleared context. */
 function canvasOf(canvas, width, height) {
   const ratio = pixelRatio();
   const [w, h] = [Math.round(width * ratio), Math.round(height * ratio)];
@@ -66,7 +66,7 @@ function canvasOf(canvas, width, height) {
   return context;
 }
 
-/** A text cut to a width. */
+/** Truncates text to a width. */
 function fitted(context, text, width) {
   if (context.measureText(text).width <= width) return text;
   let low = 0, high = Math.min(text.length, 400);

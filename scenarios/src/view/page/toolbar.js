@@ -1,4 +1,4 @@
-// The toolbar: what is switched on, and what was found.
+// The toolbar: toggles and search results.
 
 function drawFamilyChips() {
   const place = byId("families");
@@ -36,7 +36,7 @@ function drawLaneChips() {
       const chip = element("button", "chip", name);
       chip.type = "button";
       chip.dataset.lane = String(lane);
-      chip.title = `Show or hide ${name}; double click: this one alone`;
+      chip.title = `Show or hide ${name}; double-click to show only this one`;
       chip.addEventListener("click", () => { if (!view.hiddenLanes.delete(lane)) view.hiddenLanes.add(lane); saveLink(); changed(); });
       chip.addEventListener("dblclick", () => {
         const isNode = lane < data.nodes;
@@ -50,12 +50,12 @@ function drawLaneChips() {
   for (const chip of place.children) chip.setAttribute("aria-pressed", String(!view.hiddenLanes.has(Number(chip.dataset.lane))));
 }
 
-/** All clients' lanes are switched together. */
+/** All client lanes are toggled together. */
 function clientsChip(clients) {
   const chip = element("button", "chip", "clients");
   chip.type = "button";
   chip.dataset.lane = String(clients[0]);
-  chip.title = "Show or hide the lanes of clients";
+  chip.title = "Show or hide the client lanes";
   chip.addEventListener("click", () => {
     const hide = !view.hiddenLanes.has(clients[0]);
     for (const lane of clients) view.hiddenLanes[hide ? "add" : "delete"](lane);
@@ -65,7 +65,7 @@ function clientsChip(clients) {
   return chip;
 }
 
-/** A switch for each track that the trace has something for. */
+/** Draws a toggle for each track that has data. */
 function drawTrackChips() {
   const place = byId("tracks"), told = toldTracks(view.data);
   if (!place.childElementCount) {

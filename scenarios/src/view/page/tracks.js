@@ -1,12 +1,12 @@
-// Thin tracks below a node's bar, for what its trace tells beside its role: writes on their way to the disk, its lease, its clock, who votes.
-// They are read from the events of the page, so where the page left some out, what might have changed in between is not drawn.
+// Thin tracks below a node's bar show its pending disk writes, lease, clock and membership. They are derived from the
+// page's events, so state that may have changed during omitted events is not drawn.
 
 const TRACK_ROW = 13;
 const TRACKS = [
-  { id: "disk", name: "disk", about: "Writes on their way to the disk: pale until they are synced, strong while a sync runs, red if a crash came first" },
-  { id: "lease", name: "lease", about: "While a node may answer reads alone, by its own clock" },
+  { id: "disk", name: "disk", about: "Pending disk writes: pale until synced, solid during a sync, red if a crash came first" },
+  { id: "lease", name: "lease", about: "When a node may serve reads locally, by its own clock" },
   { id: "clock", name: "clock", about: "How much faster or slower a node's clock runs than true time" },
-  { id: "members", name: "voters", about: "The configuration that a node acts under" },
+  { id: "members", name: "voters", about: "A node's active configuration" },
 ];
 
 /** The fields of an event. */
@@ -14,7 +14,7 @@ function fieldsOf(data, row) {
   try { return JSON.parse(data.detail[row] || "{}"); } catch { return {}; }
 }
 
-/** Spans of each track for each node: `from` and `to` are rows, `to` is -1 at the end, and `until` a time that may come before. */
+/** Returns each track's spans per node. `from` and `to` are rows (`to` is -1 if open); `until` may be an earlier end time. */
 function tracksOf(data) {
   const found = Object.fromEntries(TRACKS.map(({ id }) => [id, data.lives.map(() => [])]));
   if (data.compared) return found;
@@ -72,7 +72,7 @@ function tracksOf(data) {
   });
   const isWhole = ({ from, to }) => { const last = to < 0 ? data.count - 1 : to; return data.seq[last] - data.seq[from] === last - from; };
   for (const { id } of TRACKS) found[id] = found[id].map((spans) => spans.filter(isWhole));
-  // One configuration for all and for ever is no news.
+  // Hide the track if all nodes always have the same configuration.
   if (new Set(found.members.flat().map((span) => span.text)).size < 2) found.members = data.lives.map(() => []);
   return found;
 }
@@ -80,20 +80,20 @@ function tracksOf(data) {
 const nodesText = (nodes) => nodes.map((node) => `n${node}`).sort().join(" ");
 
 function membersText({ voters = [], outgoing = [], learners = [] }) {
-  return `${nodesText(voters) || "nobody"}${outgoing.length ? ` and ${nodesText(outgoing)}` : ""}${learners.length ? ` + ${nodesText(learners)}` : ""}`;
+  return `${nodesText(voters) || "none"}${outgoing.length ? ` and ${nodesText(outgoing)}` : ""}${learners.length ? ` + ${nodesText(learners)}` : ""}`;
 }
 
-/** When a node's clock shows the end of a lease, by what it showed when its timers fired last before, and by how fast it runs. */
+/** Estimates the true time of a lease's end from the node's clock at its last timers and the clock's rate. */
 function trueTime(ticks, { until, rate }, after) {
   const next = ticks.findIndex(([time, shown]) => time >= after && shown >= until);
   const tick = ticks[next < 0 ? ticks.length - 1 : Math.max(next - 1, 0)];
   return tick ? Math.max(tick[0] + (until - tick[1]) / rate, after) : after;
 }
 
-/** The tracks that a trace has something for. */
+/** Returns the tracks that have data. */
 const toldTracks = (data) => TRACKS.filter(({ id }) => data.tracks[id].some((spans) => spans.length));
 
-/** Those that the page opens with: what the failure speaks of, and what is rare enough to be news. */
+/** Returns the tracks shown initially: those the failure mentions, and those rare enough to be interesting. */
 function firstTracks(data) {
   const words = { disk: /disk|durab|sync/i, lease: /lease|read/i, clock: /lease|clock/i, members: /voter|configuration|joint|member|quorum/i };
   const wanted = ({ id }) => (data.passed ? id === "lease" && data.nodes <= 5 : words[id].test(`${head.signature} ${head.message}`));
@@ -115,7 +115,7 @@ function drawTracks(pen) {
   pen.font = `11px ${colours.sans}`;
 }
 
-/** Where a span of a track begins and ends on the axis. */
+/** Returns the start and end of a track's span on the axis. */
 function endsOf({ from, to, until = Infinity }) {
   const { data } = view;
   const end = to >= 0 ? axis.places[to] : data.count === data.total ? axis.end : axis.places[data.count - 1];

@@ -1,17 +1,17 @@
-// What is looked at: the window on the axis, the selected event, the filters. `link.js` keeps it in the page's address.
+// The view state: the window on the axis, the selected event and the filters. `link.js` stores it in the URL.
 
 const view = {
   data: null,
   from: 0, to: 1,
-  // Whether the axis runs down the diagram, and not to the right.
+  // Whether the axis runs down instead of right.
   down: false,
   cursor: 0, selected: -1, hovered: null, pointed: -1,
   hiddenFamilies: new Set(), hiddenLanes: new Set(),
-  // Only what led to the selection (`past`), or only what followed from it (`future`); and which events those are.
+  // Limits the view to the selection's causes (`past`) or effects (`future`), and caches those events.
   cone: "", past: null,
   query: "", matches: [], isMatch: null,
   logs: true, logShift: 0,
-  // Which tracks nodes have below their bars; see `tracks.js`.
+  // The tracks shown below node bars; see `tracks.js`.
   tracks: new Set(),
 };
 
@@ -19,7 +19,7 @@ const GUTTER = 88;
 const listeners = [];
 let frame = 0;
 
-/** Calls everybody who draws, once before the next picture. */
+/** Schedules one redraw before the next frame. */
 function changed() {
   if (frame) return;
   frame = requestAnimationFrame(() => { frame = 0; drawAll(); });
@@ -29,7 +29,7 @@ function drawAll() {
   const start = performance.now();
   syncAxis();
   for (const listener of listeners) listener();
-  // For whoever measures: how long the last picture took, in milliseconds.
+  // Expose the last frame's drawing time to benchmarks, in milliseconds.
   document.documentElement.dataset.drawn = (performance.now() - start).toFixed(1);
 }
 
@@ -43,7 +43,7 @@ function setWindow(from, to) {
   changed();
 }
 
-/** Shows a span of time, on whichever axis. */
+/** Shows a time span on the current axis. */
 function setTimes(from, to) {
   if (!axis.byEvents) { setWindow(from, to); return; }
   const { data } = view;
@@ -59,7 +59,7 @@ function pan(by) {
   setWindow(view.from + by, view.to + by);
 }
 
-/** Brings a place into sight, without zooming. */
+/** Pans a position into view without zooming. */
 function reveal(place) {
   const length = view.to - view.from;
   if (place < view.from + length * 0.04 || place > view.to - length * 0.04) setWindow(place - length / 2, place + length / 2);
@@ -87,7 +87,7 @@ function setCone(name) {
   changed();
 }
 
-/** Whether an event is to be seen, as far as the filters go. */
+/** Returns whether an event passes the filters. */
 function isShown(row) {
   const { data } = view;
   return !(data.lane[row] >= 0 && view.hiddenLanes.has(data.lane[row])) && (!view.past || view.past[row] === 1);
@@ -99,7 +99,7 @@ function setDown(down) {
   changed();
 }
 
-/** The span of time that the page opens with: the story of the failure, what led to it, or the most eventful part of a run that passed. */
+/** Returns the initial time span: the failure's story, its causes, or the most eventful part of a passing run. */
 function firstTimes(data) {
   if (data.count === 0) return [0, Math.max(data.end, 1000)];
   if (head.story?.length) {
@@ -114,7 +114,7 @@ function firstTimes(data) {
     first--;
     if (data.lane[first] >= 0 && data.lane[first] < data.nodes && data.ranks[first] > 0) told++;
   }
-  // What contradicts the operation that cannot be placed belongs into the picture, if it is near.
+  // Include nearby operations that contradict the one that cannot be linearized.
   let from = data.t[first];
   const near = data.t[last] - 5 * Math.max(data.t[last] - from, 1e6);
   for (const { part, from: call } of data.operations) if (part > 0 && call > near) from = Math.min(from, call);
@@ -124,7 +124,7 @@ function firstTimes(data) {
 
 // --- search ---
 
-/** Words must all be found; `kind:`, `type:`, `node:`, `term:` (or `epoch:`) and `key:` look at one thing each. */
+/** All words must match. `kind:`, `type:`, `node:`, `term:` (or `epoch:`) and `key:` each match one field. */
 function search(query) {
   const { data } = view;
   view.query = query;
@@ -165,7 +165,7 @@ function tester(word) {
   return (row) => fits(data.kind[row]) || fits(data.sort[row]) || detailOf(data, row).toLowerCase().includes(word);
 }
 
-/** The next or previous match from the selection on. */
+/** Moves from the selection to the next or previous match. */
 function toMatch(step) {
   const { matches } = view;
   if (!matches.length) return;

@@ -1,20 +1,20 @@
 //! Transfers and sagas.
 //!
-//! A saga is reserved, then confirmed or cancelled by its client as soon as it has the answer. If the answer never
-//! comes, the client leaves the saga lying, and another one that comes across its number cancels it: compensation
-//! travels through the log like everything else, and never hangs on anybody's timer.
+//! A client reserves a saga and confirms or cancels it as soon as the reply arrives. Without a reply it abandons the
+//! saga, and a client that later guesses the ID cancels it. Compensation goes through the log like any other operation
+//! and never depends on a timer.
 
 use super::{Ctx, Unique, call, key};
-use crate::operation::objects::{ACCOUNTS, Answer, BankCall, Call, OPENING_BALANCE};
+use crate::operation::objects::{ACCOUNTS, BankCall, Call, CallResult, OPENING_BALANCE};
 use crate::operation::{Key, Operation, Reply};
 
-/// Moves money.
+/// Generates bank operations.
 #[derive(Clone, Debug)]
-pub struct Teller {
+pub struct BankScript {
     banks: u16,
 }
 
-impl Teller {
+impl BankScript {
     pub(super) fn new(banks: u16) -> Self {
         Self { banks }
     }
@@ -43,7 +43,7 @@ impl Teller {
         call(key, Call::Bank(asked))
     }
 
-    /// The number of a saga that this or another client may have begun and left lying.
+    /// Guesses the ID of a saga that some client may have abandoned.
     fn found(&self, unique: Unique, ctx: &mut Ctx<'_>) -> i64 {
         let client = ctx.range(0, u64::from(unique.client.0) + 2) as i64 + 1;
         let number = ctx.range(1, u64::from(unique.number)) as i64;
@@ -61,7 +61,7 @@ impl Teller {
         let reserved = matches!(
             reply,
             Reply::Answer {
-                answer: Answer::Done(true)
+                answer: CallResult::Done(true)
             }
         );
         reserved.then(|| {

@@ -1,21 +1,22 @@
-//! Counters, sets, queues, stacks and priority queues. Elements are distinct, which is what the checker's fast methods
-//! want.
+//! Counters, sets, queues, stacks and priority queues. Elements are distinct, as the checker's fast algorithms require.
 
 use super::{Ctx, Unique, call, key};
-use crate::operation::objects::{Answer, Call, CounterCall, Datum, PriorityQueueCall, QueueCall, SetCall, StackCall};
+use crate::operation::objects::{
+    Call, CallResult, CounterCall, Datum, PriorityQueueCall, QueueCall, SetCall, StackCall,
+};
 use crate::operation::{Key, Operation, Reply};
 use crate::scenario::Model;
 
-/// Asks for one type of collection.
+/// Generates operations on one type of collection.
 #[derive(Clone, Debug)]
-pub struct Collections {
+pub struct CollectionScript {
     model: Model,
     keys: u16,
-    /// An element of each key that was there not long ago.
+    /// A recently seen element for each key.
     seen: Vec<Option<i64>>,
 }
 
-impl Collections {
+impl CollectionScript {
     pub(super) fn new(model: Model, keys: u16) -> Self {
         Self {
             model,
@@ -38,12 +39,12 @@ impl Collections {
                 Model::Counter if tenth < 6 => Call::Counter(CounterCall::Add(1 + number % 9)),
                 Model::Counter => Call::Counter(CounterCall::Read),
                 Model::Set => Call::Set(self.of_set(key, number, tenth)),
-                // A little more is put in than is taken out, so that neither end is always empty.
+                // Insertions and removals are equally likely.
                 Model::Queue if tenth < 5 => Call::Queue(QueueCall::Enqueue(number)),
                 Model::Queue => Call::Queue(QueueCall::Dequeue),
                 Model::Stack if tenth < 5 => Call::Stack(StackCall::Push(number)),
                 Model::Stack => Call::Stack(StackCall::Pop),
-                // The priority is drawn; the rest of the number keeps elements distinct.
+                // The high bits are a random priority, and the low bits keep elements distinct.
                 _ if tenth < 5 => {
                     let priority = ctx.range(0, 99) as i64;
                     Call::PriorityQueue(PriorityQueueCall::Insert(priority << 40 | number))
@@ -68,7 +69,7 @@ impl Collections {
         };
         match (asked, answer) {
             (Call::Set(SetCall::Add(element)), _) => self.seen[usize::from(*key)] = Some(*element),
-            (Call::Set(SetCall::Read), Answer::Value(Datum::List(elements))) => {
+            (Call::Set(SetCall::Read), CallResult::Value(Datum::List(elements))) => {
                 if let Some(Datum::Number(element)) = elements.last() {
                     self.seen[usize::from(*key)] = Some(*element);
                 }
@@ -78,7 +79,7 @@ impl Collections {
         None
     }
 
-    /// One operation that tells what the faults left, one that changes it, and one that tells of the change.
+    /// Returns operations that observe the state left by the faults, change it, and observe the change.
     pub(super) fn serve(&self, key: Key, unique: Unique) -> Vec<Operation> {
         let number = unique.number();
         let calls = match self.model {

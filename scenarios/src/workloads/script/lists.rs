@@ -1,19 +1,19 @@
 //! Lists and logs. Elements are distinct.
 
 use super::{Ctx, Unique, call, key};
-use crate::operation::objects::{Answer, Call, Datum, ListCall, LogCall};
+use crate::operation::objects::{Call, CallResult, Datum, ListCall, LogCall};
 use crate::operation::{Key, Operation, Reply};
 
-/// Asks for lists, or for logs.
+/// Generates operations on lists or logs.
 #[derive(Clone, Debug)]
-pub struct Lists {
+pub struct ListScript {
     keys: u16,
     logs: bool,
-    /// Of each log, the offset of the latest record that was seen.
+    /// The highest offset seen in each log.
     latest: Vec<i64>,
 }
 
-impl Lists {
+impl ListScript {
     pub(super) fn new(keys: u16, logs: bool) -> Self {
         Self {
             keys,
@@ -29,7 +29,7 @@ impl Lists {
     pub(super) fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         let key = key(self.keys, ctx);
         let appends = ctx.range(0, 9) < 5;
-        // A consumer goes back a little: records are to be the same each time.
+        // Rewind a little, to check that records read the same every time.
         let back = ctx.range(0, 8) as i64;
         call(
             key,
@@ -46,7 +46,7 @@ impl Lists {
         let (
             Operation::Call { key, call },
             Reply::Answer {
-                answer: Answer::Value(value),
+                answer: CallResult::Value(value),
             },
         ) = (operation, reply)
         else {

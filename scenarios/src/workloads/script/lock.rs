@@ -1,37 +1,37 @@
 //! Locks with fencing tokens.
 //!
-//! A client takes the lock, uses what it protects, and gives it back. One whose answer got lost holds the lock without
-//! knowing it; whoever waits too long takes that for death and gives the lock back for him: the next token after all
-//! that he has seen is the one to try. Now and then a client comes with a token that it has long given back.
+//! A client acquires the lock, uses the resource and releases the lock. If the reply is lost, it holds the lock without
+//! knowing. A client that waits too long presumes the holder dead and tries to release the lock with the token after
+//! the highest it has seen. Clients occasionally use a stale token.
 
 use super::{Ctx, call, key};
-use crate::operation::objects::{Answer, Call, Datum, LockCall};
+use crate::operation::objects::{Call, CallResult, Datum, LockCall};
 use crate::operation::{Key, Operation, Reply};
 
-/// How often a lock is found taken before somebody breaks it.
+/// The number of failed acquisitions before a client breaks the lock.
 const PATIENCE: u32 = 3;
 
-/// Works under locks.
+/// Generates lock operations.
 #[derive(Clone, Debug)]
-pub struct Worker {
-    locks: Vec<View>,
+pub struct LockScript {
+    locks: Vec<LockView>,
 }
 
-/// What a client knows of a lock.
+/// A client's view of one lock.
 #[derive(Clone, Copy, Debug, Default)]
-struct View {
-    /// The token that it holds, as far as it knows.
+struct LockView {
+    /// The token that the client believes it holds.
     held: Option<i64>,
-    /// The greatest token that it has held, or found held by nobody.
+    /// The highest token that the client has held or found not to be held.
     latest: i64,
-    /// How often it found the lock taken since it held it last.
+    /// The number of failed acquisitions since the client last held the lock.
     refused: u32,
 }
 
-impl Worker {
+impl LockScript {
     pub(super) fn new(locks: u16) -> Self {
         Self {
-            locks: vec![View::default(); locks.into()],
+            locks: vec![LockView::default(); locks.into()],
         }
     }
 
@@ -66,8 +66,8 @@ impl Worker {
         };
         let view = &mut self.locks[usize::from(*key)];
         match (asked, answer) {
-            (LockCall::Acquire, Answer::Value(Datum::Number(token))) => {
-                *view = View {
+            (LockCall::Acquire, CallResult::Value(Datum::Number(token))) => {
+                *view = LockView {
                     held: Some(*token),
                     latest: *token,
                     refused: 0,
@@ -75,15 +75,19 @@ impl Worker {
             }
             (LockCall::Acquire, _) => view.refused += 1,
             (LockCall::Release(token), _) => {
-                // Given back, by this client or by another; or it was not the one, and the next may be.
+                // Either the token has been released, or it was the wrong guess and the next one may be right.
                 view.held = None;
                 view.latest = view.latest.max(*token);
-                view.refused = if *answer == Answer::Done(true) { 0 } else { view.refused };
+                view.refused = if *answer == CallResult::Done(true) {
+                    0
+                } else {
+                    view.refused
+                };
             }
-            (LockCall::Guard(token), Answer::Done(false)) if view.held == Some(*token) => view.held = None,
+            (LockCall::Guard(token), CallResult::Done(false)) if view.held == Some(*token) => view.held = None,
             (LockCall::Guard(_), _) => {}
         }
-        // Beyond the tokens that exist nothing will be found: begin again with asking.
+        // Guessing beyond the issued tokens cannot succeed, so go back to acquiring.
         if view.refused > 8 * PATIENCE {
             view.refused = 0;
         }

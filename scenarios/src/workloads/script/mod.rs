@@ -1,8 +1,7 @@
-//! What clients ask for: one script for each model, drawn over a few contended objects.
+//! Operation generators: one script per model, each over a few contended objects.
 //!
-//! A script draws operations, looks at the answers, and may want something done because of one: a saga that was
-//! reserved is confirmed or cancelled. It does not know about nodes, attempts and timeouts, which are in
-//! [`super::client`], nor about right and wrong, which is for the checker.
+//! A script draws operations, sees the replies, and may request a follow-up, such as confirming a reserved saga. Nodes,
+//! retries and timeouts are handled in [`super::client`], and correctness by the checker.
 
 mod bank;
 mod collections;
@@ -12,14 +11,14 @@ mod orders;
 mod registers;
 mod texts;
 
-pub use texts::Texts;
+pub use texts::TextScript;
 
 use crate::operation::objects::Call;
 use crate::operation::{Key, Operation, Reply};
 use crate::scenario::Model;
 use simulator::{ClientId, Duration, Stream, Time};
 
-/// What a script draws from.
+/// The time and randomness available to a script.
 #[derive(Debug)]
 pub struct Ctx<'a> {
     now: Time,
@@ -27,7 +26,7 @@ pub struct Ctx<'a> {
 }
 
 impl<'a> Ctx<'a> {
-    /// At this true time, from a client's own stream.
+    /// Creates a context from the true time and the client's random stream.
     pub fn new(now: Time, stream: &'a mut Stream) -> Self {
         Self { now, stream }
     }
@@ -41,87 +40,87 @@ impl<'a> Ctx<'a> {
     }
 }
 
-/// What makes values unique within a run: who draws, and which draw of his it is.
+/// A source of values that are unique within a run: a client and its draw number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unique {
     client: ClientId,
     number: u32,
 }
 
-/// Numbers from here on belong to what is served after the faults.
+/// The first draw number reserved for the serve phase.
 const SERVED: u32 = 900_000;
 
 impl Unique {
-    /// The `number`-th draw of a client, from 1 on and below 900,000.
+    /// Identifies a client's `number`-th draw. `number` starts at 1 and must be below 900,000.
     pub fn new(client: ClientId, number: u32) -> Self {
         Self { client, number }
     }
 
-    /// A value for the `number`-th object that a client serves.
+    /// Identifies the `number`-th object in a client's serve phase.
     fn served(client: ClientId, number: usize) -> Self {
         Self::new(client, SERVED + number as u32)
     }
 
-    /// As a positive number below 2^36.
+    /// Returns the value as a positive integer below 2^36.
     fn number(self) -> i64 {
         (i64::from(self.client.0) + 1) * 1_000_000 + i64::from(self.number)
     }
 }
 
-/// What one client asks for.
+/// The operation generator of one client.
 #[derive(Clone, Debug)]
 pub enum Script {
-    /// Texts: read, write, compare-and-set, append.
-    Texts(Texts),
+    /// Strings: read, write, compare-and-set, append.
+    Texts(TextScript),
     /// Counters, sets, queues, stacks, priority queues.
-    Collection(collections::Collections),
+    Collection(collections::CollectionScript),
     /// Lists and logs.
-    Lists(lists::Lists),
+    Lists(lists::ListScript),
     /// Transactions over registers.
-    Registers(registers::Registers),
+    Registers(registers::RegisterScript),
     /// Transfers and sagas.
-    Bank(bank::Teller),
-    /// A lock and what it protects.
-    Lock(lock::Worker),
-    /// Orders.
-    Orders(orders::Clerk),
+    Bank(bank::BankScript),
+    /// Locks with fencing tokens.
+    Lock(lock::LockScript),
+    /// Purchase orders with optimistic transitions.
+    Orders(orders::OrderScript),
 }
 
-/// What a script is told once.
+/// The configuration of a script.
 #[derive(Clone, Debug)]
-pub struct Settings {
-    /// What judges the history.
+pub struct ScriptConfig {
+    /// The model that the history is checked against.
     pub model: Model,
     /// Objects `0..keys` are used; at least 1.
     pub keys: u16,
-    /// Of texts: weights of read, write, compare-and-set and append; not all 0.
+    /// For strings, the weights of read, write, compare-and-set and append. At least one must be nonzero.
     pub mix: [u32; 4],
-    /// Of texts: values are padded to this many bytes.
+    /// For strings, the length in bytes to which values are padded.
     pub value_bytes: usize,
     /// How long the faults last.
     pub chaos: Duration,
 }
 
 impl Script {
-    /// The script of a client that has not asked for anything yet.
-    pub fn new(settings: &Settings) -> Self {
+    /// Creates the script for a new client.
+    pub fn new(settings: &ScriptConfig) -> Self {
         let keys = settings.keys;
         match settings.model {
-            Model::Kv | Model::Register => Self::Texts(Texts::new(keys, settings.mix, settings.value_bytes)),
+            Model::Kv | Model::Register => Self::Texts(TextScript::new(keys, settings.mix, settings.value_bytes)),
             Model::Counter | Model::Set | Model::Queue | Model::Stack | Model::PriorityQueue => {
-                Self::Collection(collections::Collections::new(settings.model, keys))
+                Self::Collection(collections::CollectionScript::new(settings.model, keys))
             }
-            Model::AppendList => Self::Lists(lists::Lists::new(keys, false)),
-            Model::EventLog => Self::Lists(lists::Lists::new(keys, true)),
-            Model::Transactions => Self::Registers(registers::Registers::new(keys)),
-            Model::Bank => Self::Bank(bank::Teller::new(keys)),
-            Model::Lock => Self::Lock(lock::Worker::new(keys)),
-            Model::Orders => Self::Orders(orders::Clerk::new(keys, settings.chaos)),
+            Model::AppendList => Self::Lists(lists::ListScript::new(keys, false)),
+            Model::EventLog => Self::Lists(lists::ListScript::new(keys, true)),
+            Model::Transactions => Self::Registers(registers::RegisterScript::new(keys)),
+            Model::Bank => Self::Bank(bank::BankScript::new(keys)),
+            Model::Lock => Self::Lock(lock::LockScript::new(keys)),
+            Model::Orders => Self::Orders(orders::OrderScript::new(keys, settings.chaos)),
         }
     }
 
-    /// How many keys a script of this model may ask for, where the scenario has `keys`: of orders, so many are open at
-    /// a time.
+    /// Returns the maximum number of keys that a script uses, given the scenario's `keys`. For the orders model, `keys`
+    /// is only the number of orders open at once.
     pub fn keys_max(model: Model, keys: u16) -> u16 {
         match model {
             Model::Orders => keys.max(orders::ORDERS_MAX as u16),
@@ -129,7 +128,7 @@ impl Script {
         }
     }
 
-    /// Draws the next operation. Every value that it writes is of `unique`, and so occurs once in a run.
+    /// Draws the next operation. Written values derive from `unique`, so each occurs once per run.
     pub fn draw(&mut self, unique: Unique, ctx: &mut Ctx<'_>) -> Operation {
         match self {
             Self::Texts(script) => script.draw(unique, ctx),
@@ -142,7 +141,7 @@ impl Script {
         }
     }
 
-    /// Takes in an answer, and says what is to be done because of it.
+    /// Processes a reply and returns a follow-up operation, if any.
     pub fn answered(&mut self, operation: &Operation, reply: &Reply, ctx: &mut Ctx<'_>) -> Option<Operation> {
         match self {
             Self::Texts(script) => script.answered(operation, reply),
@@ -156,7 +155,7 @@ impl Script {
         None
     }
 
-    /// What `client`, one of `clients`, does after the faults: it uses every object whose number falls to it.
+    /// Returns the operations that `client` runs after the faults. The objects are divided by key among all `clients`.
     pub fn share(&self, client: ClientId, clients: u16) -> Vec<Operation> {
         let own = |keys: u16| {
             (0..keys)
@@ -185,7 +184,7 @@ impl Script {
     }
 }
 
-/// One of `0..keys`.
+/// Draws a key from `0..keys`.
 fn key(keys: u16, ctx: &mut Ctx<'_>) -> Key {
     ctx.range(0, u64::from(keys) - 1) as Key
 }

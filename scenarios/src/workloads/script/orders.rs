@@ -1,30 +1,30 @@
-//! Orders by optimistic transitions: a client looks at an order, and moves it on from the state that it saw.
+//! Purchase orders with optimistic transitions: a client reads an order and advances it from the state that it saw.
 //!
-//! Orders come to an end, so there are always new ones: a few at a time, which all clients work on together.
+//! Orders reach final states, so new ones keep opening. All clients contend for the same few at a time.
 
 use super::{Ctx, call};
-use crate::operation::objects::{Answer, Call, Datum, OrderCall, OrderState};
+use crate::operation::objects::{Call, CallResult, Datum, OrderCall, OrderState};
 use crate::operation::{Key, Operation, Reply};
 use simulator::Duration;
 use std::collections::BTreeMap;
 
-/// How long the same orders are worked on.
+/// How long clients work on one batch of orders.
 const EPOCH: Duration = Duration(400_000_000);
 
-/// Most orders of a run.
+/// The maximum number of orders in a run.
 pub(super) const ORDERS_MAX: u64 = 2_000;
 
-/// Moves orders on.
+/// Generates operations on orders.
 #[derive(Clone, Debug)]
-pub struct Clerk {
-    /// Orders that are open at a time.
+pub struct OrderScript {
+    /// The number of orders open at once.
     open: u16,
-    /// Orders of the whole run.
+    /// The total number of orders in the run.
     orders: u16,
     seen: BTreeMap<Key, OrderState>,
 }
 
-impl Clerk {
+impl OrderScript {
     pub(super) fn new(open: u16, chaos: Duration) -> Self {
         let epochs = chaos.0 / EPOCH.0 + 1;
         Self {
@@ -45,7 +45,7 @@ impl Clerk {
         let from = self.seen.get(&key).copied().unwrap_or_default();
         let tenth = ctx.range(0, 9);
         let asked = match from.next() {
-            // Now and then against the table, or from a state that it cannot be in.
+            // Occasionally try an illegal transition.
             _ if tenth == 0 => OrderCall::Transition(OrderState::Shipped, OrderState::Paid),
             [] => OrderCall::Read,
             _ if tenth < 4 => OrderCall::Read,
@@ -69,10 +69,10 @@ impl Clerk {
             return;
         };
         match (asked, answer) {
-            (OrderCall::Transition(_, to), Answer::Done(true)) => {
+            (OrderCall::Transition(_, to), CallResult::Done(true)) => {
                 self.seen.insert(*key, *to);
             }
-            (OrderCall::Read, Answer::Value(Datum::Name(name))) => {
+            (OrderCall::Read, CallResult::Value(Datum::Name(name))) => {
                 if let Some(state) = OrderState::from_name(name) {
                     self.seen.insert(*key, state);
                 }

@@ -1,19 +1,19 @@
-//! Transactions over registers. All registers are one object: a transaction is one moment for all of them.
+//! Transactions over registers. All registers form one object, because a transaction is atomic across them.
 
 use super::{Ctx, Unique, call};
 use crate::operation::objects::{Call, RegistersCall, RegistersStep};
 use crate::operation::{Key, Operation};
 
-/// Most steps of a transaction.
+/// The maximum number of steps in a transaction.
 const STEPS_MAX: u64 = 4;
 
-/// Asks for transactions.
+/// Generates transactions.
 #[derive(Clone, Debug)]
-pub struct Registers {
+pub struct RegisterScript {
     registers: u16,
 }
 
-impl Registers {
+impl RegisterScript {
     pub(super) fn new(registers: u16) -> Self {
         Self { registers }
     }

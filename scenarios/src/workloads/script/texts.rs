@@ -1,18 +1,18 @@
-//! Texts: reads, writes, compare-and-sets and appends.
+//! Strings: reads, writes, compare-and-sets and appends.
 
 use super::{Ctx, Unique, key};
 use crate::operation::{Key, Operation, Reply, Value};
 
-/// Asks for texts.
+/// Generates operations on strings.
 #[derive(Clone, Debug)]
-pub struct Texts {
+pub struct TextScript {
     mix: [u32; 4],
     value_bytes: usize,
-    /// What it saw last of each key: compare-and-sets then often succeed.
+    /// The last value seen for each key, so that compare-and-sets often succeed.
     seen: Vec<Value>,
 }
 
-impl Texts {
+impl TextScript {
     pub(super) fn new(keys: u16, mix: [u32; 4], value_bytes: usize) -> Self {
         Self {
             mix,
@@ -65,7 +65,7 @@ impl Texts {
         }
     }
 
-    /// What the faults left is read before it is overwritten.
+    /// Reads the value left by the faults, overwrites it, and reads it back.
     pub(super) fn serve(&self, key: Key) -> [Operation; 3] {
         let value = format!("served-{key}").into();
         [

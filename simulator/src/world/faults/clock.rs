@@ -1,4 +1,4 @@
-//! Faults of clocks.
+//! Clock faults.
 
 use super::describe;
 use crate::client::ClientOf;
@@ -44,7 +44,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.record(Some(node), "clock", StepKind::ClockChanged, || describe(action))
     }
 
-    /// A clock that stood still goes on, unless the faults have ended meanwhile.
+    /// Thaws a frozen clock, unless the faults have already ended.
     pub(in crate::world) fn take_thaw(&mut self, node: NodeId, freezes: u32, leap: bool) -> Option<Step> {
         let state = &self.kernel.nodes[node.index()];
         if state.freezes != freezes || !state.clock.is_frozen() {

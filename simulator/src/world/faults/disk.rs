@@ -1,9 +1,9 @@
-//! Faults of disks: troubles that last, and damage to what was durable.
+//! Disk faults: temporary failures, and damage to durable data.
 
 use super::describe;
 use crate::client::ClientOf;
 use crate::decision::Topic;
-use crate::disk::{Disk, DiskFault, Inode, Troubles};
+use crate::disk::{ActiveFaults, Disk, DiskFault, Inode};
 use crate::event::Event;
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
@@ -14,29 +14,29 @@ use crate::time::Duration;
 use crate::world::World;
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    pub(super) fn strike_disk(&mut self, node: NodeId, fault: DiskFault, action: &FaultAction) -> Step {
+    pub(super) fn inject_disk_fault(&mut self, node: NodeId, fault: DiskFault, action: &FaultAction) -> Step {
         let now = self.kernel.now;
         let state = &mut self.kernel.nodes[node.index()];
-        let troubles = &mut state.disk.troubles;
+        let faults = &mut state.disk.faults;
         match fault {
-            DiskFault::Error { lasts } => troubles.error_until = troubles.error_until.max(now + lasts),
-            DiskFault::Full { lasts } => troubles.full_until = troubles.full_until.max(now + lasts),
-            DiskFault::Lie { lasts } => troubles.lie_until = troubles.lie_until.max(now + lasts),
+            DiskFault::Error { lasts } => faults.error_until = faults.error_until.max(now + lasts),
+            DiskFault::Full { lasts } => faults.full_until = faults.full_until.max(now + lasts),
+            DiskFault::Lie { lasts } => faults.lie_until = faults.lie_until.max(now + lasts),
             DiskFault::Stall { lasts } => self.stall_disk(node, lasts),
             DiskFault::Misdirect => self.misdirect(node),
             DiskFault::Rot | DiskFault::Unreadable => return self.decay(node, fault, action),
         }
-        self.spread_troubles(node);
-        self.record(Some(node), "disk", StepKind::DiskStruck, || describe(action))
+        self.spread_faults(node);
+        self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
     }
 
-    /// What lasts strikes the whole disk.
-    fn spread_troubles(&mut self, node: NodeId) {
+    /// Copies the main file's temporary faults to the other files, because they affect the whole disk.
+    fn spread_faults(&mut self, node: NodeId) {
         let state = &mut self.kernel.nodes[node.index()];
-        let of_main = state.disk.troubles;
+        let of_main = state.disk.faults;
         for (_, disk) in state.files.all_mut() {
-            let Troubles { held, misdirects, .. } = disk.troubles;
-            disk.troubles = Troubles {
+            let ActiveFaults { held, misdirects, .. } = disk.faults;
+            disk.faults = ActiveFaults {
                 held,
                 misdirects,
                 ..of_main
@@ -48,11 +48,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     fn misdirect(&mut self, node: NodeId) {
         let file = self.any_file(node);
         if let Some(disk) = self.kernel.nodes[node.index()].file_mut(file) {
-            disk.troubles.misdirects = true;
+            disk.faults.misdirects = true;
         }
     }
 
-    /// One of the files of a node, each as likely. Nothing is drawn where there is one.
+    /// Picks one of a node's files uniformly. Makes no draw if there is only one.
     fn any_file(&mut self, node: NodeId) -> Inode {
         let kernel = &mut self.kernel;
         let files = &kernel.nodes[node.index()].files;
@@ -67,12 +67,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         kernel.disk_stream.pick(&all).copied().unwrap_or(Inode::MAIN)
     }
 
-    /// A stall that begins while another lasts takes its place.
+    /// Stalls a disk, replacing any stall in progress.
     fn stall_disk(&mut self, node: NodeId, lasts: Duration) {
-        let troubles = &mut self.kernel.nodes[node.index()].disk.troubles;
-        troubles.stalled = true;
-        troubles.stalls = troubles.stalls.wrapping_add(1);
-        let stalls = troubles.stalls;
+        let faults = &mut self.kernel.nodes[node.index()].disk.faults;
+        faults.stalled = true;
+        faults.stalls = faults.stalls.wrapping_add(1);
+        let stalls = faults.stalls;
         self.kernel
             .schedule(self.kernel.now + lasts, Event::DiskFreed { node, stalls });
     }
@@ -97,12 +97,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             return self.skip(action, Some(node), SkipReason::NothingSettled);
         };
         self.kernel.exposure.add(class);
-        let step = self.record(Some(node), "disk", StepKind::DiskStruck, || describe(action));
+        let step = self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action));
         self.kernel.note_damage(node, fault.name(), (name, place));
         step
     }
 
-    /// Ends all that is wrong with the disks; what was damaged stays so.
+    /// Ends all disk faults. Existing damage remains.
     pub(super) fn mend_disks(&mut self) {
         self.kernel.disk_config = self.kernel.disk_config.healed();
         for node in self.nodes() {

@@ -1,5 +1,4 @@
-//! Faults in the life of a process beyond a single crash: at a disk operation, again and again, with its disk taken
-//! away, into another version.
+//! Process lifecycle faults beyond a plain crash: crashes at disk operations, crash loops, wipes and upgrades.
 
 use super::describe;
 use crate::client::ClientOf;
@@ -29,10 +28,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             restart_after,
         };
         self.kernel.arm_crash(node, crash);
-        self.record(Some(node), "disk", StepKind::DiskStruck, || describe(action))
+        self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
     }
 
-    /// The power of a node has failed at a disk operation: its process is killed before anything else happens.
+    /// Kills a process whose armed crash has fired. This runs before any other event.
     #[cold]
     pub(in crate::world) fn cut_power(&mut self, FiredCrash { node, restart_after }: FiredCrash) -> Step {
         self.kernel.exposure.add(FaultClass::Crash);
@@ -55,8 +54,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.crash(node, Some(down), action)
     }
 
-    /// After a start: the next crash of a loop is planned.
-    pub(super) fn go_on_with_loop(&mut self, node: NodeId) {
+    /// Schedules the next crash of a crash loop after a restart.
+    pub(super) fn continue_crash_loop(&mut self, node: NodeId) {
         let state = &self.kernel.nodes[node.index()];
         let incarnation = state.incarnation;
         if let Some(crash_loop) = state.crash_loop {
@@ -89,7 +88,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.kernel
                     .schedule(self.kernel.now + after, Event::Revival { node, incarnation });
             }
-            self.record(Some(node), "disk", StepKind::DiskStruck, || describe(action))
+            self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
         };
         let state = &mut self.kernel.nodes[node.index()];
         state.wiped = true;

@@ -1,9 +1,9 @@
-//! Faults of the network: cuts, holds and impairments around groups and around single nodes.
+//! Network faults: cuts, holds and impairments, between groups or around a single node.
 
 use super::describe;
 use crate::client::ClientOf;
 use crate::decision::Topic;
-use crate::fault::{FaultAction, Held, OneWay};
+use crate::fault::{FaultAction, HoldFilter, OneWay};
 use crate::id::{Endpoint, NodeId};
 use crate::network::{CutId, CutKind, Impairment};
 use crate::process::Process;
@@ -31,7 +31,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         })
     }
 
-    /// Whom a node is cut off from when it keeps so many of the other nodes.
+    /// Picks the endpoints to cut `node` off from, leaving it connected to `keeps` other nodes.
     pub(super) fn cut_off(&mut self, node: NodeId, with_clients: bool, keeps: u16) -> Vec<Endpoint> {
         let mut nodes: Vec<NodeId> = self.nodes().filter(|other| *other != node).collect();
         if keeps > 0 {
@@ -69,7 +69,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         id: CutId,
         node: NodeId,
         (one_way, with_clients): (OneWay, bool),
-        chosen: &Held,
+        chosen: &HoldFilter,
         action: &FaultAction,
     ) -> Step {
         let (others, node_side) = (self.others(node, with_clients), [Endpoint::Node(node)]);
@@ -101,7 +101,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         })
     }
 
-    /// All nodes but this one, and all clients if they are meant too.
+    /// Returns all other nodes, plus all clients if `with_clients` is set.
     fn others(&self, node: NodeId, with_clients: bool) -> Vec<Endpoint> {
         let clients = self.clients().filter(|_| with_clients).map(Endpoint::from);
         let nodes = self.nodes().filter(|other| *other != node).map(Endpoint::from);

@@ -1,9 +1,9 @@
-//! Faults of processes: crashes, restarts, pauses, and their ends.
+//! Process faults: crashes, restarts, pauses and resumptions.
 
 use super::describe;
 use crate::client::ClientOf;
 use crate::digest::Entry;
-use crate::event::{Event, Job};
+use crate::event::{Event, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
 use crate::id::NodeId;
@@ -52,10 +52,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         state.forget_work();
         state.crash_seq = Some(step.seq);
         let (incarnation, waiting) = (state.incarnation, std::mem::take(&mut state.waiting));
-        for job in waiting {
-            if let Job::Parcel(transit) = job {
+        for event in waiting {
+            if let NodeEvent::Message(in_flight) = event {
                 self.kernel
-                    .drop_parcel(&transit.parcel, transit.cause, DropReason::Crash);
+                    .drop_message(&in_flight.message, in_flight.cause, DropReason::Crash);
             }
         }
         self.kernel.cut_power(node, step.seq);
@@ -70,7 +70,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.exposure.add(FaultClass::Restart);
         let cause = self.kernel.nodes[node.index()].crash_seq;
         let seq = self.boot(node, "restart", cause);
-        self.go_on_with_loop(node);
+        self.continue_crash_loop(node);
         self.step_at(seq, Some(node), StepKind::Restarted)
     }
 

@@ -1,4 +1,4 @@
-//! One seed is one run, whatever is watched and wherever it is forked.
+//! A seed determines its run, regardless of observation and forking.
 
 use super::*;
 use crate::digest::Digest;
@@ -60,10 +60,10 @@ fn stepping_and_running_are_the_same() {
 #[test]
 fn the_digest_tells_what_was_said_and_written() {
     let digest = |word, byte| {
-        // Said and written at the boot, so that no request carries them into the digest.
+        // Sent and written at boot, so that no request carries them into the digest.
         let ops = vec![Op::Say(NodeId(1), word), Op::Write(0, vec![byte])];
         let setups = vec![Setup { ops, primary: false }, Setup::default()];
-        let mut world = World::<Probe, Teller>::new(config(1), setups, vec![]);
+        let mut world = World::<Probe, ScriptedClient>::new(config(1), setups, vec![]);
         world.run_until(at(10));
         world.digest()
     };
@@ -72,12 +72,12 @@ fn the_digest_tells_what_was_said_and_written() {
     assert_ne!(digest(1, 1), digest(1, 2));
 }
 
-/// When each of ten nodes hears the word that node 0 says to it at its boot.
+/// Returns when each of ten nodes receives the word that node 0 sends at boot.
 fn hearing_times(config: WorldConfig) -> Vec<Option<LocalTime>> {
     let ops = (1..=10).map(|node| Op::Say(NodeId(node), 1)).collect();
     let mut setups = vec![Setup { ops, primary: false }];
     setups.resize(11, Setup::default());
-    let mut world = World::<Probe, Teller>::new(config, setups, vec![]);
+    let mut world = World::<Probe, ScriptedClient>::new(config, setups, vec![]);
     world.run_until(at(1_000));
     (1..=10)
         .map(|node| seen(&world, node).first().map(|(time, _)| *time))
@@ -101,7 +101,7 @@ fn a_fault_that_is_switched_on_shifts_no_draws_of_another() {
         },
     );
     assert_eq!(hearing_times(faulty), times);
-    // Loss takes words away and leaves the others where they were.
+    // Loss removes some words without changing the timing of the rest.
     calm.network.loss = Ratio::from_percent(50);
     let fewer = hearing_times(calm);
     let lost = fewer.iter().filter(|time| time.is_none()).count();

@@ -1,4 +1,4 @@
-//! Disks that fail: each fault happens when it is on, and nothing of it when it is off.
+//! Each disk fault has its effect when enabled, and none when disabled.
 
 use super::*;
 use crate::latency::Latency;
@@ -14,8 +14,12 @@ fn strike(fault: DiskFault) -> FaultAction {
     }
 }
 
-/// A world of one node that writes and syncs four bytes at each millisecond from 1 on, so many times, and is struck.
-fn busy(rounds: u64, faults: &[(u64, FaultAction)], change: impl FnOnce(&mut WorldConfig)) -> World<Probe, Teller> {
+/// A single node that writes and syncs four bytes every millisecond from 1 ms, `rounds` times, under `faults`.
+fn busy(
+    rounds: u64,
+    faults: &[(u64, FaultAction)],
+    change: impl FnOnce(&mut WorldConfig),
+) -> World<Probe, ScriptedClient> {
     let mut config = config(7);
     config.disk.settle_age = ms(10);
     change(&mut config);
@@ -29,8 +33,8 @@ fn busy(rounds: u64, faults: &[(u64, FaultAction)], change: impl FnOnce(&mut Wor
     world(config, 1, &script)
 }
 
-/// The numbers on the disk, in order; zero where nothing is.
-fn numbers(world: &World<Probe, Teller>) -> Vec<u32> {
+/// Returns the numbers on the disk in order, with zeros for gaps.
+fn numbers(world: &World<Probe, ScriptedClient>) -> Vec<u32> {
     let bytes = world.disk(NodeId(0)).to_vec();
     bytes
         .chunks(4)
@@ -38,7 +42,7 @@ fn numbers(world: &World<Probe, Teller>) -> Vec<u32> {
         .collect()
 }
 
-fn failed(world: &World<Probe, Teller>) -> Vec<(u64, DiskError)> {
+fn failed(world: &World<Probe, ScriptedClient>) -> Vec<(u64, DiskError)> {
     let failure = |(_, seen): &(LocalTime, Seen)| match seen {
         Seen::SyncFailed(token, error) => Some((*token, *error)),
         _ => None,
@@ -76,7 +80,7 @@ fn a_sync_that_failed_leaves_its_writes_in_doubt_and_a_later_one_says_nothing_of
         exposure.count(FaultClass::LostWrite),
     );
     assert!(kept + lost == 10 && kept > 0 && lost > 0, "{kept} {lost}");
-    // The writes that failed were not made up for by the syncs that succeeded.
+    // Later successful syncs did not recover the failed writes.
     assert_eq!(
         numbers(&world).iter().filter(|number| **number == 0).count() as u64,
         lost
@@ -122,7 +126,7 @@ fn a_stalled_disk_completes_nothing_and_then_everything_in_order() {
     let stall = strike(DiskFault::Stall { lasts: ms(20) });
     let mut world = busy(30, &[(10, stall)], |_| {});
     world.run_until(at(29));
-    let syncs = |world: &World<Probe, Teller>| {
+    let syncs = |world: &World<Probe, ScriptedClient>| {
         let syncs = world.process(NodeId(0)).unwrap().seen.iter();
         syncs
             .filter(|(_, seen)| matches!(seen, Seen::Sync(_)))

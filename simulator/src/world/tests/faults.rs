@@ -8,8 +8,8 @@ const N0: Endpoint = Endpoint::Node(NodeId(0));
 const N1: Endpoint = Endpoint::Node(NodeId(1));
 const C0: Endpoint = Endpoint::Client(ClientId(0));
 
-/// Node 0 says 1,000 words to node 1, one each millisecond.
-fn monologue(config: WorldConfig) -> World<Probe, Teller> {
+/// Node 0 sends 1,000 words to node 1, one per millisecond.
+fn monologue(config: WorldConfig) -> World<Probe, ScriptedClient> {
     let ops: Vec<[Op; 1]> = (0..1_000).map(|word| [Op::Say(NodeId(1), word)]).collect();
     let script: Vec<(u64, u16, &[Op])> = ops.iter().enumerate().map(|(i, op)| (i as u64, 0, &op[..])).collect();
     let mut world = world(config, 2, &script);
@@ -24,7 +24,7 @@ fn without_faults_nothing_is_exposed() {
     assert!(world.exposure().is_zero());
 }
 
-/// A network whose requests are not disturbed, because loss and its like apply to clients too.
+/// Keeps requests undisturbed, since loss and similar faults also apply to clients.
 fn undisturbed_requests(config: &WorldConfig) -> Vec<u64> {
     let mut config = config.clone();
     config.network.client_latency = Latency::default();
@@ -48,7 +48,7 @@ fn duplicates_arrive_twice() {
     config.network.duplicate = Ratio::ONE;
     config.network.duplicate_delay_max = ms(7);
     let world = monologue(config);
-    // Requests arrive twice, each word is then said twice, and each of those arrives twice.
+    // Requests arrive twice, so each word is sent twice, and each of those arrives twice.
     let heard = words(&world, 1);
     assert!((0..1_000).all(|word| heard.iter().filter(|heard| **heard == word).count() == 4));
     assert_eq!(world.exposure().count(FaultClass::Duplicate), 3_000);
@@ -79,8 +79,8 @@ fn a_long_tail_delays_and_holds_up_its_link() {
     assert!((3..25).contains(&late), "{late}");
 }
 
-/// What each of two nodes hears of the other and what the client hears, when both talk at 10 ms under this cut.
-fn heard_under(action: FaultAction) -> (bool, bool, bool, World<Probe, Teller>) {
+/// Returns whether each of two nodes and the client receive anything when both nodes send at 10 ms under this cut.
+fn heard_under(action: FaultAction) -> (bool, bool, bool, World<Probe, ScriptedClient>) {
     let mut config = config(1);
     plan(&mut config, 5, action);
     let a = [Op::Say(NodeId(1), 1), Op::Respond(1)];
@@ -89,12 +89,12 @@ fn heard_under(action: FaultAction) -> (bool, bool, bool, World<Probe, Teller>) 
         primary: false,
     };
     let timer = [Op::Timer(None)];
-    let mut world = World::<Probe, Teller>::new(
+    let mut world = World::<Probe, ScriptedClient>::new(
         config,
         vec![setup(&timer), setup(&timer)],
         vec![
-            Teller::new(&[(10, 0, &a)]),
-            Teller::new(&[(10, 1, &[Op::Say(NodeId(0), 2)])]),
+            ScriptedClient::new(&[(10, 0, &a)]),
+            ScriptedClient::new(&[(10, 1, &[Op::Say(NodeId(0), 2)])]),
         ],
     );
     world.run_until(at(50));
@@ -135,7 +135,7 @@ fn cuts_block_the_directions_that_they_name() {
     assert_eq!(case(cut(N0, N1, true)), ((true, false, true), (0, 1)));
     assert_eq!(case(cut(N1, N0, true)), ((false, true, true), (0, 1)));
     assert_eq!(case(cut(N0, C0, true)), ((true, true, false), (0, 1)));
-    // The client's request never arrives, so node 0 says nothing at all.
+    // The client's request never arrives, so node 0 sends nothing.
     assert_eq!(case(cut(C0, N0, true)), ((true, false, false), (0, 1)));
     assert_eq!(case(isolate(OneWay::None, false)), ((false, false, true), (2, 0)));
     assert_eq!(case(isolate(OneWay::In, false)), ((false, true, true), (0, 1)));
@@ -315,7 +315,7 @@ fn targets_are_resolved_when_the_fault_fires() {
             ops: vec![],
             primary: primaries.contains(&node),
         };
-        let mut world = World::<Probe, Teller>::new(config(seed), (0..5).map(setup).collect(), vec![]);
+        let mut world = World::<Probe, ScriptedClient>::new(config(seed), (0..5).map(setup).collect(), vec![]);
         world
             .apply(FaultAction::Crash {
                 target,
@@ -350,7 +350,7 @@ fn isolating_the_primary_is_counted_only_if_it_was_the_primary() {
             ops: vec![Op::Say(NodeId(1), 1)],
             primary,
         };
-        let mut world = World::<Probe, Teller>::new(config(1), vec![setup, Setup::default()], vec![]);
+        let mut world = World::<Probe, ScriptedClient>::new(config(1), vec![setup, Setup::default()], vec![]);
         world.apply(isolate(OneWay::None, false));
         world.run_until(at(10));
         let count = |class| world.exposure().count(class);
@@ -381,7 +381,7 @@ fn healing_ends_all_faults() {
     assert!(world.nodes().all(|node| world.clock(node).drift_ppm() == 0));
     assert!(!world.is_cut(NodeId(0), NodeId(1)) && !world.is_cut(ClientId(0), NodeId(2)));
     assert_eq!(*world.network(), world.network().healed());
-    // Late copies and tails of the past may still arrive, but nothing new goes wrong.
+    // Earlier duplicates and delayed messages may still arrive, but no new fault occurs.
     world.run_until(at(900));
     let before = world.exposure().clone();
     world.run_until(at(2_500));

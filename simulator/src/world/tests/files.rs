@@ -1,5 +1,4 @@
-//! Several files on a disk: each is synced by itself, no order holds between them, and a name is changed whole or not
-//! at all.
+//! Multiple files: each is synced separately, writes to different files are unordered, and renames are atomic.
 
 use super::*;
 use crate::latency::Latency;
@@ -14,8 +13,8 @@ fn write(file: FileId, byte: u8) -> Op {
     Op::WriteTo(file, 0, vec![byte; 4])
 }
 
-/// What node 0 finds beside its main file when it has done all of this, one thing each millisecond, and then crashed.
-fn after_a_crash(mut config: WorldConfig, ops: &[Op]) -> (Found, World<Probe, Teller>) {
+/// Returns the additional files that node 0 finds after running `ops`, one per millisecond, and crashing.
+fn after_a_crash(mut config: WorldConfig, ops: &[Op]) -> (Found, World<Probe, ScriptedClient>) {
     let ops: Vec<[Op; 1]> = ops.iter().cloned().map(|op| [op]).collect();
     let script: Vec<(u64, u16, &[Op])> = (1..).zip(&ops).map(|(time, op)| (time, 0, &op[..])).collect();
     plan(&mut config, 100, crash(0, Some(ms(5))));
@@ -24,7 +23,7 @@ fn after_a_crash(mut config: WorldConfig, ops: &[Op]) -> (Found, World<Probe, Te
     (world.process(NodeId(0)).unwrap().found.clone(), world)
 }
 
-/// The same under many seeds, with half of what is volatile lost: what is found at all, each once.
+/// Returns the distinct results over many seeds, with volatile changes lost half of the time.
 fn found_under_many_seeds(ops: &[Op]) -> Vec<Found> {
     let one = |seed| {
         let mut config = config(seed);
@@ -129,7 +128,7 @@ fn what_is_wrong_with_a_disk_is_wrong_with_all_its_files() {
     world.run_until(at(100));
     let told = seen(&world, 0).iter().filter(|(_, seen)| !matches!(seen, Seen::Told));
     let told: Vec<(u64, Seen)> = told.map(|(when, seen)| (when.0 / 1_000_000, *seen)).collect();
-    // What waited goes on by files, the main one first.
+    // Stalled syncs resume file by file, starting with the main file.
     let freed = [2, 1, 3].map(|token| (25, Seen::Sync(token)));
     let failed = [1, 2, 3].map(|token| (60, Seen::SyncFailed(token, DiskError::Io)));
     assert_eq!(told, [freed, failed].concat());

@@ -1,4 +1,4 @@
-//! Links that are impaired for a while: what it does, whom it spares, and that nothing of it lasts.
+//! Impaired links: their effects, their scope, and full recovery afterwards.
 
 use super::*;
 use crate::latency::Latency;
@@ -8,15 +8,14 @@ const N1: Endpoint = Endpoint::Node(NodeId(1));
 const C0: Endpoint = Endpoint::Client(ClientId(0));
 const ID: CutId = CutId(1);
 
-/// Node 0 says a word to node 1 each millisecond for a second, and so does node 1 to node 0; from 200 ms to 600 ms
-/// links are impaired.
+/// Nodes 0 and 1 send each other a word every millisecond for a second. Links are impaired from 200 ms to 600 ms.
 fn dialogue(
     mut config: WorldConfig,
     from: Endpoint,
     to: Endpoint,
     one_way: bool,
     by: Impairment,
-) -> World<Probe, Teller> {
+) -> World<Probe, ScriptedClient> {
     let (from, to) = (vec![from], vec![to]);
     plan(
         &mut config,
@@ -42,12 +41,12 @@ fn dialogue(
     world
 }
 
-fn count(world: &World<Probe, Teller>, class: FaultClass) -> u64 {
+fn count(world: &World<Probe, ScriptedClient>, class: FaultClass) -> u64 {
     world.exposure().count(class)
 }
 
-/// How long after it was said each word was heard, in milliseconds; it is said at the millisecond of its number.
-fn took(world: &World<Probe, Teller>, node: u16) -> Vec<(u64, u64)> {
+/// Returns each word's latency in milliseconds. Word N is sent at N ms.
+fn took(world: &World<Probe, ScriptedClient>, node: u16) -> Vec<(u64, u64)> {
     let word = |(when, seen): &(LocalTime, Seen)| match seen {
         Seen::Word(_, word) => Some((*word, when.0 / 1_000_000 - word)),
         _ => None,
@@ -67,7 +66,7 @@ fn latency_is_added_for_a_while_and_what_is_late_comes_when_it_ends() {
     for (word, took) in heard {
         let expected = match word {
             200..500 => 101,
-            // These are still on their way when the link is sound again.
+            // These are still in flight when the link is restored.
             500..600 => (600 - word).max(1),
             _ => 1,
         };
@@ -199,7 +198,7 @@ fn healing_makes_all_links_sound() {
     );
     world.run_until(at(50));
     assert!(words(&world, 1).is_empty());
-    assert_eq!(world.kinds_under_way().collect::<Vec<_>>(), ["word"]);
+    assert_eq!(world.kinds_in_flight().collect::<Vec<_>>(), ["word"]);
     world.heal();
     world.run_until(at(50));
     assert_eq!(words(&world, 1), [1]);

@@ -1,5 +1,5 @@
-//! Crashes at disk operations, crash loops, disks taken away, upgrades, clocks that stand still, slow work: each
-//! happens when it is on, and nothing of it when it is off.
+//! Crashes at disk operations, crash loops, wipes, upgrades, frozen clocks and slow work. Each has its effect when
+//! enabled, and none when disabled.
 
 use super::*;
 use crate::latency::Latency;
@@ -12,9 +12,9 @@ fn write(offset: u64, bytes: &[u8]) -> Op {
     Op::Write(offset, bytes.to_vec())
 }
 
-/// A node that at 5 ms writes `abcd`, writes `efgh`, syncs, says a word and answers, with its power cut at one of these
+/// At 5 ms a node writes `abcd`, writes `efgh`, syncs, sends a word and responds. Its power fails at one of these
 /// operations.
-fn cut_at(skip: u32, part: u32) -> World<Probe, Teller> {
+fn cut_at(skip: u32, part: u32) -> World<Probe, ScriptedClient> {
     let mut config = config(3);
     config.disk.sync = Latency::fixed(ms(2));
     config.disk.lost = Ratio::ZERO;
@@ -39,7 +39,7 @@ fn cut_at(skip: u32, part: u32) -> World<Probe, Teller> {
 
 #[test]
 fn the_power_fails_between_any_two_disk_operations_and_in_the_middle_of_one() {
-    // What is not lost at the crash is what was written until then: all of it here.
+    // Crashes lose nothing here, so everything written before the crash survives.
     let kept = |skip, part| {
         let world = cut_at(skip, part);
         assert_eq!(world.exposure().count(FaultClass::DiskCrash), 1);
@@ -58,7 +58,7 @@ fn the_power_fails_between_any_two_disk_operations_and_in_the_middle_of_one() {
     assert_eq!(kept(1, 750_000), ("abcdefg".to_owned(), vec![], 1));
     assert_eq!(kept(2, 0), ("abcdefgh".to_owned(), vec![], 0), "before the sync");
     assert_eq!(kept(2, 1), ("abcdefgh".to_owned(), vec![], 0), "when it has started");
-    // What was said before the operation has left.
+    // A message sent before the operation is still delivered.
     assert_eq!(
         kept(3, 0),
         ("abcdefgh".to_owned(), vec![9], 0),
@@ -143,7 +143,7 @@ fn a_fuse_is_not_put_on_a_node_when_as_many_are_down_as_may_be() {
 
 #[test]
 fn a_process_that_asked_for_its_restart_handles_nothing_more() {
-    // All of this is due in the instant in which the process asks for its end.
+    // All of this is due at the instant the process asks to exit.
     let mut config = config(3);
     config.disk.sync = Latency::fixed(ms(4));
     let begins = [write(0, b"abcd"), Op::Sync(1), Op::Timer(Some(LocalTime(5_000_000)))];
@@ -172,7 +172,7 @@ fn a_process_that_asked_for_its_restart_handles_nothing_more() {
 }
 
 /// When node 0 crashes and restarts in a loop from 10 ms on: three times, 3 ms up and 5 ms down.
-fn looped(heal_at: Option<u64>) -> (Vec<Time>, Vec<Time>, World<Probe, Teller>) {
+fn looped(heal_at: Option<u64>) -> (Vec<Time>, Vec<Time>, World<Probe, ScriptedClient>) {
     let mut config = config(1);
     plan(
         &mut config,
@@ -208,7 +208,7 @@ fn a_loop_crashes_as_often_as_it_says_and_healing_ends_it() {
 }
 
 /// A world whose node 0 has two durable bytes and then loses its disk.
-fn wiped(restart_after: Option<Duration>) -> World<Probe, Teller> {
+fn wiped(restart_after: Option<Duration>) -> World<Probe, ScriptedClient> {
     let mut config = config(1);
     plan(
         &mut config,
@@ -287,7 +287,7 @@ fn an_upgrade_starts_a_process_with_another_version_and_so_does_one_of_a_node_th
     }
 }
 
-/// When, in true time, a timer for 100 ms on the local clock fires on a clock that stands still from 50 ms on.
+/// Returns the true time at which a 100 ms timer fires on a clock that freezes at 50 ms.
 fn fired(lasts: Option<Duration>, leap: bool, heal_at: Option<u64>) -> (Vec<Time>, u64, u64) {
     let mut config = config(1);
     plan(
@@ -345,7 +345,7 @@ fn work_is_done_in_order_and_takes_time_until_the_faults_end() {
     let (two, one) = ([Op::Work(1), Op::Work(2)], [Op::Work(3)]);
     let mut world = world(config, 1, &[(5, 0, &two), (50, 0, &one)]);
     world.run_until(at(40));
-    let done = |world: &World<Probe, Teller>| {
+    let done = |world: &World<Probe, ScriptedClient>| {
         let seen = seen(world, 0).iter().copied();
         seen.filter(|(_, seen)| matches!(seen, Seen::Worked(_)))
             .collect::<Vec<_>>()

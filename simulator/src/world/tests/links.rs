@@ -1,5 +1,5 @@
-//! Links that are unlike each other, crowded, clogged, forgetful of time, or that damage what they carry: each does
-//! what it says when it is on. That they do nothing when off is `without_faults_nothing_is_exposed`.
+//! Link variation, congestion, clogging, redelivery and corruption each have their effect when enabled.
+//! `without_faults_nothing_is_exposed` covers the disabled case.
 
 use super::*;
 use crate::latency::Latency;
@@ -8,8 +8,8 @@ use crate::network::{LinkConfig, Shape};
 const N0: Endpoint = Endpoint::Node(NodeId(0));
 const N1: Endpoint = Endpoint::Node(NodeId(1));
 
-/// Node 0 says `count` words to node 1, one each millisecond; time goes on for ten minutes.
-fn monologue(config: WorldConfig, count: u64) -> World<Probe, Teller> {
+/// Node 0 sends `count` words to node 1, one per millisecond. The world runs for ten minutes.
+fn monologue(config: WorldConfig, count: u64) -> World<Probe, ScriptedClient> {
     let ops: Vec<[Op; 1]> = (0..count).map(|word| [Op::Say(NodeId(1), word)]).collect();
     let script: Vec<(u64, u16, &[Op])> = ops.iter().enumerate().map(|(i, op)| (i as u64, 0, &op[..])).collect();
     let mut world = world(config, 2, &script);
@@ -24,7 +24,7 @@ fn with_links(links: LinkConfig) -> WorldConfig {
     config
 }
 
-fn count(world: &World<Probe, Teller>, class: FaultClass) -> u64 {
+fn count(world: &World<Probe, ScriptedClient>, class: FaultClass) -> u64 {
     world.exposure().count(class)
 }
 
@@ -84,7 +84,7 @@ fn huge_delays_are_overtaken_and_end_at_their_bound() {
 #[test]
 fn a_narrow_link_makes_messages_wait_and_drops_what_its_queue_cannot_hold() {
     let mut config = with_links(LinkConfig {
-        // A word has 64 bytes: one goes through each 6.4 ms, and one is said each millisecond.
+        // A word is 64 bytes, so the link carries one per 6.4 ms, while one is sent per millisecond.
         bandwidth: 10_000,
         queue_messages: 20,
         ..LinkConfig::default()
@@ -115,7 +115,7 @@ fn a_clogged_link_delivers_everything_later_and_in_order() {
             from: vec![N0],
             to: vec![N1],
             one_way: true,
-            chosen: Held::default(),
+            chosen: HoldFilter::default(),
         },
     );
     let action = FaultAction::Release { id };
@@ -144,7 +144,7 @@ fn a_node_can_be_clogged_in_one_direction() {
                 target: Target::Node(NodeId(0)),
                 one_way,
                 with_clients: false,
-                chosen: Held::default(),
+                chosen: HoldFilter::default(),
             },
         );
         let mut world = world(
@@ -173,7 +173,7 @@ fn chosen_messages_are_held_by_kind_and_number_and_may_come_back_reversed() {
     let hold = |kind: &str| {
         let mut config = config(1);
         let id = CutId(1);
-        let chosen = Held {
+        let chosen = HoldFilter {
             kind: Some(kind.to_owned()),
             skip: 3,
             count: Some(4),
@@ -219,7 +219,7 @@ fn old_messages_come_again() {
     assert_eq!(count(&world, FaultClass::Replay), 20);
     let again: Vec<u64> = words(&world, 1).split_off(100);
     assert!(!again.is_empty() && again.iter().all(|word| *word < 100));
-    // Words that are said again because their request came again are among them.
+    // This includes words sent again because their request was redelivered.
     assert!(seen(&world, 1).last().unwrap().0 > LocalTime(300_000_000_000));
     let without = replays(0);
     assert_eq!(
@@ -239,7 +239,7 @@ fn damaged_frames_are_refused_unless_the_codec_is_blind() {
     assert!((590..690).contains(&heard), "{heard}");
     assert_eq!(heard + count(&refused, FaultClass::Corrupt), 1_000);
     assert_eq!(refused.exposure().undetected(), 0);
-    // A word above this is one whose codec has no checksum.
+    // Words above this value model a codec without a checksum.
     config.network.client_latency = Latency::default();
     let ops = [Op::Say(NodeId(1), Word::UNGUARDED)];
     let script: Vec<(u64, u16, &[Op])> = (0..200).map(|i| (i, 0, &ops[..])).collect();

@@ -1,6 +1,5 @@
-//! noraft 0.7 under Squall: a key-value service with sessions on somebody else's Raft, which is a state machine without
-//! storage, time or chance. `node` drives the library as its documentation says, and this file is what Squall has to be
-//! told.
+//! noraft 0.7 under Squall: a key-value service with sessions on a third-party Raft, which is a state machine without
+//! storage, time or randomness. `node` drives the library as documented, and this file is the adapter to Squall.
 
 mod info;
 mod log;
@@ -18,7 +17,7 @@ pub use node::{Server, ServerConfig, Snapshot};
 
 use squall::prelude::*;
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct NoraftKv;
 
@@ -79,13 +78,13 @@ impl System for NoraftKv {
         &message::KINDS
     }
 
-    fn stand(&self, server: &Server) -> Option<Stand> {
+    fn status(&self, server: &Server) -> Option<NodeStatus> {
         let word = match server.raft.role() {
             noraft::Role::Follower => "follower",
             noraft::Role::Candidate => "candidate",
             noraft::Role::Leader => "leader",
         };
-        Some(Stand {
+        Some(NodeStatus {
             word,
             epoch: server.raft.current_term().get(),
             is_primary: Some(server.is_primary()),
@@ -100,11 +99,11 @@ impl System for NoraftKv {
         Situation::ALL.to_vec()
     }
 
-    fn observe<T: Tell>(&self, server: &mut Server, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, server: &mut Server, tell: &mut T) -> Result<(), T::Stop> {
         server.told.book.tell(tell)
     }
 
-    /// Every member that is left has what the leader has committed.
+    /// Requires every surviving member to have applied the leader's committed entries.
     fn obstacle(&self, survivors: &Survivors<'_, Server>) -> Option<Obstacle> {
         let leaders = survivors.up().filter(|(_, server)| server.is_primary());
         let (leader, leads) = leaders.max_by_key(|(_, server)| server.raft.current_term())?;
@@ -114,8 +113,8 @@ impl System for NoraftKv {
         })
     }
 
-    fn advance(&self, server: &Server) -> Advance {
-        Advance {
+    fn progress(&self, server: &Server) -> NodeProgress {
+        NodeProgress {
             has: server.raft.log().last_position().index.get(),
             applied: server.applied,
             decided: server.raft.commit_index().get(),
@@ -128,9 +127,9 @@ impl System for NoraftKv {
     }
 }
 
-/// What the observations can break. Left out are `one-durable-vote` and `elected-by-quorum`, as the library keeps in
-/// the place of a vote whom it takes for the leader, and what asks about leases, sessions and a leader's dealings with
-/// its members, of which nothing is told.
+/// The properties that the observations can violate. `one-durable-vote` and `elected-by-quorum` are omitted because the
+/// library overwrites its vote with the presumed leader. Properties about leases, sessions and a leader's handling of
+/// its members are omitted because the driver does not report those.
 const PROPERTIES: [&str; 16] = [
     "election-safety",
     "leader-append-only",
@@ -155,7 +154,7 @@ const SETTINGS: [Setting; 5] = [
         "snapshot_every",
         50,
         (0, 1_000_000),
-        "a snapshot is taken after so many entries; 0: never",
+        "entries between snapshots; 0: never",
     )
     .drawn(&[
         SettingValue::Number(0),
@@ -165,22 +164,22 @@ const SETTINGS: [Setting; 5] = [
     Setting::flag(
         "merges_messages",
         false,
-        "messages that came while the disk was at work are handled before the actions of any is executed, as in the documentation's loop",
+        "messages that arrive during a sync are all handled before any action is executed, as in the documentation's loop",
     ),
     Setting::flag(
         "broadcasts_early",
         false,
-        "entries leave for the others while the leader's own disk still writes them",
+        "entries are sent to peers before they are durable on the leader",
     )
     .drawn(&[SettingValue::Flag(false), SettingValue::Flag(true)]),
     Setting::flag(
         "reads_after_own_entry",
         true,
-        "a read waits until the leader has committed an entry of its own term; the documentation of `Node::heartbeat` does without",
+        "a read waits until the leader has committed an entry of its own term; the documentation of `Node::heartbeat` omits this",
     ),
     Setting::flag(
         "ignores_disruption",
         true,
-        "what `could_be_disruptive_request_vote` points out is not handled",
+        "vote requests flagged by `could_be_disruptive_request_vote` are ignored",
     ),
 ];

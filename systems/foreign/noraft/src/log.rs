@@ -1,5 +1,5 @@
-//! Entries as they are sent and written. The library knows an entry of the service only by its position, "the user's
-//! responsibility" is to know what it holds: [`Commands`].
+//! Log entries as they are sent and stored. The library knows a command only by its position; tracking its content is
+//! "the user's responsibility", which [`Commands`] fulfils.
 
 use noraft::{ClusterConfig, LogEntries, LogEntry, LogIndex, LogPosition, NodeId, Term};
 use serde::{Deserialize, Serialize};
@@ -8,16 +8,15 @@ use squall::prelude::{Command, EntryMark};
 use squall::simulator::trace::events::LogMark;
 use std::collections::BTreeMap;
 
-/// What the entries of the service hold, by their positions: "a `LogPosition` uniquely identifies a `LogEntry` stored
-/// within a cluster".
+/// The commands, by log position: "a `LogPosition` uniquely identifies a `LogEntry` stored within a cluster".
 pub(crate) type Commands = BTreeMap<LogPosition, Command>;
 
-/// One entry, with what it holds.
+/// A log entry, including its content.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Entry {
-    /// A leader's first.
+    /// A leader's first entry in its term.
     Term(u64),
-    /// Other members.
+    /// A membership change.
     Members(Configuration),
     /// An operation of a client.
     Command(Command),
@@ -27,7 +26,7 @@ pub enum Entry {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Configuration([Vec<u64>; 3]);
 
-/// Entries that follow each other, and the position before them.
+/// Consecutive entries, and the position before them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Entries {
     prev: LogMark,
@@ -47,7 +46,7 @@ impl Entries {
         }
     }
 
-    /// The same for the library. What they hold is kept in `commands`.
+    /// Converts to the library's type, storing the contents in `commands`.
     pub(crate) fn unpack(&self, commands: &mut Commands) -> LogEntries {
         let mut entries = LogEntries::new(position(self.prev));
         for entry in &self.entries {
@@ -63,7 +62,7 @@ impl Entries {
         entries
     }
 
-    /// The same for the checkers.
+    /// Converts to the checkers' type.
     pub(crate) fn marks(&self) -> Vec<EntryMark> {
         let mut term = self.prev.term;
         let marks = (self.prev.index + 1..).zip(&self.entries).map(|(index, entry)| {
@@ -77,7 +76,7 @@ impl Entries {
         marks.collect()
     }
 
-    /// The configurations among them, by their indices.
+    /// Iterates over the configuration entries and their indices.
     pub(crate) fn configurations(&self) -> impl Iterator<Item = (u64, &Configuration)> {
         let entries = (self.prev.index + 1..).zip(&self.entries);
         entries.filter_map(|(index, entry)| match entry {
@@ -105,7 +104,7 @@ impl Configuration {
         }
     }
 
-    /// The same for the checkers, for whom the voters of a joint configuration are the new ones.
+    /// Converts to the checkers' type, in which `voters` of a joint configuration are the incoming ones.
     pub(crate) fn told(&self) -> Members {
         let [voters, new_voters, learners] = self
             .0

@@ -1,10 +1,10 @@
-//! How an operator's order becomes the configuration that the library is asked for.
+//! Translates an operator's command into a configuration for the library.
 
 use noraft::{ClusterConfig, NodeId};
 use squall::prelude::Operation;
 use std::collections::BTreeSet;
 
-/// The configuration to propose; `None` while another change is under way, or where there is nothing to change.
+/// Returns the configuration to propose, or `None` if a change is in progress or there is nothing to change.
 pub(crate) fn after(now: &ClusterConfig, order: &Operation) -> Option<ClusterConfig> {
     let nodes = |ids: &BTreeSet<NodeId>| ids.iter().map(|id| id.get() as u16).collect::<Vec<_>>();
     let ids = |nodes: Vec<u16>| {
@@ -19,7 +19,7 @@ pub(crate) fn after(now: &ClusterConfig, order: &Operation) -> Option<ClusterCon
     if voters != now.voters {
         next.new_voters = voters.clone();
     }
-    // "A node is either a voter or a non-voter": one that votes so far can learn only after that.
+    // "A node is either a voter or a non-voter": a current voter can become a learner only after this change.
     next.non_voters = learners.difference(&now.voters).copied().collect();
     (!now.is_joint_consensus() && next != *now && !voters.is_empty()).then_some(next)
 }

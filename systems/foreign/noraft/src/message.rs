@@ -1,5 +1,4 @@
-//! What travels: the library's messages between servers, with what their entries hold, and what clients ask and are
-//! told.
+//! The library's messages with their entry contents, and client requests and responses.
 
 use super::log::{Commands, Entries, mark, position};
 use super::node::Snapshot;
@@ -22,14 +21,14 @@ pub enum Message {
         term: u64,
         granted: bool,
     },
-    /// With the number of the leader's last heartbeat, "a user-defined request identifier",
+    /// Carries the number of the leader's last heartbeat, as "a user-defined request identifier".
     Append {
         term: u64,
         commit: u64,
         entries: Entries,
         round: u64,
     },
-    /// which comes back with the reply.
+    /// Echoes the heartbeat number.
     Appended {
         term: u64,
         last: LogMark,
@@ -42,14 +41,14 @@ pub enum Message {
     },
 }
 
-/// The kinds of messages between servers, as a `hold` names them.
+/// The message kinds that a `hold` fault can select.
 pub const KINDS: [&str; 5] = ["request-vote", "vote", "append", "appended", "snapshot"];
 
 impl Payload for Message {}
 
 impl Message {
-    /// A message of the library's. `round` is the number of the sender's last heartbeat, and of the last that it has
-    /// heard of the receiver.
+    /// Converts a library message. `round` holds the numbers of the sender's last heartbeat and of the last one it got
+    /// from the receiver.
     pub(super) fn pack(message: &noraft::Message, round: (u64, u64), commands: &Commands) -> Self {
         let term = message.term().get();
         match message {
@@ -82,7 +81,7 @@ impl Message {
         }
     }
 
-    /// The same for the library of the receiver. What entries hold is kept in `commands`.
+    /// Converts back to a library message, storing the entry contents in `commands`.
     pub(super) fn unpack(&self, from: NodeId, commands: &mut Commands) -> noraft::Message {
         match self {
             Self::RequestVote { term, last } => noraft::Message::RequestVoteCall {
@@ -128,11 +127,11 @@ impl Message {
     }
 }
 
-/// What a client or an operator asks for: an operation by its session and its number there.
+/// A request from a client or operator: the session, the sequence number and the operation.
 #[derive(Clone, Debug, Serialize)]
 pub struct Request(pub u32, pub u64, pub Operation);
 
-/// What it is told: the number of the operation, the reply, and how many entries the state that answered had.
+/// A response: the sequence number, the reply, and the number of entries the server had applied.
 #[derive(Clone, Debug, Serialize)]
 pub struct Response(pub u64, pub Reply, pub u64);
 

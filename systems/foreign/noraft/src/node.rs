@@ -1,42 +1,42 @@
-//! One server: the library, driven by the loop that its documentation shows. Handle what has come, execute the actions
-//! in their order, and go on once what is to be stored is durable.
+//! A server that drives the library with the loop from its documentation: handle the input, execute the actions in
+//! order, and continue once the writes are durable.
 
 use super::log::{Commands, Configuration, Entries, mark, position};
 use super::members;
 use super::message::{Message, Request, Response};
 use super::mutants::Mutant;
-use super::told::Told;
+use super::told::Observer;
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, Term};
 use serde::{Deserialize, Serialize};
-use squall::logbook::{Written, digest};
+use squall::logbook::{LogWrite, digest};
 use squall::prelude::*;
 use squall::simulator::trace::events::LogMark;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What a server is told at each boot.
+/// The configuration passed to each boot.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
     /// The founders, for the server that creates the cluster.
     pub creates: Option<Vec<noraft::NodeId>>,
-    /// How long a leader waits before it is heard again.
+    /// The interval between a leader's heartbeats.
     pub heartbeat: Duration,
-    /// How long the others wait for it, at least and at most, in nanoseconds.
+    /// The minimum and maximum election timeout, in nanoseconds.
     pub election: (u64, u64),
-    /// A snapshot is taken after so many entries; 0: never.
+    /// The number of entries between snapshots, or 0 to disable them.
     pub snapshot_every: u64,
-    /// Messages that have come while the disk was at work are handled together, and their actions executed together.
+    /// Whether messages that arrive during a sync are handled as a batch, and their actions executed together.
     pub merges_messages: bool,
-    /// Entries leave for the others while the server's own disk still writes them.
+    /// Whether entries are sent to peers before they are durable locally.
     pub broadcasts_early: bool,
     /// A read waits until an entry of the leader's own term is committed.
     pub reads_after_own_entry: bool,
-    /// Requests for votes that `could_be_disruptive_request_vote` are not handled.
+    /// Whether to ignore vote requests flagged by `could_be_disruptive_request_vote`.
     pub ignores_disruption: bool,
-    /// What is wrong with the driver, to see whether that is found.
+    /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// The state up to an entry, with the configuration there.
+/// The state and configuration as of a log entry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {
     pub(super) last: LogMark,
@@ -45,13 +45,13 @@ pub struct Snapshot {
     hash: u64,
 }
 
-/// What is written at a time.
+/// A record that is written atomically.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Saved {
     /// Term and vote.
     hard: Option<(u64, Option<u64>)>,
     snapshot: Option<Snapshot>,
-    /// Entries, in the place of all that was behind the position before them.
+    /// Entries that replace everything after their previous position.
     entries: Option<Entries>,
 }
 
@@ -61,7 +61,7 @@ enum Input {
     Request(ClientId, Request),
 }
 
-/// A read that waits for a quorum to have heard a heartbeat.
+/// A read that waits for a quorum to acknowledge a heartbeat.
 struct Read {
     client: ClientId,
     sequence: u64,
@@ -69,31 +69,30 @@ struct Read {
     round: u64,
 }
 
-/// One server.
+/// A server of the key-value service.
 pub struct Server {
     config: ServerConfig,
     pub(super) raft: Node,
     disk: Records<Saved>,
-    /// What the last actions have written, and the sync that must be over before anything else is handled.
-    written: Written,
+    /// The writes of the last actions, and the sync that must complete before the next input is handled.
+    written: LogWrite,
     until: SyncToken,
     inbox: VecDeque<Input>,
     outbox: Vec<(NodeId, Message)>,
     commands: Commands,
-    /// The last entry that the state has, the state, and a hash over all that was ever applied.
+    /// The last applied index, the state, and a hash of everything ever applied.
     pub(super) applied: u64,
     store: Store,
     hash: u64,
     snapshot: Snapshot,
-    /// Who waits for which entry.
+    /// The client waiting for each entry.
     clients: BTreeMap<LogPosition, (ClientId, u64)>,
     reads: Vec<Read>,
-    /// The number of the last heartbeat of its own; of the last that each other has answered; and of the last that each
-    /// other has sent.
+    /// Heartbeat numbers: the last one sent, the last one each peer acknowledged, and the last one each peer sent.
     round: u64,
     answered: BTreeMap<noraft::NodeId, u64>,
     heard: BTreeMap<NodeId, u64>,
-    pub(super) told: Told,
+    pub(super) told: Observer,
 }
 
 type Ctx<'a> = Context<'a, Server>;
@@ -124,7 +123,7 @@ impl Process for Server {
             }
         }
         let (id, (term, vote)) = (noraft::NodeId::new(ctx.id().0.into()), hard);
-        let told = Told::new(term, &log, &commands, ctx);
+        let told = Observer::new(term, &log, &commands, ctx);
         let mut raft = match is_new {
             true => Node::start(id),
             false => Node::restart(id, Term::new(term), vote.map(noraft::NodeId::new), log),
@@ -136,7 +135,7 @@ impl Process for Server {
             config: config.clone(),
             raft,
             disk,
-            written: Written::default(),
+            written: LogWrite::default(),
             until: SyncToken(0),
             inbox: VecDeque::new(),
             outbox: Vec::new(),
@@ -147,7 +146,7 @@ impl Process for Server {
             snapshot,
             clients: BTreeMap::new(),
             reads: Vec::new(),
-            // No answer to an earlier start is taken for one to this.
+            // This keeps a late reply from an earlier boot from matching a new heartbeat.
             round: u64::from(ctx.boots()) << 32,
             answered: BTreeMap::new(),
             heard: BTreeMap::new(),
@@ -177,7 +176,7 @@ impl Process for Server {
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What is on the disk is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 
@@ -196,7 +195,7 @@ impl Server {
         self.work(ctx);
     }
 
-    /// Handles what has come, unless the disk is still at work on what came of the inputs before.
+    /// Handles queued inputs, unless the writes of earlier inputs are still syncing.
     fn work(&mut self, ctx: &mut Ctx<'_>) {
         while self.disk.is_durable(self.until) {
             self.finish(ctx);
@@ -213,7 +212,7 @@ impl Server {
         }
     }
 
-    /// Gives the library an input. Gives the leader's snapshot back that was installed by it.
+    /// Passes an input to the library. Returns the leader's snapshot if the input installed one.
     fn handle(&mut self, input: Input, ctx: &mut Ctx<'_>) -> Option<Snapshot> {
         let mut installed = None;
         match input {
@@ -246,7 +245,7 @@ impl Server {
         installed
     }
 
-    /// Takes a leader's snapshot if the log does not go as far, and the library agrees.
+    /// Installs a leader's snapshot if the log lacks its last entry and the library accepts it.
     fn install(&mut self, snapshot: &Snapshot) -> Option<Snapshot> {
         let last = position(snapshot.last);
         let is_new = !self.raft.log().entries().contains(last)
@@ -316,8 +315,7 @@ impl Server {
         ctx.respond(client, Response(sequence, reply, self.applied));
     }
 
-    /// Executes the actions in the order in which the library gives them: first what is to be stored, then what is to
-    /// be sent.
+    /// Executes the actions in the library's order: writes first, then sends.
     fn act(&mut self, installed: Option<Snapshot>, ctx: &mut Ctx<'_>) {
         let mut saved = Saved {
             snapshot: installed.filter(|_| !self.has(Mutant::SnapshotNotWritten)),
@@ -328,13 +326,13 @@ impl Server {
             match action {
                 Action::SetElectionTimeout => {
                     let (min, max) = self.config.election;
-                    let patience = match self.is_primary() {
+                    let timeout = match self.is_primary() {
                         true => self.config.heartbeat,
                         false => Duration(min + ctx.random() % (max - min + 1)),
                     };
                     // "An existing timeout is cancelled when a new one is set."
                     self.inbox.retain(|input| !matches!(input, Input::Timeout));
-                    ctx.set_timer(Some(ctx.now() + patience));
+                    ctx.set_timer(Some(ctx.now() + timeout));
                 }
                 Action::SaveCurrentTerm | Action::SaveVotedFor => {
                     let term = self.raft.current_term().get();
@@ -351,8 +349,8 @@ impl Server {
                 }
                 Action::BroadcastMessage(message) => {
                     let message = Message::pack(&message, (self.round, 0), &self.commands);
-                    // "Integrations may pipeline outbound messages earlier", and answer for what these expose before it
-                    // is durable.
+                    // "Integrations may pipeline outbound messages earlier", but are then responsible for exposing
+                    // non-durable state.
                     let is_safe = matches!(message, Message::Append { commit, .. } if commit <= self.applied);
                     let is_early = self.config.broadcasts_early && is_safe && saved.hard.is_none();
                     for peer in self.raft.peers().map(|peer| NodeId(peer.get() as u16)) {
@@ -384,7 +382,7 @@ impl Server {
         }
     }
 
-    /// What was to be stored is durable: messages may leave, and what is committed may be seen.
+    /// Sends messages and applies committed entries, now that the writes are durable.
     fn finish(&mut self, ctx: &mut Ctx<'_>) {
         self.told.durable(std::mem::take(&mut self.written));
         self.outbox.drain(..).for_each(|(to, message)| ctx.send(to, message));
@@ -446,8 +444,8 @@ impl Server {
         }
     }
 
-    /// Reads by the four steps of `Node::heartbeat`: a heartbeat with a number, the answers of a quorum to it, the
-    /// query.
+    /// Serves reads by the four steps in `Node::heartbeat`: send a numbered heartbeat, await a quorum of replies, and
+    /// run the query.
     fn serve_reads(&mut self, ctx: &mut Ctx<'_>) {
         let (raft, answered) = (&self.raft, &self.answered);
         let has_own_entry = raft.log().entries().get_term(raft.commit_index()) == Some(raft.current_term());

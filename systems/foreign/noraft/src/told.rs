@@ -1,27 +1,27 @@
-//! What a server has done, as the checkers and the trace are told: found by looking at the library behind each input.
+//! Reports a server's actions to the checkers and the trace, by inspecting the library after each input.
 
 use super::log::{Commands, Configuration, Entries, mark};
 use super::node::Snapshot;
 use noraft::{Log, LogEntries, LogIndex, LogPosition, Node};
 use squall::checker::properties::Role;
-use squall::logbook::{Found, Logbook, Written};
+use squall::logbook::{LogWrite, Logbook, RecoveredState};
 use squall::prelude::*;
 use std::collections::BTreeSet;
 
-pub(crate) struct Told {
+pub(crate) struct Observer {
     pub(crate) book: Logbook,
-    /// The log as it was told last, and where it holds configurations.
+    /// The log as last reported, and the indices of its configurations.
     entries: LogEntries,
     configurations: BTreeSet<u64>,
     /// The last entry that is durable.
     durable: u64,
 }
 
-impl Told {
-    /// A server has started with this log.
+impl Observer {
+    /// Reports that a server has started with this log.
     pub(crate) fn new<P: Process>(term: u64, log: &Log, commands: &Commands, ctx: &mut Context<'_, P>) -> Self {
         let (snapshot, entries) = (mark(log.snapshot_position()), Entries::of(log.entries(), commands));
-        let found = Found {
+        let found = RecoveredState {
             term,
             vote: None,
             snapshot,
@@ -40,8 +40,8 @@ impl Told {
         told
     }
 
-    /// Everything that an input has changed. What a leader commits is told once it is durable, as nobody hears of it
-    /// before.
+    /// Reports the changes caused by an input. A leader's commit is reported only once durable, because it is not
+    /// visible earlier.
     pub(crate) fn tell<P: Process>(&mut self, node: &Node, commands: &Commands, ctx: &mut Context<'_, P>) {
         let (role, term, commit) = (node.role(), node.current_term().get(), node.commit_index().get());
         if self.book.role() == Role::Leader && self.book.term() == term && !role.is_leader() {
@@ -50,7 +50,7 @@ impl Told {
             self.book.committed(commit, ctx);
         }
         if role.is_leader() && self.book.role() != Role::Leader {
-            // All but the entries of its own term were there before: where one server votes, the founding one too.
+            // The entries of earlier terms predate the election. With a single voter, that includes the founding entry.
             let mut before = node.log().entries().clone();
             while before.last_position().term.get() == term {
                 before.truncate(before.len() - 1);
@@ -58,19 +58,19 @@ impl Told {
             self.log(&before, node, commands, ctx);
         }
         if role != noraft::Role::Follower && (self.book.role() == Role::Follower || self.book.term() != term) {
-            // The properties know elections with pre-votes.
+            // The properties expect a pre-vote before each election.
             self.book.note(Observation::Role {
                 role: Role::PreCandidate,
                 term: self.book.term(),
             });
-            self.book.stands(Role::Candidate, term, None, ctx);
+            self.book.set_role(Role::Candidate, term, None, ctx);
         }
         let role = match role {
             noraft::Role::Follower => Role::Follower,
             noraft::Role::Candidate => Role::Candidate,
             noraft::Role::Leader => Role::Leader,
         };
-        self.book.stands(role, term, None, ctx);
+        self.book.set_role(role, term, None, ctx);
         self.log(node.log().entries(), node, commands, ctx);
         if role == Role::Leader && commit <= self.durable {
             self.book.committed(commit, ctx);
@@ -90,7 +90,7 @@ impl Told {
         self.book.appended(&behind.marks(), ctx);
         self.holds(behind.configurations(), ctx);
         if !gone.is_empty() && behind.configurations().next().is_none() {
-            // The server acts under the one before again.
+            // The server reverts to the previous configuration.
             let index = self.configurations.last().copied().unwrap_or_default();
             self.book
                 .acts_under(index, &Configuration::of(node.config()).told(), ctx);
@@ -98,7 +98,7 @@ impl Told {
         self.entries = now.clone();
     }
 
-    /// The log holds these configurations, and the server acts under the last.
+    /// Reports that the log holds these configurations, and that the last is active.
     fn holds<'a, P: Process>(
         &mut self,
         configurations: impl Iterator<Item = (u64, &'a Configuration)>,
@@ -111,7 +111,7 @@ impl Told {
         }
     }
 
-    /// A leader's snapshot has taken the place of state and log.
+    /// Reports that a leader's snapshot replaced the state and the log.
     pub(crate) fn installed<P: Process>(&mut self, snapshot: &Snapshot, ctx: &mut Context<'_, P>) {
         self.book.installed(snapshot.last, ctx);
         self.entries = LogEntries::new(super::log::position(snapshot.last));
@@ -119,8 +119,8 @@ impl Told {
         self.holds([(snapshot.last.index, &snapshot.members)].into_iter(), ctx);
     }
 
-    /// What was written is durable.
-    pub(crate) fn durable(&mut self, written: Written) {
+    /// Reports that `written` is durable.
+    pub(crate) fn durable(&mut self, written: LogWrite) {
         let last = written.entries.last().map(|entry| entry.index);
         let installed = written.installed.map(|last| last.index);
         self.durable = last.or(installed).unwrap_or(self.durable);

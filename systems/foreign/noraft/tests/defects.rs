@@ -1,9 +1,9 @@
-//! What sweeps have found in the library itself, each shown by the library alone: no simulator, no driver. They are
-//! described in `docs/foreign`. When one of these fails, the library has mended it.
+//! Reproduces the defects that sweeps found in the library, without the simulator or driver. See `docs/foreign`. If a
+//! test here fails, the library has fixed the defect.
 
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogEntry, LogPosition, Message, Node, NodeId};
 
-/// A node, and what it has been asked to store, the entry of index 1 first.
+/// A node and its stored entries, starting at index 1.
 struct Server {
     node: Node,
     stored: Vec<LogEntry>,
@@ -18,7 +18,7 @@ impl Server {
         }
     }
 
-    /// Executes all actions, in their order. Gives what is to be sent.
+    /// Executes all actions in order, and returns the messages to send.
     fn execute(&mut self) -> Vec<(NodeId, Message)> {
         let mut sent = Vec::new();
         while let Some(action) = self.node.actions_mut().next() {
@@ -37,7 +37,7 @@ impl Server {
         sent
     }
 
-    /// Starts again from what was stored.
+    /// Restarts from the stored state.
     fn restart(&mut self) {
         let (id, term, vote) = (self.node.id(), self.node.current_term(), self.node.voted_for());
         let entries = LogEntries::from_iter(LogPosition::ZERO, self.stored.clone());
@@ -45,11 +45,11 @@ impl Server {
     }
 }
 
-/// Who can be reached, and from where.
+/// Decides whether a message gets through.
 type Link = fn(from: u64, to: u64, message: &Message) -> bool;
 
-/// Handles messages one by one, each followed by its actions, until there are none. Gives those that `is_linked` has
-/// refused.
+/// Delivers messages one at a time, executing the actions of each, until none are left. Returns the messages that
+/// `is_linked` blocked.
 fn deliver(servers: &mut [Server], mut messages: Vec<(NodeId, Message)>, is_linked: Link) -> Vec<(NodeId, Message)> {
     let mut lost = Vec::new();
     while !messages.is_empty() {
@@ -70,7 +70,7 @@ fn has_entries(message: &Message) -> bool {
     matches!(message, Message::AppendEntriesCall { .. })
 }
 
-/// So many nodes, of which the first leads.
+/// Creates a cluster led by its first node.
 fn cluster(nodes: u64) -> Vec<Server> {
     let mut servers: Vec<Server> = (0..nodes).map(Server::new).collect();
     let founders: Vec<NodeId> = (0..nodes).map(NodeId::new).collect();
@@ -81,7 +81,7 @@ fn cluster(nodes: u64) -> Vec<Server> {
     servers
 }
 
-/// The entries to node 4 among these messages.
+/// Picks the message that carries entries to node 4.
 fn entries_to_4(messages: Vec<(NodeId, Message)>) -> Message {
     let mut entries = messages
         .into_iter()
@@ -93,7 +93,7 @@ fn entries_to_4(messages: Vec<(NodeId, Message)>) -> Message {
 #[test]
 fn a_committed_command_is_lost_when_a_follower_handles_two_messages_at_once() {
     let mut servers = cluster(5);
-    // The first leader reaches node 4 alone, with two commands. The second of them waits there.
+    // The first leader reaches only node 4, with two commands. The second stays queued there.
     servers[0].node.propose_command();
     let messages = servers[0].execute();
     deliver(&mut servers, messages, |from, to, _| {
@@ -109,7 +109,7 @@ fn a_committed_command_is_lost_when_a_follower_handles_two_messages_at_once() {
     let new = entries_to_4(deliver(&mut servers, messages, others));
     assert!(servers[1].node.role().is_leader());
 
-    // Node 4 handles both messages, as the loop of the documentation does, and then executes what is to be done.
+    // Node 4 handles both messages before executing any action, as the documented loop does.
     servers[4].node.handle_message(&late).unwrap();
     servers[4].node.handle_message(&new).unwrap();
     let messages = servers[4].execute();
@@ -146,7 +146,7 @@ fn a_consistent_query_by_heartbeat_misses_what_the_leader_before_has_committed()
     let messages = servers[0].execute();
     deliver(&mut servers, messages, |from, to, _| from != 2 && to != 2);
     assert!(servers[0].node.get_commit_status(command).is_committed());
-    // Node 1 is elected by node 2, and is asked before its first entry has been sent.
+    // Node 2 elects node 1, which gets a query before it has sent its first entry.
     servers[1].node.handle_election_timeout();
     let messages = servers[1].execute();
     let messages = deliver(&mut servers, messages, |from, to, message| {

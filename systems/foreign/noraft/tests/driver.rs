@@ -1,4 +1,4 @@
-//! The service on the library: sound, the same twice, and unsound wherever its driver makes a mistake.
+//! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
 use noraft_kv::{Mutant, info};
 use squall::run::{RunOptions, run};
@@ -21,7 +21,7 @@ fn one_seed_is_one_run() {
     assert!(one.failure.is_none(), "{:?}", one.failure);
 }
 
-/// How soon each is found by a sweep is in the system's README.
+/// The system's README lists how quickly a sweep finds each bug.
 #[test]
 fn every_mistake_of_the_driver_is_found() {
     let system = info();

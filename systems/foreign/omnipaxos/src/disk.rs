@@ -1,8 +1,8 @@
-//! The library's storage: a log in memory, and each operation on it in a journal that the server writes to its disk.
+//! The library's storage: an in-memory log, plus a journal of operations that the server writes to disk.
 //!
-//! The library takes what a call of [`Storage`] has returned for durable. Here it is durable a little later, and until
-//! then nothing that the library has said leaves the server: see `node`. What one input has changed is one record, so
-//! all of it is kept or nothing, as [`Storage::write_atomically`] asks.
+//! The library assumes that data is durable when a [`Storage`] call returns. Here it becomes durable slightly later,
+//! and `node` holds back outgoing messages until then. The changes from one input form a single record, which makes
+//! them atomic, as [`Storage::write_atomically`] requires.
 
 use super::node::Entry;
 use omnipaxos::ballot_leader_election::Ballot;
@@ -12,7 +12,7 @@ use squall::prelude::*;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// All entries up to somewhere: merging is putting one behind the other.
+/// A prefix of the log. Snapshots merge by concatenation.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Snapshot(pub Vec<Command>);
 
@@ -31,8 +31,8 @@ impl storage::Snapshot<Entry> for Snapshot {
 }
 
 thread_local! {
-    /// The library asks a function without arguments whether followers that are behind get snapshots. A run stays on
-    /// one thread, and each of its nodes sets this, to the same, when it boots.
+    /// Whether lagging followers get snapshots. This is thread-local because the library asks through a function
+    /// without arguments. A run stays on one thread, and all its nodes set the same value at boot.
     pub(crate) static SENDS_SNAPSHOTS: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -50,7 +50,7 @@ pub(crate) enum Change {
     Snapshot(Option<Snapshot>),
 }
 
-/// The storage as it stands for the library.
+/// The storage as the library sees it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Log {
     /// Index of the first entry that is kept.
@@ -65,11 +65,11 @@ pub(crate) struct Log {
     journal: Journal,
 }
 
-/// What is not handed to the disk yet.
+/// The changes not yet written to disk.
 pub(crate) type Journal = Rc<RefCell<Vec<Change>>>;
 
 impl Log {
-    /// What was on the disk, and where further changes will stand.
+    /// Replays `changes` from disk. Returns the log and the journal for further changes.
     pub fn recovered(changes: impl IntoIterator<Item = Change>) -> (Self, Journal) {
         let mut log = Self::default();
         changes.into_iter().for_each(|change| log.carry_out(change));

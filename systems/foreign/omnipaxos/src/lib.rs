@@ -1,5 +1,5 @@
-//! omnipaxos 0.2 under Squall: a key-value service with sessions on somebody else's replicated log, which is no Raft.
-//! `node` drives the library, `disk` is its storage, and this file is what Squall has to be told.
+//! omnipaxos 0.2 under Squall: a key-value service with sessions on a third-party replicated log that is not Raft.
+//! `node` drives the library, `disk` is its storage, and this file is the adapter to Squall.
 
 mod disk;
 mod info;
@@ -9,13 +9,13 @@ mod node;
 pub use disk::Snapshot;
 pub use info::info;
 pub use mutants::Mutant;
-pub use node::{Entry, Envelope, Response, Server, ServerConfig};
+pub use node::{Entry, PaxosMessage, Response, Server, ServerConfig};
 
-use omnipaxos::{ClusterConfig, OmniPaxosConfig, ServerConfig as Own, util::FlexibleQuorum};
+use omnipaxos::{ClusterConfig, OmniPaxosConfig, util::FlexibleQuorum};
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct OmniPaxosKv;
 
@@ -37,7 +37,7 @@ impl System for OmniPaxosKv {
         Model::EVERY
     }
 
-    /// Those for any system; but this library wants two nodes at least.
+    /// Returns the generic scenarios, adjusted because this library needs at least two nodes.
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         let with_two = |text: &str| text.replace("nodes = [1, 2, 3, 4, 5]", "nodes = [2, 3, 4, 5]");
         let all = squall::scenario::FOR_ANY_SYSTEM.iter();
@@ -62,13 +62,13 @@ impl System for OmniPaxosKv {
                     nodes,
                     flexible_quorum,
                 },
-                server_config: Own {
+                server_config: omnipaxos::ServerConfig {
                     pid: u64::from(node.0) + 1,
                     election_tick_timeout: TICKS,
                     resend_message_tick_timeout: TICKS,
                     flush_batch_tick_timeout: 1,
                     batch_size: cluster.number("batch_size") as usize,
-                    ..Own::default()
+                    ..omnipaxos::ServerConfig::default()
                 },
             },
             tick: Duration(cluster.scenario.cluster.election.min_ns / TICKS),
@@ -98,9 +98,9 @@ impl System for OmniPaxosKv {
         &node::KINDS
     }
 
-    fn stand(&self, server: &Server) -> Option<Stand> {
+    fn status(&self, server: &Server) -> Option<NodeStatus> {
         let leads = server.is_primary();
-        Some(Stand {
+        Some(NodeStatus {
             word: if leads { "leader" } else { "follower" },
             epoch: server.ballot(),
             is_primary: Some(leads),
@@ -114,9 +114,9 @@ impl System for OmniPaxosKv {
         )]
     }
 
-    fn advance(&self, server: &Server) -> Advance {
+    fn progress(&self, server: &Server) -> NodeProgress {
         let (accepted, decided, applied) = server.progress();
-        Advance {
+        NodeProgress {
             has: accepted as u64,
             applied: applied as u64,
             decided: decided as u64,
@@ -134,7 +134,7 @@ const SETTINGS: [Setting; 4] = [
         "snapshot_every",
         50,
         (0, 1_000_000),
-        "with `sends_snapshots`: a snapshot is taken after so many entries; 0: never",
+        "with `sends_snapshots`: entries between snapshots; 0: never",
     )
     .drawn(&[
         SettingValue::Number(0),

@@ -1,11 +1,10 @@
 //! One server: the library, its disk, and connections to the others.
 //!
-//! The library expects what its storage has written to be durable. So whatever it says after it has changed something
-//! waits until a sync has covered the change; what it has counted of itself by then, nobody else knows of.
+//! The library assumes that storage writes are durable, so every message that follows a change waits until a sync
+//! covers it. The library may already have counted its own write by then, but no other node can observe that.
 //!
-//! It expects links on which messages keep their order, as on a connection: here a message that was overtaken is
-//! dropped, and one behind a gap comes with [`OmniPaxos::reconnected`], as over a connection that was broken and made
-//! anew.
+//! It also assumes ordered links, like connections. The server therefore drops a message that was overtaken, and calls
+//! [`OmniPaxos::reconnected`] after a gap, as if the connection had been re-established.
 
 use super::disk::{Change, Journal, Log, SENDS_SNAPSHOTS, Snapshot};
 use super::mutants::Mutant;
@@ -25,17 +24,17 @@ impl omnipaxos::storage::Entry for Entry {
     type Snapshot = Snapshot;
 }
 
-/// A message of the library's, with its place on a connection.
+/// A library message with its position on a connection.
 #[derive(Clone, Debug, Serialize)]
-pub struct Envelope {
-    /// Which start of the sender it is from,
+pub struct PaxosMessage {
+    /// The sender's boot count.
     boot: u32,
-    /// and its number among those to this receiver, from 1 on.
+    /// The 1-based sequence number among the messages to this receiver.
     number: u64,
     message: Message<Entry>,
 }
 
-impl Payload for Envelope {
+impl Payload for PaxosMessage {
     fn kind(&self) -> &'static str {
         use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
         use omnipaxos::messages::sequence_paxos::PaxosMsg;
@@ -61,7 +60,7 @@ impl Payload for Envelope {
     }
 }
 
-/// The kinds of messages between servers, as a `hold` names them.
+/// The message kinds that a `hold` fault can select.
 pub const KINDS: [&str; 13] = [
     "heartbeat",
     "heartbeat-reply",
@@ -78,42 +77,42 @@ pub const KINDS: [&str; 13] = [
     "stop-sign",
 ];
 
-/// What a client is told: the number of its operation, the reply, and how many entries the state that answered had.
+/// A response: the sequence number, the reply, and the number of entries the server had applied.
 #[derive(Clone, Debug, Serialize)]
 pub struct Response(pub u64, pub Reply, pub u64);
 
 impl Payload for Response {}
 
-/// What a server is told at each boot.
+/// The configuration passed to each boot.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
     /// The library's settings.
     pub paxos: OmniPaxosConfig,
     /// How often the library is ticked.
     pub tick: Duration,
-    /// A snapshot is taken after so many entries; 0: never.
+    /// The number of entries between snapshots, or 0 to disable them.
     pub snapshot_every: usize,
     /// Whether followers that are behind get snapshots: `Snapshot::use_snapshots`.
     pub sends_snapshots: bool,
-    /// What is wrong with the driver, to see whether that is found.
+    /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// One server.
+/// A server of the key-value service.
 pub struct Server {
     config: ServerConfig,
     paxos: OmniPaxos<Entry, Log>,
     journal: Journal,
     disk: Records<Vec<Change>>,
-    /// What the library has said, and the sync that it waits for.
+    /// Outgoing messages, each with the sync it waits for.
     outgoing: VecDeque<(SyncToken, Message<Entry>)>,
-    /// How many messages went to each server, and what came last from each.
+    /// The number of messages sent to each server, and the last position received from each.
     sent: BTreeMap<u64, u64>,
     received: BTreeMap<NodeId, (u32, u64)>,
     store: Store,
-    /// How many decided entries the store has.
+    /// The number of decided entries applied to the store.
     applied: usize,
-    /// Who waits for the operation of a session, by its number.
+    /// The pending sequence number and waiting client of each session.
     clients: BTreeMap<u32, (u64, ClientId)>,
     decided: Decided,
 }
@@ -128,7 +127,7 @@ impl AsRef<Decided> for Server {
 
 impl Process for Server {
     type Config = ServerConfig;
-    type Message = Envelope;
+    type Message = PaxosMessage;
     type Request = Command;
     type Response = Response;
 
@@ -150,19 +149,19 @@ impl Process for Server {
             clients: BTreeMap::new(),
             decided: Decided::default(),
         };
-        server.carry_on(ctx);
+        server.process_output(ctx);
         ctx.set_timer(Some(ctx.now() + config.tick));
         server
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
         self.paxos.tick();
-        self.carry_on(ctx);
+        self.process_output(ctx);
         ctx.set_timer(Some(ctx.now() + self.config.tick));
     }
 
-    fn on_message(&mut self, from: NodeId, envelope: Envelope, ctx: &mut Ctx<'_>) {
-        let Envelope { boot, number, message } = envelope;
+    fn on_message(&mut self, from: NodeId, message: PaxosMessage, ctx: &mut Ctx<'_>) {
+        let PaxosMessage { boot, number, message } = message;
         let last = self.received.get(&from).copied().unwrap_or_default();
         if (boot, number) <= last && !self.has(Mutant::OrderIgnored) {
             return;
@@ -173,7 +172,7 @@ impl Process for Server {
             self.paxos.reconnected(u64::from(from.0) + 1);
         }
         self.paxos.handle_incoming(message);
-        self.carry_on(ctx);
+        self.process_output(ctx);
     }
 
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
@@ -182,7 +181,7 @@ impl Process for Server {
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What is on the disk is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 
@@ -192,11 +191,11 @@ impl Process for Server {
             return ctx.respond(client, Response(command.sequence, reply, self.applied as u64));
         }
         self.clients.insert(command.session, (command.sequence, client));
-        // A follower passes it on to the leader. What is lost on the way, the client asks for again.
+        // A follower forwards the command to the leader. If it is lost, the client retries.
         self.paxos
             .append(Entry(command))
             .expect("nobody reconfigures this cluster");
-        self.carry_on(ctx);
+        self.process_output(ctx);
     }
 
     fn is_primary(&self) -> bool {
@@ -205,12 +204,12 @@ impl Process for Server {
 }
 
 impl Server {
-    /// The number of the ballot that it has promised.
+    /// Returns the number of the promised ballot.
     pub fn ballot(&self) -> u64 {
         self.paxos.get_promise().n.into()
     }
 
-    /// How many entries it has accepted, how many it knows to be decided, and how many its state has.
+    /// Returns the numbers of accepted, decided and applied entries.
     pub fn progress(&self) -> (usize, usize, usize) {
         (
             self.paxos.get_accepted_idx(),
@@ -223,8 +222,9 @@ impl Server {
         self.config.mutant == Some(mutant)
     }
 
-    /// Carries out what has come of an input: writes, messages behind them, and what is decided.
-    fn carry_on(&mut self, ctx: &mut Ctx<'_>) {
+    /// Executes the effects of an input: applies decided entries, writes changes, and queues messages behind the
+    /// writes.
+    fn process_output(&mut self, ctx: &mut Ctx<'_>) {
         self.apply(ctx);
         let mut changes = std::mem::take(&mut *self.journal.borrow_mut());
         if self.has(Mutant::PromiseForgotten) {
@@ -234,7 +234,7 @@ impl Server {
             changes.retain(|change| !matches!(change, Change::AcceptedRound(_)));
         }
         if self.has(Mutant::NotAtomic) {
-            // One record for each operation, of which a crash may keep the first.
+            // One record per operation, so a crash may keep only a prefix.
             changes
                 .drain(..)
                 .for_each(|change| self.disk.append(&vec![change], ctx));
@@ -249,7 +249,7 @@ impl Server {
         self.send(ctx);
     }
 
-    /// Lets go of what has waited for the disk.
+    /// Sends the messages whose writes are now durable.
     fn send(&mut self, ctx: &mut Ctx<'_>) {
         while let Some((token, _)) = self.outgoing.front()
             && (self.disk.is_durable(*token) || self.has(Mutant::SentBeforeSync))
@@ -259,11 +259,11 @@ impl Server {
             let number = self.sent.entry(to).or_default();
             *number += 1;
             let (boot, number) = (ctx.boots(), *number);
-            ctx.send(NodeId(to as u16 - 1), Envelope { boot, number, message });
+            ctx.send(NodeId(to as u16 - 1), PaxosMessage { boot, number, message });
         }
     }
 
-    /// Applies what is decided, and answers.
+    /// Applies decided entries and responds to clients.
     fn apply(&mut self, ctx: &mut Ctx<'_>) {
         for entry in self.paxos.read_decided_suffix(self.applied).unwrap_or_default() {
             match entry {
@@ -280,7 +280,7 @@ impl Server {
                     self.decided.push(&digest(&command));
                 }
                 LogEntry::Snapshotted(entry) => {
-                    // All entries up to there, of which the first have been applied.
+                    // The snapshot holds the whole prefix, part of which is already applied.
                     for command in entry.snapshot.0.into_iter().skip(self.applied) {
                         self.store.apply(&command);
                         self.decided.push(&digest(&command));
@@ -290,16 +290,16 @@ impl Server {
                 entry => unreachable!("what is decided is an entry or a snapshot: {entry:?}"),
             }
         }
-        // Where snapshots are not sent, entries must be kept for those who are behind.
+        // Without snapshot transfer, entries must be kept for lagging followers.
         let every = self.config.snapshot_every;
         if self.config.sends_snapshots && every > 0 && self.applied >= self.paxos.get_compacted_idx() + every {
-            // An error says that there is nothing to do.
+            // An error means that there is nothing to do.
             let _ = self.paxos.snapshot(Some(self.applied), true);
         }
     }
 }
 
-/// What tells commands apart: no session has two operations of one number.
+/// Identifies a command by its session and sequence number, which are unique together.
 fn digest(command: &Command) -> [u8; 8] {
     let Command { session, sequence, .. } = command;
     (u64::from(*session) << 48 | sequence).to_le_bytes()

@@ -1,5 +1,5 @@
-//! What sweeps have found in the library itself, each shown by the library alone with its own storage: no simulator, no
-//! driver. They are described in `docs/foreign`. When one of these fails, the library has mended it.
+//! Reproduces the defects that sweeps found in the library, using only the library and its own storage, without the
+//! simulator or driver. See `docs/foreign`. If a test here fails, the library has fixed the defect.
 
 use omnipaxos::messages::Message;
 use omnipaxos::storage::{Entry, Snapshot};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Number<const SNAPSHOTS: bool>(u64);
 
-/// All numbers up to somewhere, in their order.
+/// A prefix of the numbers, in order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Numbers<const SNAPSHOTS: bool>(Vec<u64>);
 
@@ -36,7 +36,7 @@ impl<const SNAPSHOTS: bool> Snapshot<Number<SNAPSHOTS>> for Numbers<SNAPSHOTS> {
 
 type Node<const SNAPSHOTS: bool> = OmniPaxos<Number<SNAPSHOTS>, MemoryStorage<Number<SNAPSHOTS>>>;
 
-/// Three nodes, of which one leads: its place, and that of another.
+/// Creates three nodes, and returns them with the indices of the leader and a follower.
 fn three<const SNAPSHOTS: bool>() -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
     let node = |pid| {
         let config = OmniPaxosConfig {
@@ -48,7 +48,7 @@ fn three<const SNAPSHOTS: bool>() -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
             server_config: ServerConfig {
                 pid,
                 election_tick_timeout: 1,
-                // Nothing is sent again by itself.
+                // Disable automatic retransmission.
                 resend_message_tick_timeout: 1_000,
                 ..ServerConfig::default()
             },
@@ -73,7 +73,7 @@ fn says<const SNAPSHOTS: bool>(node: &mut Node<SNAPSHOTS>) -> Vec<Message<Number
     messages
 }
 
-/// Delivers messages until there are none, and loses those from and to one of the nodes.
+/// Delivers messages until none are left, dropping those to and from `cut`.
 fn deliver<const SNAPSHOTS: bool>(nodes: &mut [Node<SNAPSHOTS>], cut: Option<usize>) {
     loop {
         let messages: Vec<_> = nodes.iter_mut().flat_map(says).collect();
@@ -89,7 +89,7 @@ fn deliver<const SNAPSHOTS: bool>(nodes: &mut [Node<SNAPSHOTS>], cut: Option<usi
     }
 }
 
-/// What a node takes for decided, from the first entry on.
+/// Returns all entries that a node considers decided.
 fn decided<const SNAPSHOTS: bool>(node: &Node<SNAPSHOTS>) -> Vec<u64> {
     let entries = node.read_decided_suffix(0).unwrap_or_default();
     let numbers = entries.into_iter().flat_map(|entry| match entry {
@@ -149,7 +149,7 @@ fn an_answer_to_an_old_promise_takes_decided_entries_away() {
     }
     assert_eq!(decided(&nodes[leader]), [1, 2, 3, 4, 5]);
     assert_eq!(decided(&nodes[follower]), [1, 2, 3, 4, 5]);
-    // And a third time: the follower has promised, when the late answer to its first promise comes.
+    // It breaks a third time. After the follower promises, the late answer to its first promise arrives.
     nodes[follower].reconnected(leaders);
     for (from, to) in [(follower, leader), (leader, follower)] {
         for message in says(&mut nodes[from]) {
@@ -159,7 +159,7 @@ fn an_answer_to_an_old_promise_takes_decided_entries_away() {
     nodes[follower].handle_incoming(late.remove(0));
     says(&mut nodes[follower]);
 
-    // The leader is gone. The two others go on, and decide something else where the fourth entry was.
+    // The leader is gone. The other two continue, and decide a different fourth entry.
     for _ in 0..20 {
         nodes[follower].tick();
         nodes[other].tick();
@@ -239,7 +239,7 @@ fn a_follower_that_reconnects_forgets_that_a_reconfiguration_is_decided() {
     nodes[follower].reconnected(leader as u64 + 1);
     deliver(&mut nodes, None);
     assert!(nodes[follower].is_reconfigured().is_none());
-    // And nothing that comes by itself makes good for it.
+    // The follower never recovers by itself.
     for _ in 0..3_000 {
         nodes.iter_mut().for_each(OmniPaxos::tick);
         deliver(&mut nodes, None);

@@ -1,5 +1,5 @@
 //! quepaxa 0.5 under Squall: a key-value service with sessions on a replicated log without elections. `node` drives the
-//! library as its guide says, and this file is what Squall has to be told.
+//! library as its guide describes, and this file is the adapter to Squall.
 
 mod info;
 mod mutants;
@@ -12,7 +12,7 @@ pub use node::{Message, Response, Server, ServerConfig, Snapshot};
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct QuepaxaKv;
 
@@ -56,7 +56,7 @@ impl System for QuepaxaKv {
             "snapshot_every",
             50,
             (0, 1_000_000),
-            "a snapshot is taken after so many slots; 0: never",
+            "slots between snapshots; 0: never",
         )
         .drawn(&[
             SettingValue::Number(0),

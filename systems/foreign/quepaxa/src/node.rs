@@ -8,35 +8,35 @@ use squall::decided::Decided;
 use squall::prelude::*;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What a server is told at each boot.
+/// The configuration passed to each boot.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
-    /// How many servers there are.
+    /// The number of servers.
     pub members: u16,
-    /// A snapshot is taken after so many slots; 0: never.
+    /// The number of slots between snapshots, or 0 to disable them.
     pub snapshot_every: u64,
-    /// What is wrong with the driver, to see whether that is found.
+    /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// What travels between servers.
+/// A message between servers.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// Opaque bytes of the library's.
+    /// An opaque library message.
     Library(Vec<u8>),
-    /// The last snapshot is wanted.
+    /// Requests the latest snapshot.
     Fetch,
-    /// Here it is.
+    /// The reply to `Fetch`.
     Snapshot(Snapshot),
 }
 
-/// The kinds of messages between servers, as a `hold` names them.
+/// The message kinds that a `hold` fault can select.
 pub const KINDS: [&str; 3] = ["library", "fetch", "snapshot"];
 
 impl Payload for Message {}
 
-/// The state after so many slots, and the library's own that goes with it.
+/// The service's state after `slots` slots, with the matching library state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Snapshot {
     slots: u64,
@@ -45,33 +45,33 @@ pub struct Snapshot {
     core_state: Vec<u8>,
 }
 
-/// What is written at a time.
+/// A record that is written atomically.
 #[derive(Debug, Serialize, Deserialize)]
 enum Saved {
-    /// Records of the library, in the place of all before them or behind them.
+    /// Library records, which replace all earlier ones if the flag is set and are appended otherwise.
     Records(bool, Vec<Vec<u8>>),
     Snapshot(Snapshot),
 }
 
-/// What a client is told: the number of its operation, the reply, and how many slots the state that answered had.
+/// A response: the sequence number, the reply, and the number of slots the server had applied.
 #[derive(Clone, Debug, Serialize)]
 pub struct Response(pub u64, pub Reply, pub u64);
 
 impl Payload for Response {}
 
-/// One server.
+/// A server of the key-value service.
 pub struct Server {
     config: ServerConfig,
     replica: Replica,
     disk: Records<Saved>,
-    /// Persists that the disk still works on, with the messages that wait for them.
+    /// In-flight persists, with the messages that wait for them.
     waiting: VecDeque<(SyncToken, PersistId, Vec<Outbound>)>,
-    /// A snapshot that the disk still works on, and the last one that is durable.
+    /// The snapshot being synced, and the latest durable one.
     taken: Option<(SyncToken, Snapshot)>,
     snapshot: Option<Snapshot>,
     store: Store,
     decided: Decided,
-    /// Whose commands are under way, by the library's numbers for proposals and reads.
+    /// In-flight commands and their clients, by the library's proposal or read ID.
     clients: BTreeMap<ProposalId, (ClientId, Command)>,
 }
 
@@ -125,7 +125,7 @@ impl Process for Server {
             decided: Decided::default(),
             clients: BTreeMap::new(),
         };
-        // "Restore its snapshot first", apply only the slots behind it, "then tell the replica about the snapshot".
+        // "Restore its snapshot first", apply only the slots after it, "then tell the replica about the snapshot".
         if let Some(snapshot) = snapshot {
             server.adopt(snapshot.clone());
             server.act(ctx);
@@ -160,7 +160,8 @@ impl Process for Server {
                     .replica
                     .install_snapshot(now(ctx), last, core_state)
                     .expect("a peer took it");
-                // "Store it durably before executing the checkpoint `Persist`": that comes behind it in one file.
+                // "Store it durably before executing the checkpoint `Persist`": the checkpoint follows it in the same
+                // file.
                 if is_news || self.has(Mutant::SnapshotAlwaysTaken) {
                     if !self.has(Mutant::SnapshotNotWritten) {
                         self.disk.append(&Saved::Snapshot(snapshot.clone()), ctx);
@@ -221,7 +222,7 @@ impl Server {
         self.config.mutant == Some(mutant)
     }
 
-    /// Takes what the library asks for, and carries it out in its order.
+    /// Drains the library's actions and executes them in order.
     fn act(&mut self, ctx: &mut Ctx<'_>) {
         let mut actions = Vec::new();
         self.replica.poll_actions(&mut actions);
@@ -273,7 +274,7 @@ impl Server {
         self.decided.push(&content);
     }
 
-    /// Answers with the state as it is: a read, or a command that it has carried out and knows again.
+    /// Responds from the current state, either to a read or to an applied command whose reply is cached.
     fn respond(&mut self, client: ClientId, command: &Command, ctx: &mut Ctx<'_>) {
         let reply = match command.operation {
             Operation::Read { .. } => Some(self.store.carry_out(&command.operation)),
@@ -291,8 +292,8 @@ impl Server {
         self.snapshot = Some(snapshot);
     }
 
-    /// Begins with a snapshot if one is due: "take your state and `core_state()` at that moment, store both durably",
-    /// and compact then.
+    /// Starts a snapshot if one is due: "take your state and `core_state()` at that moment, store both durably", then
+    /// compact.
     fn take_snapshot(&mut self, ctx: &mut Ctx<'_>) {
         let (every, slots) = (self.config.snapshot_every, self.decided.len());
         let before = self.snapshot.as_ref().map_or(0, |snapshot| snapshot.slots);

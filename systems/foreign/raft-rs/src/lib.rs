@@ -1,6 +1,5 @@
-//! tikv's raft-rs 0.7 under Squall: a key-value service with sessions whose servers agree by somebody else's Raft.
-//! `node` drives the library as its documentation says, `log` is its storage, and this file is what Squall has to be
-//! told.
+//! tikv's raft-rs 0.7 under Squall: a key-value service with sessions on a third-party Raft. `node` drives the library
+//! as documented, `log` is its storage, and this file is the adapter to Squall.
 //!
 //! ```text
 //! cd systems/foreign
@@ -18,7 +17,7 @@ mod ready;
 mod scenarios;
 
 pub use info::info;
-pub use message::{Envelope, Request, Response};
+pub use message::{RaftMessage, Request, Response};
 pub use mutants::Mutant;
 pub use node::{Server, ServerConfig};
 
@@ -26,7 +25,7 @@ use raft::eraftpb::Snapshot;
 use raft::{Config, ReadOnlyOption};
 use squall::prelude::*;
 
-/// The system.
+/// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct RaftRs;
 
@@ -37,10 +36,12 @@ const TICKS: u64 = 5;
 /// `five_mem_node`).
 const FOUNDED_AT: (u64, u64) = (1, 1);
 
-/// What the observations can break. Left out: `configuration-of-log` and `one-change-at-a-time`, as this library acts
-/// under a configuration when it is applied and not when it is appended (`eraftpb.proto`, `ConfChangeV2`);
-/// `elected-by-quorum`, as a server that votes alone leads before its vote is durable; `exactly-once` and what asks
-/// about leases and about a leader's dealings with its members, of which nothing is told.
+/// The properties that the observations can violate.
+///
+/// `configuration-of-log` and `one-change-at-a-time` are omitted because this library activates a configuration when it
+/// is applied, not when it is appended (`eraftpb.proto`, `ConfChangeV2`). `elected-by-quorum` is omitted because a sole
+/// voter leads before its vote is durable. `exactly-once` and the properties about leases and a leader's handling of
+/// its members are omitted because the driver does not report those.
 const PROPERTIES: [&str; 18] = [
     "election-safety",
     "leader-append-only",
@@ -147,7 +148,7 @@ impl System for RaftRs {
         &message::KINDS
     }
 
-    fn stand(&self, server: &Server) -> Option<Stand> {
+    fn status(&self, server: &Server) -> Option<NodeStatus> {
         let raft = server.raft();
         let word = match raft.state {
             raft::StateRole::Follower => "follower",
@@ -155,7 +156,7 @@ impl System for RaftRs {
             raft::StateRole::Candidate => "candidate",
             raft::StateRole::Leader => "leader",
         };
-        Some(Stand {
+        Some(NodeStatus {
             word,
             epoch: raft.term,
             is_primary: Some(server.is_primary()),
@@ -174,11 +175,11 @@ impl System for RaftRs {
         Situation::ALL.to_vec()
     }
 
-    fn observe<T: Tell>(&self, server: &mut Server, tell: &mut T) -> Result<(), T::Stop> {
+    fn observe<T: Reporter>(&self, server: &mut Server, tell: &mut T) -> Result<(), T::Stop> {
         server.book.tell(tell)
     }
 
-    /// Every member that is left has what the leader has committed.
+    /// Requires every surviving member to have applied the leader's committed entries.
     fn obstacle(&self, survivors: &Survivors<'_, Server>) -> Option<Obstacle> {
         let leaders = survivors.up().filter(|(_, server)| server.is_primary());
         let (leader, leads) = leaders.max_by_key(|(_, server)| server.raft().term)?;
@@ -188,9 +189,9 @@ impl System for RaftRs {
         survivors.member_behind((leader, committed), members, Server::applied)
     }
 
-    fn advance(&self, server: &Server) -> Advance {
+    fn progress(&self, server: &Server) -> NodeProgress {
         let log = &server.raft().raft_log;
-        Advance {
+        NodeProgress {
             has: log.last_index(),
             applied: server.applied(),
             decided: log.committed,
@@ -207,13 +208,13 @@ const SETTINGS: [Setting; 9] = [
     Setting::word(
         "reads",
         &["index", "lease"],
-        "how reads are served: `ReadOnlyOption::Safe`, by asking a quorum, or `LeaseBased`, on the leader's word",
+        "how reads are served: `ReadOnlyOption::Safe`, by asking a quorum, or `LeaseBased`, by the leader alone",
     ),
     Setting::count(
         "snapshot_every",
         50,
         (0, 1_000_000),
-        "a snapshot is taken after so many entries; 0: never",
+        "entries between snapshots; 0: never",
     )
     .drawn(&[
         SettingValue::Number(0),
@@ -231,7 +232,7 @@ const SETTINGS: [Setting; 9] = [
         "max_size_per_msg",
         65_536,
         (0, 16 << 20),
-        "`Config::max_size_per_msg`: most bytes of entries in one message, 0 for one entry",
+        "`Config::max_size_per_msg`: maximum bytes of entries in one message, 0 for one entry",
     )
     .drawn(&[SettingValue::Number(0), SettingValue::Number(65_536)]),
     Setting::count(
@@ -244,12 +245,12 @@ const SETTINGS: [Setting; 9] = [
     Setting::flag(
         "only_voter_begins_anew",
         true,
-        "whether a server that votes alone begins each life in a term of its own; by the library alone it may win one twice",
+        "whether a sole voter enters a new term at each restart; otherwise the library may let it win a term twice",
     ),
     Setting::flag(
         "removed_leader_quits",
         true,
-        "whether the driver makes a leader that was removed follow; the library lets it lead on",
+        "whether the driver makes a removed leader step down; the library lets it keep leading",
     ),
     Setting::flag(
         "waits_for_snapshot",

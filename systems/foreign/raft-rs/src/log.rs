@@ -1,30 +1,30 @@
-//! What the library reads of a server's log ([`Storage`]), and how all of it gets to the disk and back.
+//! The library's [`Storage`], and its encoding on disk.
 //!
-//! All that one `Ready` asks to be written is one [`Saved`], so that a crash keeps the whole of it or nothing.
+//! All writes of one `Ready` form a single [`Saved`] record, so that they are atomic across a crash.
 
 use raft::prelude::*;
 use raft::{GetEntriesContext, StorageError, util};
 use serde::{Deserialize, Serialize};
-use squall::logbook::{Found, Written, digest};
+use squall::logbook::{LogWrite, RecoveredState, digest};
 use squall::prelude::EntryMark;
 use squall::simulator::trace::events::LogMark;
 use std::cell::Cell;
 
-/// What a server writes at a time.
+/// A record that is written atomically.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Saved {
     /// Term, vote and commit index.
     pub hard: Option<(u64, u64, u64)>,
     /// A leader's snapshot, or one of its own.
     pub snapshot: Option<Vec<u8>>,
-    /// Whether it is its own: then the entries behind it stay.
+    /// Whether the snapshot was taken locally, in which case the entries after it are kept.
     pub is_own: bool,
-    /// Entries, in the place of whatever was there and behind them.
+    /// Entries that replace the log from their first index on.
     pub entries: Vec<Vec<u8>>,
 }
 
 impl Saved {
-    /// What the library asks to be written.
+    /// Collects the writes that a `Ready` requests.
     pub fn of(ready: &Ready) -> Self {
         let snapshot = Some(ready.snapshot()).filter(|snapshot| !snapshot.is_empty());
         Self {
@@ -35,9 +35,9 @@ impl Saved {
         }
     }
 
-    /// What a logbook is told when it is durable.
-    pub fn told(ready: &Ready) -> Written {
-        Written {
+    /// Returns the report for the logbook, to be made once the `Ready` is durable.
+    pub fn told(ready: &Ready) -> LogWrite {
+        LogWrite {
             hard: ready.hs().map(|hard| (hard.term, node_of(hard.vote))),
             installed: Some(ready.snapshot())
                 .filter(|snapshot| !snapshot.is_empty())
@@ -47,14 +47,14 @@ impl Saved {
     }
 }
 
-/// The log in memory: what has been handed to the disk, durable or not.
+/// The in-memory log: everything written to disk, whether or not it is durable yet.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     pub(crate) hard: HardState,
     pub(crate) snapshot: Snapshot,
-    /// The library wants a snapshot that names a member which the last one does not.
+    /// Set when the library needs a snapshot for a member that the latest one does not list.
     pub(crate) is_newer_wanted: Cell<bool>,
-    /// The last snapshot will do for everybody: a mistake of the driver.
+    /// A planted bug: send the latest snapshot to any receiver.
     pub(crate) sends_any: bool,
     /// The entry before the first that is kept, which the snapshot covers.
     start: LogMark,
@@ -62,7 +62,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// What was on the disk.
+    /// Rebuilds the log from the records on disk.
     pub(crate) fn recovered(founding: Option<Snapshot>, saved: &[Saved]) -> Self {
         let mut log = Self::default();
         if let Some(snapshot) = founding {
@@ -86,9 +86,9 @@ impl Log {
         log
     }
 
-    /// The same for a logbook.
-    pub(crate) fn found(&self) -> Found {
-        Found {
+    /// Describes the recovered state for the logbook.
+    pub(crate) fn found(&self) -> RecoveredState {
+        RecoveredState {
             term: self.hard.term,
             vote: node_of(self.hard.vote),
             snapshot: self.start,
@@ -97,8 +97,8 @@ impl Log {
         }
     }
 
-    /// The entries behind the snapshot.
-    pub(crate) fn entries_behind(&self) -> &[Entry] {
+    /// Returns the entries after the snapshot.
+    pub(crate) fn retained_entries(&self) -> &[Entry] {
         &self.entries
     }
 
@@ -106,7 +106,7 @@ impl Log {
         self.start.index + self.entries.len() as u64
     }
 
-    /// A leader's snapshot takes the place of all that there is.
+    /// Replaces the whole log with a leader's snapshot.
     pub(crate) fn install(&mut self, snapshot: Snapshot) {
         self.start = mark_of(&snapshot);
         self.entries.clear();
@@ -114,7 +114,7 @@ impl Log {
         self.snapshot = snapshot;
     }
 
-    /// A snapshot of one's own takes the place of the entries up to it but the last `tail`.
+    /// Stores a local snapshot and drops the entries it covers, except for the last `tail`.
     pub(crate) fn compact(&mut self, snapshot: Snapshot, tail: u64) {
         let end = snapshot.get_metadata().index.saturating_sub(tail);
         if end > self.start.index {
@@ -174,8 +174,8 @@ impl Storage for Log {
         Ok(self.last())
     }
 
-    /// "Returns the most recent snapshot", which will not do: one that does not name its receiver is ignored there, and
-    /// sent again for ever.
+    /// "Returns the most recent snapshot" is not enough: a receiver ignores a snapshot that does not list it, and the
+    /// leader resends it forever.
     fn snapshot(&self, wanted: u64, to: u64) -> raft::Result<Snapshot> {
         let meta = self.snapshot.get_metadata();
         let members = meta.get_conf_state();
@@ -192,7 +192,7 @@ impl Storage for Log {
     }
 }
 
-/// The bytes of something of the library's.
+/// Encodes a protobuf message.
 pub(crate) fn encoded(message: &impl protobuf::Message) -> Vec<u8> {
     message.write_to_bytes().expect("it has no field that is required")
 }

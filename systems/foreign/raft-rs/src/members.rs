@@ -1,15 +1,14 @@
-//! Configurations: how an order becomes the library's [`ConfChangeV2`], and what a log that holds such changes comes
-//! to.
+//! Translates operator commands into [`ConfChangeV2`], and computes the configurations in a log.
 //!
-//! The library acts under a configuration when it has applied it, and computes it then. Whoever looks at logs wants to
-//! know it as soon as it is appended, so it is computed here, too.
+//! The library computes a configuration only when it applies the entry. The log checkers need it as soon as the entry
+//! is appended, so this module computes it too.
 
 use super::log::{decoded, node_of};
 use raft::prelude::*;
 use squall::logbook::Members;
 use squall::prelude::*;
 
-/// The configuration that `change` makes of `before`.
+/// Returns the result of applying `change` to `before`.
 pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
     let mut now = before.clone();
     if change.leave_joint() {
@@ -30,7 +29,7 @@ pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
         }
         match single.get_change_type() {
             ConfChangeType::AddNode => now.voters.push(node),
-            // Who still votes among the outgoing ones learns only after that.
+            // An outgoing voter becomes a learner only when the joint configuration ends.
             ConfChangeType::AddLearnerNode if now.voters_outgoing.contains(&node) => now.learners_next.push(node),
             ConfChangeType::AddLearnerNode => now.learners.push(node),
             ConfChangeType::RemoveNode => {}
@@ -39,7 +38,7 @@ pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
     now
 }
 
-/// Whether a server votes alone, in the configuration that its log begins with or in one of the log.
+/// Returns whether a server is the sole voter in the initial configuration or in any configuration in its log.
 pub(crate) fn is_ever_alone(first: &ConfState, entries: &[Entry], id: u64) -> bool {
     let is_alone = |members: &ConfState| members.voters == [id] && members.voters_outgoing.is_empty();
     let mut members = first.clone();
@@ -53,7 +52,7 @@ pub(crate) fn is_ever_alone(first: &ConfState, entries: &[Entry], id: u64) -> bo
         })
 }
 
-/// What the library is asked for so that an order is carried out; nothing where all is as it should be.
+/// Returns the changes that implement an operator's command. Empty if nothing needs to change.
 pub(crate) fn changes(now: &ConfState, order: &Operation) -> Vec<ConfChangeSingle> {
     let nodes = |ids: &[u64]| ids.iter().map(|id| *id as u16 - 1).collect::<Vec<_>>();
     let ids = |nodes: Vec<u16>| nodes.into_iter().map(|node| u64::from(node) + 1).collect::<Vec<_>>();
@@ -80,7 +79,7 @@ fn single(node: u64, to: ConfChangeType) -> ConfChangeSingle {
     change
 }
 
-/// The same for a logbook.
+/// Converts a configuration to the logbook's type.
 pub(crate) fn told(members: &ConfState) -> Members {
     let nodes = |ids: &[u64]| ids.iter().filter_map(|id| node_of(*id)).collect();
     Members {

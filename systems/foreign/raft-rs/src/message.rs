@@ -1,15 +1,15 @@
-//! What travels: the library's messages between servers, and what clients ask and are told.
+//! The library's messages between servers, and client requests and responses.
 
 use super::log::encoded;
 use raft::eraftpb::{Message, MessageType};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use squall::prelude::*;
 
-/// A message of the library's.
+/// A library message, wrapped so that the simulator can carry it.
 #[derive(Clone, Debug)]
-pub struct Envelope(pub Message);
+pub struct RaftMessage(pub Message);
 
-/// The kinds of messages between servers, as a `hold` names them.
+/// The message kinds that a `hold` fault can select.
 pub const KINDS: [&str; 15] = [
     "propose",
     "append",
@@ -28,7 +28,7 @@ pub const KINDS: [&str; 15] = [
     "local",
 ];
 
-impl Payload for Envelope {
+impl Payload for RaftMessage {
     fn kind(&self) -> &'static str {
         KINDS[match self.0.get_msg_type() {
             MessageType::MsgPropose => 0,
@@ -59,8 +59,8 @@ impl Payload for Envelope {
     }
 }
 
-/// For traces: the fields that say something, under the library's names.
-impl Serialize for Envelope {
+/// Serializes the non-default fields for traces, under the library's names.
+impl Serialize for RaftMessage {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let message = &self.0;
         let numbers = [
@@ -83,25 +83,25 @@ impl Serialize for Envelope {
     }
 }
 
-/// What a client or an operator asks for.
+/// A request from a client or operator.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Request {
-    /// Whose it is.
+    /// The sender's session.
     pub session: u32,
     /// Its number within the session.
     pub sequence: u64,
-    /// What is to be done.
+    /// The operation to execute.
     pub operation: Operation,
 }
 
-/// The answer.
+/// The response to a request.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Response {
-    /// The number of the operation.
+    /// The request's sequence number.
     pub sequence: u64,
-    /// What came of it.
+    /// The result of the operation.
     pub reply: Reply,
-    /// Index of the last entry in the state that answered.
+    /// The server's applied index when it responded.
     pub applied: u64,
 }
 

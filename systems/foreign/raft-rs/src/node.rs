@@ -1,19 +1,19 @@
-//! One server: what it holds, and what it gives to the library's [`RawNode`]: ticks, messages, syncs, and what clients
-//! ask. What the library says to that is carried out in `ready`.
+//! A server's state, and the inputs it feeds to the library's [`RawNode`]: ticks, messages, syncs and client requests.
+//! `ready` handles the library's output.
 
 use super::log::{Log, Saved, mark_of, node_of};
 use super::members;
-use super::message::{Envelope, Request, Response};
+use super::message::{RaftMessage, Request, Response};
 use super::mutants::Mutant;
 use raft::prelude::*;
 use raft::{RawNode, ReadState, StateRole};
 use serde::{Deserialize, Serialize};
-use squall::logbook::{Logbook, Written};
+use squall::logbook::{LogWrite, Logbook};
 use squall::prelude::*;
 use squall::simulator::trace::events::LogMark;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What a server is told at each boot.
+/// The configuration passed to each boot.
 #[derive(Clone)]
 pub struct ServerConfig {
     /// The library's settings.
@@ -22,63 +22,63 @@ pub struct ServerConfig {
     pub founding: Option<Snapshot>,
     /// How often the library is ticked.
     pub tick: Duration,
-    /// A snapshot is taken after so many entries, and so many are kept before it.
+    /// The number of entries between snapshots, and the number retained before each snapshot.
     pub snapshots: (u64, u64),
-    /// Whether a server that may vote alone begins each of its lives in a term of its own.
+    /// Whether a server that may be the sole voter enters a new term at each restart.
     pub only_voter_begins_anew: bool,
-    /// Whether the driver makes a leader that was removed follow.
+    /// Whether the driver makes a removed leader step down.
     pub removed_leader_quits: bool,
     /// Whether the driver holds an election back until a received snapshot is durable.
     pub waits_for_snapshot: bool,
-    /// What is wrong with the driver, to see whether that is found.
+    /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// The replicated state: what clients have, and a hash over all that was ever applied.
+/// The replicated state: the store, and a hash of everything ever applied.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct State {
     pub(super) store: Store,
     pub(super) hash: u64,
 }
 
-/// One server.
+/// A server of the key-value service.
 pub struct Server {
     pub(super) config: ServerConfig,
     pub(super) raft: RawNode<Log>,
     pub(super) state: State,
-    /// The last entry that the state has.
+    /// The last applied entry.
     pub(super) applied: LogMark,
     pub(super) disk: Records<Saved>,
-    /// What waits for the disk, in the order of the library's readies.
-    pub(super) waiting: VecDeque<Waiting>,
-    /// Who waits for the command or the order of a session, by its number.
+    /// The readies waiting for a sync, in order.
+    pub(super) waiting: VecDeque<PendingReady>,
+    /// The pending sequence number and waiting client of each session.
     pub(super) clients: BTreeMap<u32, (u64, ClientId)>,
-    /// Reads under way, by the context that the library got with them.
+    /// In-flight reads, keyed by the context passed to the library.
     pub(super) reads: BTreeMap<u64, Read>,
     pub(super) next_read: u64,
     pub(super) members: ConfState,
-    /// The configurations of the log, by the indices of their entries and of the snapshot.
+    /// The configurations in the log and the snapshot, by index.
     pub(super) held: BTreeMap<u64, ConfState>,
-    /// It hears no tick until this is durable.
+    /// The library is not ticked until this sync completes.
     pub(super) begins: SyncToken,
-    /// To whom a snapshot is under way, and for how many ticks.
+    /// The receiver of each in-flight snapshot, and its age in ticks.
     pub(super) snapshots: BTreeMap<u64, usize>,
     pub(crate) book: Logbook,
 }
 
 /// A `Ready` that was written.
-pub(super) struct Waiting {
+pub(super) struct PendingReady {
     pub(super) number: u64,
     pub(super) until: SyncToken,
     pub(super) messages: Vec<Message>,
-    pub(super) written: Written,
+    pub(super) written: LogWrite,
 }
 
 pub(super) struct Read {
     client: ClientId,
     sequence: u64,
     key: Key,
-    /// What has to be applied first, once the library has said so.
+    /// The read index, once the library has provided it.
     index: Option<u64>,
 }
 
@@ -86,7 +86,7 @@ pub(super) type Ctx<'a> = Context<'a, Server>;
 
 impl Process for Server {
     type Config = ServerConfig;
-    type Message = Envelope;
+    type Message = RaftMessage;
     type Request = Request;
     type Response = Response;
 
@@ -105,7 +105,7 @@ impl Process for Server {
         };
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let members = snapshot.get_metadata().get_conf_state().clone();
-        let entries = log.entries_behind().to_vec();
+        let entries = log.retained_entries().to_vec();
         let begins_anew =
             config.only_voter_begins_anew && ctx.boots() > 1 && members::is_ever_alone(&members, &entries, raft.id);
         if begins_anew {
@@ -121,7 +121,7 @@ impl Process for Server {
             waiting: VecDeque::new(),
             clients: BTreeMap::new(),
             reads: BTreeMap::new(),
-            // No read of this start is taken for one of an earlier start or of another server.
+            // Read IDs must be unique across boots and servers.
             next_read: u64::from(ctx.id().0) << 48 | u64::from(ctx.boots()) << 24,
             members,
             held: BTreeMap::new(),
@@ -135,7 +135,7 @@ impl Process for Server {
         }
         server.hold(&entries);
         if begins_anew {
-            server.begin_anew(&hard, ctx);
+            server.begin_new_term(&hard, ctx);
         }
         server.ready(ctx);
         ctx.set_timer(Some(ctx.now() + server.config.tick));
@@ -144,22 +144,22 @@ impl Process for Server {
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
         if self.disk.is_durable(self.begins) {
-            self.draw_patience(ctx);
+            self.draw_election_timeout(ctx);
             let raft = &self.raft.raft;
             let campaigns = raft.promotable() && raft.election_elapsed + 1 >= raft.randomized_election_timeout();
             if !campaigns || self.may_campaign() {
                 self.raft.tick();
             }
         }
-        self.give_up_snapshots();
+        self.expire_snapshots();
         self.ready(ctx);
         ctx.set_timer(Some(ctx.now() + self.config.tick));
     }
 
-    fn on_message(&mut self, from: NodeId, Envelope(message): Envelope, ctx: &mut Ctx<'_>) {
+    fn on_message(&mut self, from: NodeId, RaftMessage(message): RaftMessage, ctx: &mut Ctx<'_>) {
         let from = u64::from(from.0) + 1;
         match message.get_msg_type() {
-            // The transport's own word that a snapshot has arrived: see `send`.
+            // The transport's acknowledgement of a snapshot: see `send`.
             MessageType::MsgSnapStatus
                 if self.snapshots.remove(&from).is_some() && !self.has(Mutant::SnapshotUnreported) =>
             {
@@ -178,7 +178,7 @@ impl Process for Server {
             }
             _ => {}
         }
-        // An error says that the message is of no use here: an answer from a node that is no member, say.
+        // An error means that the message is irrelevant, such as a response from a non-member.
         let _ = self.raft.step(message);
         self.ready(ctx);
     }
@@ -189,7 +189,7 @@ impl Process for Server {
     }
 
     fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // What is on the disk is not known any more: start again from what there really is.
+        // The disk's contents are now unknown, so restart and recover from it.
         ctx.restart(Duration::from_millis(10));
     }
 
@@ -227,7 +227,7 @@ impl Process for Server {
                     sequence,
                     operation,
                 };
-                // A follower passes it on to the leader.
+                // A follower forwards the proposal to the leader.
                 let is_taken = self.raft.propose(Vec::new(), bytes(&command)).is_ok();
                 if is_taken && is_early {
                     self.respond(client, sequence, Reply::Done, ctx);
@@ -250,17 +250,17 @@ impl Process for Server {
 }
 
 impl Server {
-    /// The library.
+    /// Returns the library's Raft state.
     pub fn raft(&self) -> &raft::Raft<Log> {
         &self.raft.raft
     }
 
-    /// Index of the last entry that the state has.
+    /// Returns the index of the last applied entry.
     pub fn applied(&self) -> u64 {
         self.applied.index
     }
 
-    /// Its members, as far as it has applied them, as the library has them.
+    /// Returns the last applied configuration.
     pub fn members(&self) -> &ConfState {
         &self.members
     }
@@ -281,27 +281,26 @@ impl Server {
         );
     }
 
-    /// The library panics if it campaigns while it takes entries for unapplied that a snapshot has replaced.
+    /// The library panics if it campaigns while entries that a snapshot replaced still count as unapplied.
     fn may_campaign(&self) -> bool {
         let log = &self.raft.raft.raft_log;
         !self.config.waits_for_snapshot || log.applied + 1 >= log.first_index()
     }
 
-    /// Draws how long this server waits for a leader, whenever it begins to wait anew. The library draws that from the
-    /// thread's generator, which the machine has seeded: what it drew is never looked at, as this comes before each
-    /// tick.
-    fn draw_patience(&mut self, ctx: &mut Ctx<'_>) {
+    /// Draws a deterministic election timeout whenever the election timer restarts. The library draws its own from the
+    /// OS-seeded thread generator, but that value is never used, because this runs before each tick.
+    fn draw_election_timeout(&mut self, ctx: &mut Ctx<'_>) {
         if self.raft.raft.election_elapsed == 0 {
             let (min, max) = (
                 self.config.raft.min_election_tick(),
                 self.config.raft.max_election_tick(),
             );
-            let patience = min + ctx.random() as usize % (max - min);
-            self.raft.raft.set_randomized_election_timeout(patience);
+            let timeout = min + ctx.random() as usize % (max - min);
+            self.raft.raft.set_randomized_election_timeout(timeout);
         }
     }
 
-    /// Asks the library from where on this read may be served. `false` if nobody is there to say so.
+    /// Requests a read index from the library. Returns `false` if no leader is known.
     fn read(&mut self, client: ClientId, sequence: u64, key: Key) -> bool {
         self.reads.retain(|_, read| read.client != client);
         if self.raft.raft.leader_id == raft::INVALID_ID {
@@ -325,7 +324,7 @@ impl Server {
         true
     }
 
-    pub(super) fn hear_of_reads(&mut self, states: Vec<ReadState>, ctx: &mut Ctx<'_>) {
+    pub(super) fn handle_read_states(&mut self, states: Vec<ReadState>, ctx: &mut Ctx<'_>) {
         for state in states {
             let context = state.request_ctx.try_into().expect("as it was given");
             if let Some(read) = self.reads.get_mut(&u64::from_le_bytes(context)) {
@@ -350,7 +349,7 @@ impl Server {
         }
     }
 
-    /// Proposes other members. `false` if a change is under way, or there is nothing to change.
+    /// Proposes a membership change. Returns `false` if one is in progress or there is nothing to change.
     fn change(&mut self, order: &Operation, by: (u32, u64)) -> bool {
         let changes = members::changes(&self.members, order);
         if self.raft.raft.has_pending_conf() || !self.members.voters_outgoing.is_empty() || changes.is_empty() {

@@ -1,23 +1,22 @@
-//! What the library says, carried out step by step: "Processing the `Ready` State" in
-//! <https://docs.rs/raft/0.7.0/raft/>, by the numbers of the steps there, in the asynchronous form that it describes
-//! behind them. What is written counts once a sync has covered it, and what must not leave before that waits until
-//! then.
+//! Handles the library's output, following the numbered steps of "Processing the `Ready` State" in
+//! <https://docs.rs/raft/0.7.0/raft/>, in the asynchronous form described there. A write counts only once a sync covers
+//! it, and messages that depend on it wait until then.
 
 use super::log::{Saved, decoded, encoded, mark, mark_of, node_of};
 use super::members::{self, told};
-use super::message::Envelope;
+use super::message::RaftMessage;
 use super::mutants::Mutant;
-use super::node::{Ctx, Server, Waiting, bytes, restored};
+use super::node::{Ctx, PendingReady, Server, bytes, restored};
 use raft::StateRole;
 use raft::prelude::*;
 use squall::checker::properties::Role;
-use squall::logbook::{Written, digest};
+use squall::logbook::{LogWrite, digest};
 use squall::prelude::*;
 use squall::simulator::trace::events::LogMark;
 use std::collections::BTreeMap;
 
 impl Server {
-    /// Everything that the library has to say, step by step, until it has nothing more.
+    /// Processes each `Ready` until the library has none left.
     pub(super) fn ready(&mut self, ctx: &mut Ctx<'_>) {
         self.persisted(ctx);
         while self.raft.has_ready() {
@@ -33,23 +32,23 @@ impl Server {
             self.book.appended(&entries, ctx);
             self.hold(ready.entries());
             self.book.committed(self.raft.raft.raft_log.committed, ctx);
-            self.hear_of_reads(ready.take_read_states(), ctx);
+            self.handle_read_states(ready.take_read_states(), ctx);
             // 3. Entries that are committed, and durable here.
             self.apply(ready.take_committed_entries(), ctx);
-            // 4. and 5. New entries, and the state that must survive.
+            // 4. and 5. New entries and the hard state.
             self.write(&ready, ctx);
             // 6. Messages that wait until all of that is durable.
             let until = self.disk.sync(ctx);
             if self.has(Mutant::ReadyOutOfOrder) && !ready.must_sync() {
                 self.send(ready.take_persisted_messages(), ctx);
             }
-            self.waiting.push_back(Waiting {
+            self.waiting.push_back(PendingReady {
                 number: ready.number(),
                 until,
                 messages: ready.take_persisted_messages(),
                 written: Saved::told(&ready),
             });
-            // 7. On to the next.
+            // 7. Advance to the next `Ready`.
             self.raft.advance_append_async(ready);
             self.quit_if_removed();
             self.persisted(ctx);
@@ -57,8 +56,8 @@ impl Server {
         self.take_snapshot(ctx);
     }
 
-    /// A leader that has applied its own removal goes on leading, and panics at the next entry that it commits; so it
-    /// is made to stop.
+    /// Makes a removed leader step down. The library would keep leading after applying the removal, and panic at its
+    /// next commit.
     pub(super) fn quit_if_removed(&mut self) {
         let raft = &mut self.raft.raft;
         if self.config.removed_leader_quits && raft.state == StateRole::Leader && raft.prs().get(raft.id).is_none() {
@@ -66,7 +65,7 @@ impl Server {
         }
     }
 
-    /// Lets go of what has waited for the disk.
+    /// Sends the messages whose writes are now durable.
     pub(super) fn persisted(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(first) = self.waiting.front()
             && (self.disk.is_durable(first.until) || self.has(Mutant::SentBeforeSync))
@@ -76,7 +75,7 @@ impl Server {
             self.send(first.messages, ctx);
             self.raft.on_persist_ready(first.number);
         }
-        // Of a leader's snapshot it must not hear that it is applied before it has heard that it is durable.
+        // The library must learn that a leader's snapshot is durable before it learns that it is applied.
         let persisted = self.raft.raft.raft_log.persisted;
         self.raft.advance_apply_to(self.applied.index.min(persisted));
     }
@@ -105,7 +104,7 @@ impl Server {
         for message in messages {
             match message.get_msg_type() {
                 // "If it contains a MsgSnap message, the application MUST report back": see `on_message` and
-                // `give_up_snapshots`.
+                // `expire_snapshots`.
                 MessageType::MsgSnapshot => {
                     self.snapshots.insert(message.to, 0);
                 }
@@ -113,18 +112,18 @@ impl Server {
                 MessageType::MsgRequestVoteResponse if !message.reject => self.vote_leaves(message.term, message.to),
                 _ => {}
             }
-            ctx.send(NodeId(message.to as u16 - 1), Envelope(message));
+            ctx.send(NodeId(message.to as u16 - 1), RaftMessage(message));
         }
     }
 
-    /// Reports the snapshots that nobody has received in two election timeouts.
-    pub(super) fn give_up_snapshots(&mut self) {
-        let patience = 2 * self.config.raft.election_tick;
+    /// Reports snapshots as failed if they are unacknowledged after two election timeouts.
+    pub(super) fn expire_snapshots(&mut self) {
+        let timeout = 2 * self.config.raft.election_tick;
         if self.has(Mutant::SnapshotUnreported) {
             return;
         }
         self.snapshots.values_mut().for_each(|ticks| *ticks += 1);
-        let lost = self.snapshots.extract_if(.., |_, ticks| *ticks > patience);
+        let lost = self.snapshots.extract_if(.., |_, ticks| *ticks > timeout);
         lost.for_each(|(to, _)| self.raft.report_snapshot(to, SnapshotStatus::Failure));
     }
 
@@ -136,8 +135,8 @@ impl Server {
         self.begin(ctx);
     }
 
-    /// Step 3, except that an entry without data is looked at, too: the library leaves a joint configuration by such a
-    /// one.
+    /// Step 3, except that empty entries are processed too, because the library uses one to leave a joint
+    /// configuration.
     pub(super) fn apply(&mut self, entries: Vec<Entry>, ctx: &mut Ctx<'_>) {
         for entry in entries {
             let mut answer = None;
@@ -171,7 +170,7 @@ impl Server {
         self.serve_reads(ctx);
     }
 
-    /// Takes a snapshot of its own state if one is due, with the configuration that this state goes with.
+    /// Takes a snapshot if one is due, including the configuration as of the applied index.
     pub(super) fn take_snapshot(&mut self, ctx: &mut Ctx<'_>) {
         let (every, tail) = self.config.snapshots;
         let before = self.raft.store().snapshot.get_metadata().index;
@@ -202,29 +201,28 @@ impl Server {
         self.raft.mut_store().compact(snapshot, tail);
     }
 
-    /// A server that votes alone leads before its vote is durable, and the messages of its entries have left by then.
-    /// After a crash it would win that term again, with others: so it begins in the next, and stands for none before
-    /// that is durable.
-    pub(super) fn begin_anew(&mut self, hard: &HardState, ctx: &mut Ctx<'_>) {
+    /// Persists a new term at restart, and blocks campaigning until it is durable. A sole voter leads and sends entries
+    /// before its vote is durable, so after a crash it could otherwise win the same term again with different entries.
+    pub(super) fn begin_new_term(&mut self, hard: &HardState, ctx: &mut Ctx<'_>) {
         let saved = Saved {
             hard: Some((hard.term, hard.vote, hard.commit)),
             ..Saved::default()
         };
         self.disk.append(&saved, ctx);
         self.begins = self.disk.sync(ctx);
-        self.book.stands(Role::Follower, hard.term, None, ctx);
-        self.waiting.push_back(Waiting {
+        self.book.set_role(Role::Follower, hard.term, None, ctx);
+        self.waiting.push_back(PendingReady {
             number: 0,
             until: self.begins,
             messages: Vec::new(),
-            written: Written {
+            written: LogWrite {
                 hard: Some((hard.term, None)),
-                ..Written::default()
+                ..LogWrite::default()
             },
         });
     }
 
-    /// The log begins with the snapshot that the state is of.
+    /// Resets the tracked configurations to that of the current snapshot.
     pub(super) fn begin(&mut self, ctx: &mut Ctx<'_>) {
         let index = self.applied.index;
         self.held = BTreeMap::from([(index, self.members.clone())]);
@@ -232,7 +230,7 @@ impl Server {
         self.book.acts_under(index, &told(&self.members), ctx);
     }
 
-    /// Finds the configurations among entries that the log holds now, and nothing behind them.
+    /// Tracks the configurations in `entries`, which are now the end of the log.
     pub(super) fn hold(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
         self.held.split_off(&first.index);
@@ -251,7 +249,7 @@ impl Server {
         }
     }
 
-    /// Tells the logbook what the library has done since the last `Ready`.
+    /// Reports the library's changes since the last `Ready` to the logbook.
     pub(super) fn note(&mut self, ready: &Ready, ctx: &mut Ctx<'_>) {
         let raft = &self.raft.raft;
         let (term, vote, book) = (raft.term, node_of(raft.vote), &mut self.book);
@@ -262,11 +260,11 @@ impl Server {
             StateRole::Leader => Role::Leader,
         };
         if role == Role::Leader && matches!(book.role(), Role::Follower | Role::PreCandidate) {
-            // The only voter asks itself, and passes through all parts at once.
-            book.stands(Role::PreCandidate, book.term(), None, ctx);
-            book.stands(Role::Candidate, term, vote, ctx);
+            // A sole voter elects itself, passing through all roles at once.
+            book.set_role(Role::PreCandidate, book.term(), None, ctx);
+            book.set_role(Role::Candidate, term, vote, ctx);
         }
-        book.stands(role, term, vote, ctx);
+        book.set_role(role, term, vote, ctx);
         if !ready.snapshot().is_empty() {
             book.installed(mark_of(ready.snapshot()), ctx);
         }

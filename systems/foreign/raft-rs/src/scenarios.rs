@@ -1,6 +1,6 @@
-//! The scenarios of its own, beside those for any system.
+//! The scenarios specific to this system, in addition to the generic ones.
 
-/// Name and text of each.
+/// The name and source of each scenario.
 pub(super) const FILES: [(&str, &str); 4] = [
     ("members", include_str!("../scenarios/members.toml")),
     ("one-voter", include_str!("../scenarios/one-voter.toml")),

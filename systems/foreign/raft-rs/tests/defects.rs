@@ -1,5 +1,5 @@
-//! What sweeps have found in the library itself, each shown by the library alone: no simulator, no driver, its own
-//! storage. They are described in `docs/foreign`. When one of these fails, the library has mended it.
+//! Reproduces the defects that sweeps found in the library, using only the library and its own storage, without the
+//! simulator or driver. See `docs/foreign`. If a test here fails, the library has fixed the defect.
 
 use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, EntryType, Message, MessageType, Snapshot};
 use raft::storage::MemStorage;
@@ -30,15 +30,15 @@ fn storage(voters: &[u64], learners: &[u64]) -> MemStorage {
     storage
 }
 
-/// What came of a `Ready`, handled by the steps of the documentation.
+/// The output of handling a `Ready` by the documented steps.
 #[derive(Default)]
 struct Handled {
     messages: Vec<Message>,
     applied: Vec<Entry>,
 }
 
-/// Handles all that a node has to say without waiting for its disk: `advance_append_async`. What must wait is not sent,
-/// and nothing is durable yet.
+/// Handles all readies with `advance_append_async`, without waiting for the disk. Nothing is durable yet, and messages
+/// that require durability are not sent.
 fn handle_early(node: &mut RawNode<MemStorage>) -> Vec<Message> {
     let mut messages = Vec::new();
     while node.has_ready() {
@@ -50,7 +50,7 @@ fn handle_early(node: &mut RawNode<MemStorage>) -> Vec<Message> {
     messages
 }
 
-/// Handles all that a node has to say, and everything is durable at once.
+/// Handles all readies, with writes durable immediately.
 fn handle(node: &mut RawNode<MemStorage>) -> Handled {
     let mut handled = Handled::default();
     while node.has_ready() {
@@ -92,8 +92,8 @@ fn data(entries: &[Entry]) -> Vec<&[u8]> {
         .collect()
 }
 
-/// Delivers messages until there are none, and gives what each node has applied. Nodes are called by their place, from
-/// 1 on.
+/// Delivers messages until none are left, and returns the entries each node applied. Node IDs are 1-based positions in
+/// `nodes`.
 fn deliver(
     nodes: &mut [RawNode<MemStorage>],
     mut messages: Vec<Message>,
@@ -121,7 +121,7 @@ fn an_only_voter_wins_a_term_twice_and_a_learner_applies_what_was_never_committe
     let voter = || storage(&[1], &[2]);
     let mut learner = node(&config(2), storage(&[1], &[2]));
 
-    // The voter leads term 2 and proposes A, the learner hears of both, and the voter's disk of neither. Then it
+    // The voter leads term 2 and proposes A. Both reach the learner, but neither reaches the voter's disk before it
     // crashes.
     let mut first = node(&config(1), voter());
     first.campaign().unwrap();
@@ -151,7 +151,7 @@ fn an_only_voter_wins_a_term_twice_and_a_learner_applies_what_was_never_committe
     );
 }
 
-/// Three nodes, of which the first leads.
+/// Creates three nodes, led by the first.
 fn three(config_of: impl Fn(u64) -> Config) -> Vec<RawNode<MemStorage>> {
     let mut nodes: Vec<_> = (1..=3)
         .map(|id| node(&config_of(id), storage(&[1, 2, 3], &[])))
@@ -176,7 +176,7 @@ fn a_leader_that_was_removed_panics_at_its_next_commit() {
     let mut change = ConfChangeV2::default();
     change.set_changes(vec![remove].into());
     nodes[0].propose_conf_change(Vec::new(), change).unwrap();
-    // A command behind it, before it is committed.
+    // Propose a command after the removal, before that is committed.
     nodes[0].propose(Vec::new(), b"A".to_vec()).unwrap();
     let messages = handle(&mut nodes[0]).messages;
     deliver(&mut nodes, messages, |_| false);
@@ -198,7 +198,7 @@ fn a_leader_that_was_replaced_serves_reads_on_its_lease_by_equal_clocks() {
     for tick in 1..=3 * patience {
         let mut messages = Vec::new();
         for node in &mut nodes {
-            // Whoever waits for a leader waits for as short as the library ever draws, or a little longer.
+            // Followers use the shortest election timeout that the library can draw, or slightly more.
             let longer = 5 * usize::from(node.raft.id == 3);
             node.raft.set_randomized_election_timeout(patience + longer);
             node.tick();
@@ -227,7 +227,7 @@ fn a_leader_that_was_replaced_serves_reads_on_its_lease_by_equal_clocks() {
     panic!("nobody took over");
 }
 
-/// The messages of the library that the tests go by.
+/// Checks the library messages that the other tests rely on.
 #[test]
 fn a_new_leader_speaks_before_it_has_written() {
     let mut voter = node(&config(1), storage(&[1], &[2]));
@@ -242,8 +242,7 @@ fn a_new_leader_speaks_before_it_has_written() {
     );
 }
 
-/// A follower that has put a leader's snapshot into its storage, which is not durable yet; and the number of that
-/// `Ready`.
+/// Returns a follower that has stored a leader's snapshot but not synced it, and the number of that `Ready`.
 fn with_a_snapshot_in_flight() -> (RawNode<MemStorage>, u64) {
     let mut follower = node(&config(2), storage(&[1, 2, 3], &[]));
     let mut message = Message::default();

@@ -1,9 +1,9 @@
-//! The service on the library: sound, the same twice, and unsound wherever its driver makes a mistake.
+//! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
 use raft_rs::{Mutant, info};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
-use squall::simulator::trace::events::{Append, Commit, Install, Meaning, Recovered, Truncate};
+use squall::simulator::trace::events::{Append, Commit, Install, Recovered, Truncate, TypedEvent};
 use squall::situations::Situation;
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ fn scenario(name: &str) -> Scenario {
     parse(builtin.name, builtin.text, &[], &system.known).unwrap()
 }
 
-/// The library draws from a generator that the machine has seeded: nothing of it may show.
+/// The library's OS-seeded generator must not affect the run.
 #[test]
 fn one_seed_is_one_run() {
     for name in ["storm", "members", "one-voter"] {
@@ -29,7 +29,7 @@ fn one_seed_is_one_run() {
     }
 }
 
-/// How soon each is found, and under which scenario, is in the system's README.
+/// The system's README lists how quickly each bug is found, and in which scenario.
 #[test]
 fn every_mistake_of_the_driver_is_found() {
     let system = info();
@@ -48,8 +48,8 @@ fn every_mistake_of_the_driver_is_found() {
     }
 }
 
-/// What a logbook tells the trace is what it tells the checkers: by its events alone no log ends before what is
-/// committed of it, and the last commit index is the one that the properties know.
+/// The logbook reports the same to the trace and to the checkers. In the trace, no log ends before its commit index,
+/// and the final commit index matches the one that the properties saw.
 #[test]
 fn what_the_trace_tells_of_logs_agrees_with_what_was_checked() {
     let options = RunOptions {
@@ -86,7 +86,7 @@ fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
         let set = [("system.waits_for_snapshot".to_owned(), waits.to_owned())];
         let scenario = parse("slow-snapshot", include_str!("slow-snapshot.toml"), &set, &info().known).unwrap();
         (0..30).any(|seed| {
-            squall::sweep::attempt(&scenario, seed, RunOptions::default())
+            squall::run::guarded(&scenario, seed, RunOptions::default())
                 .failure
                 .is_some()
         })

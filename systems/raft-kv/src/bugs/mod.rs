@@ -1,8 +1,8 @@
 //! The planted bugs: documented consensus bugs, each one guard removed or one expression replaced, in the core or in
 //! the service. They show that the harness can fail; the two controls show that it does not fail without a reason.
 //!
-//! This module owns their names; `catalogue` has the table. In the core and in this service, the wrong code stands
-//! beside the right code, as `mutate!(…, Name, right => wrong)`. [`squall::bugs`] measures how long it takes to find
+//! This module holds their names, and `catalogue` has the table. In the core and in this service, the buggy code sits
+//! next to the correct code, as `mutate!(…, Name, right => wrong)`. [`squall::bugs`] measures how long it takes to find
 //! them.
 
 #[cfg(feature = "bugs")]
@@ -15,8 +15,8 @@ mod tests;
 use squall::system::{NotPlanted, PlantedBug};
 use std::sync::LazyLock;
 
-/// `mutate!(bug, Name, right => wrong)` is the expression `right`. Only where `bug` is the planted bug `Name` of the
-/// service, in a build with the feature `bugs`, it is `wrong`.
+/// `mutate!(bug, Name, right => wrong)` evaluates to `right`, or to `wrong` if the `bugs` feature is on and `bug` is
+/// the service's planted bug `Name`.
 macro_rules! mutate {
     ($bug:expr, $($name:ident)|+, $right:expr => $wrong:expr) => {
         if cfg!(feature = "bugs") && ($($bug == Some(ServiceBug::$name.mutation()))||+) { $wrong } else { $right }
@@ -24,7 +24,7 @@ macro_rules! mutate {
 }
 pub(super) use mutate;
 
-/// A planted bug as the catalogue has it.
+/// An entry in the catalogue of planted bugs.
 pub(super) struct Planted {
     id: &'static str,
     name: &'static str,
@@ -44,7 +44,7 @@ pub(super) enum Mutation {
     Core(raft_core::Bug),
     /// A line of the service.
     Service(ServiceBug),
-    /// None: the node harms the process that the run is in.
+    /// No code is mutated: the node sabotages the process that hosts the run.
     #[cfg(feature = "bugs")]
     Process(sabotage::Harm),
 }
@@ -74,15 +74,15 @@ impl ServiceBug {
     }
 }
 
-/// All that this build has; none without the feature `bugs`.
+/// Returns all planted bugs; empty without the `bugs` feature.
 pub(super) fn planted_bugs() -> &'static [PlantedBug] {
-    static BUGS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| catalogue().iter().map(Planted::told).collect());
+    static BUGS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| catalogue().iter().map(Planted::describe).collect());
     &BUGS
 }
 
-/// What the drills of the tool need; none without the feature `bugs`.
+/// Returns the sabotage bugs used by the tool's drills; empty without the `bugs` feature.
 pub(super) fn drills() -> &'static [PlantedBug] {
-    static DRILLS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| harms().iter().map(Planted::told).collect());
+    static DRILLS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| harms().iter().map(Planted::describe).collect());
     &DRILLS
 }
 
@@ -107,8 +107,8 @@ fn harms() -> &'static [Planted] {
 }
 
 impl Planted {
-    /// What the harness is told of it.
-    fn told(&self) -> PlantedBug {
+    /// Returns the description that the harness sees.
+    fn describe(&self) -> PlantedBug {
         PlantedBug {
             id: self.id,
             name: self.name,
@@ -128,22 +128,22 @@ pub(super) fn mutation(bug: &PlantedBug) -> Mutation {
     planted.expect("a planted bug comes from the catalogue").mutation
 }
 
-/// What the design rules out, or what is still to come.
+/// Bugs that the design rules out, or that are not planted yet.
 pub const NOT_PLANTED: &[NotPlanted] = &[
     NotPlanted {
         id: "S15",
         name: "CampaignDuringInstall",
-        reason: "ruled out: the pieces of a snapshot never touch the log, and snapshot and log change in one record, so there \
-                 is no half-installed state to stand for election from",
+        reason: "ruled out: snapshot chunks never touch the log, and snapshot and log change in one record, so there \
+                 is no half-installed state to campaign from",
     },
     NotPlanted {
         id: "M8",
         name: "CampaignWithUnappliedConf",
-        reason: "ruled out: a configuration is in force when it is appended, so none is committed and not in force",
+        reason: "ruled out: a configuration takes effect when it is appended, so none is committed but not yet active",
     },
     NotPlanted {
         id: "W1",
         name: "CompensateByLocalTimer",
-        reason: "needs the workload of sagas",
+        reason: "needs the saga workload",
     },
 ];

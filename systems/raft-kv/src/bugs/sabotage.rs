@@ -1,27 +1,27 @@
-//! What code under test can do to the process that it runs in: not consensus bugs, and not among them, but what the
-//! drills of `--isolate` need. They are known to `--bug` under the names here, and listed nowhere else.
+//! Ways in which code under test can harm its own process, for the `--isolate` drills. These are not consensus bugs and
+//! are not in the catalogue. `--bug` accepts their names, but they are not listed anywhere else.
 
 use super::{Mutation, Planted};
 use std::hint::black_box;
 
-/// What is done to the process.
+/// A way to harm the process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Harm {
-    /// It is aborted.
+    /// Abort the process.
     Abort,
-    /// It is exited, with code 0.
+    /// Exit with code 0.
     Exit,
-    /// It goes on for ever.
+    /// Loop forever.
     Loop,
-    /// It asks for more memory than there is.
+    /// Allocate until memory runs out.
     Memory,
-    /// It overflows its stack.
+    /// Overflow the stack.
     Stack,
-    /// It panics.
+    /// Panic in the node's code.
     Panic,
 }
 
-/// All of them.
+/// One planted bug for each kind of harm.
 pub(super) const SABOTAGE: &[Planted] = &[
     harm("sabotage-abort", Harm::Abort),
     harm("sabotage-exit", Harm::Exit),
@@ -45,8 +45,8 @@ const fn harm(id: &'static str, harm: Harm) -> Planted {
 }
 
 impl Harm {
-    /// Does it.
-    pub fn strike(self) {
+    /// Inflicts this harm on the current process.
+    pub fn inflict(self) {
         match self {
             Self::Abort => std::process::abort(),
             Self::Exit => std::process::exit(0),
@@ -54,7 +54,7 @@ impl Harm {
                 black_box(0);
             },
             Self::Memory => {
-                // Never touched: what runs out is the address space that the process may have, not the machine.
+                // The memory is never touched, so this exhausts the process's address space, not the machine's memory.
                 let mut all = Vec::new();
                 loop {
                     all.push(Vec::<u8>::with_capacity(64 << 20));

@@ -14,7 +14,7 @@ fn ids_and_names_are_unique_and_most_of_the_collection_is_planted() {
     assert_eq!(planted_bugs().len() - harmful, 2, "the controls");
 }
 
-/// The names in `mutate!(…, Name | Name, …)` in the files of a folder.
+/// Collects the names in `mutate!(…, Name | Name, …)` from the files in a directory.
 #[cfg(feature = "bugs")]
 fn planted_in(folder: &std::path::Path, names: &mut std::collections::BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).unwrap() {
@@ -31,11 +31,11 @@ fn planted_in(folder: &std::path::Path, names: &mut std::collections::BTreeSet<S
     }
 }
 
-/// Somebody who rewrites a line may take the bug in it away; then the catalogue has one that nobody can find.
+/// Rewriting a line may remove the bug planted in it, which would leave a catalogue entry that can never be found.
 #[cfg(feature = "bugs")]
 #[test]
 fn every_bug_of_the_catalogue_stands_somewhere_in_the_code() {
-    // The place of this very file, from the workspace's root.
+    // Find the workspace root.
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
     let root = root
         .into_iter()

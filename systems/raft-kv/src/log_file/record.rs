@@ -1,54 +1,54 @@
-//! The bytes of one record: a header that stands for itself, and a body.
+//! The encoding of one record: a self-contained header and a body.
 //!
-//! Owns the layout, the checksum, and finding records among bytes of which one does not know where they begin. What
-//! follows on what is for the file to say.
+//! This module defines the layout and checksum, and scans for records at unknown offsets. The parent module decides how
+//! records are chained.
 
 use raft_core::{Configuration, Content, Entry, EntryId, HardState, Index, Log, Persist, Snapshot};
 use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// Largest body of a record, in bytes; a length beyond it is damage, not data.
+/// The maximum size of a record's body, in bytes. A larger length indicates corruption.
 const BODY_BYTES_MAX: usize = 64 << 20;
 /// `magic | length | checksum | chain | epoch: u32 LE each | offset | follows | durable: u64 LE each`.
 const HEADER_BYTES: usize = 44;
-/// The checksum is over all that comes after it.
+/// The checksum covers everything after it.
 const CHECKED_FROM: usize = 12;
 const MAGIC: [u8; 4] = *b"SqL1";
-/// Of a record that stands for all before it.
+/// The magic of a checkpoint record, which supersedes all earlier ones.
 const MAGIC_WHOLE: [u8; 4] = *b"SqLW";
 
-/// What a record says of the whole file at the moment when it was written.
+/// The node's metadata at the time a record was written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct Metadata {
     /// Term and vote.
     pub hard_state: HardState,
     /// The last index of the log.
     pub last: Index,
-    /// Entries up to here were lost and are not all back.
+    /// Entries up to this index were lost and have not all been recovered.
     pub fence: Option<Index>,
-    /// Term and vote may be forgotten.
+    /// Whether term and vote may have been forgotten.
     pub amnesia: bool,
 }
 
-/// Where a record stands, and what it says of those before it.
+/// A record's position and its links to earlier records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Where it belongs.
+    /// The offset at which the record belongs.
     pub offset: u64,
     /// Where the record before it ends: at `offset`, unless damage lies between them.
     pub follows: u64,
     /// The checksum of the record before it.
     pub chain: u32,
-    /// Numbers the incarnations of the writer.
+    /// The incarnation number of the writer.
     pub epoch: u32,
-    /// Everything before this was durable when it was written.
+    /// Everything before this offset was durable when the record was written.
     pub durable: u64,
-    /// It stands for all before it.
+    /// Whether this is a checkpoint record, which supersedes all earlier ones.
     pub whole: bool,
 }
 
-/// What is left of a file: its bytes from `start` on.
+/// The remaining part of a file: its bytes from `start` on.
 #[derive(Clone, Copy)]
 pub struct FileBytes<'a> {
     pub start: u64,
@@ -61,16 +61,17 @@ impl<'a> FileBytes<'a> {
         self.start + self.bytes.len() as u64
     }
 
-    /// The bytes from `place` on; none if that lies outside.
-    pub fn from(&self, place: u64) -> Option<&'a [u8]> {
-        self.bytes.get(usize::try_from(place.checked_sub(self.start)?).ok()?..)
+    /// Returns the bytes from `position` on, or `None` if it is out of range.
+    pub fn from(&self, position: u64) -> Option<&'a [u8]> {
+        self.bytes
+            .get(usize::try_from(position.checked_sub(self.start)?).ok()?..)
     }
 }
 
 /// The body of a record.
 #[derive(Serialize, Deserialize)]
 pub struct Record<'a> {
-    pub standing: Standing,
+    pub metadata: Metadata,
     pub snapshot: Option<Snapshot>,
     pub truncate: Option<Index>,
     pub start: Option<EntryId>,
@@ -94,25 +95,25 @@ pub enum RecordContent<'a> {
     Configuration(Cow<'a, Configuration>),
 }
 
-/// Not as a sequence of numbers, which are the same bytes one by one.
+/// Serializes in bulk. A sequence of numbers would produce the same bytes, one at a time.
 fn as_bytes<S: Serializer>(bytes: &&[u8], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(bytes)
 }
 
-/// A record that checks.
-pub struct Read<'a> {
+/// A successfully decoded record.
+pub struct DecodedRecord<'a> {
     pub header: Header,
     pub record: Record<'a>,
     pub checksum: u32,
-    /// With the header.
+    /// The length in bytes, including the header.
     pub length: u64,
 }
 
 impl<'a> Record<'a> {
-    /// A record that holds nothing but how things stand.
-    pub fn empty(standing: Standing) -> Self {
+    /// Creates a record that holds only metadata.
+    pub fn empty(metadata: Metadata) -> Self {
         Self {
-            standing,
+            metadata,
             snapshot: None,
             truncate: None,
             start: None,
@@ -122,9 +123,9 @@ impl<'a> Record<'a> {
     }
 
     /// The record of a write.
-    pub fn of(persist: &'a Persist, standing: Standing) -> Self {
+    pub fn of(persist: &'a Persist, metadata: Metadata) -> Self {
         Self {
-            standing,
+            metadata,
             snapshot: persist.snapshot.as_deref().cloned(),
             truncate: persist.truncate,
             start: persist.start,
@@ -133,19 +134,19 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// The record of everything that a file is to hold.
-    pub fn whole(snapshot: Option<&Snapshot>, log: &'a Log, standing: Standing) -> Self {
+    /// Creates a checkpoint record with the entire state.
+    pub fn whole(snapshot: Option<&Snapshot>, log: &'a Log, metadata: Metadata) -> Self {
         let first = log.start().index + 1;
         Self {
             snapshot: snapshot.cloned(),
             start: Some(log.start()),
             first,
             entries: log.from(first).map(RecordEntry::of).collect(),
-            ..Self::empty(standing)
+            ..Self::empty(metadata)
         }
     }
 
-    /// Puts the record into `buffer`, whose content is overwritten, and gives its checksum.
+    /// Encodes the record into `buffer`, replacing its contents, and returns the checksum.
     pub fn encode(&self, header: &Header, buffer: &mut Vec<u8>) -> u32 {
         buffer.clear();
         buffer.resize(HEADER_BYTES, 0);
@@ -183,14 +184,14 @@ impl<'a> RecordEntry<'a> {
     }
 }
 
-/// The record at `place`, if one begins there that is complete and intact, whether it belongs there or not.
-pub fn read(file: FileBytes<'_>, place: u64) -> Option<Read<'_>> {
-    Framed::at(file, place).filter(Framed::is_intact)?.decode()
+/// Returns the complete, intact record that starts at `position`, if any, whether or not it belongs there.
+pub fn read(file: FileBytes<'_>, position: u64) -> Option<DecodedRecord<'_>> {
+    Framed::at(file, position).filter(Framed::is_intact)?.decode()
 }
 
-/// The planted bug `ChecksumSkipped`: as [`read`], but a damaged record will do.
-pub fn mutant_read(file: FileBytes<'_>, place: u64) -> Option<Read<'_>> {
-    Framed::at(file, place)?.decode()
+/// The planted bug `ChecksumSkipped`: like [`read`], but accepts a corrupt record.
+pub fn mutant_read(file: FileBytes<'_>, position: u64) -> Option<DecodedRecord<'_>> {
+    Framed::at(file, position)?.decode()
 }
 
 /// The planted bug `CodecLenWrap`: the length in a header loses its upper half.
@@ -198,7 +199,7 @@ pub fn mutant_wrap_length(record: &mut [u8]) {
     record[6..8].fill(0);
 }
 
-/// Bytes that have the form of a record.
+/// Bytes that look like a record but have not been verified.
 struct Framed<'a> {
     header: &'a [u8],
     body: &'a [u8],
@@ -206,8 +207,8 @@ struct Framed<'a> {
 }
 
 impl<'a> Framed<'a> {
-    fn at(file: FileBytes<'a>, place: u64) -> Option<Self> {
-        let (header, rest) = file.from(place)?.split_at_checked(HEADER_BYTES)?;
+    fn at(file: FileBytes<'a>, position: u64) -> Option<Self> {
+        let (header, rest) = file.from(position)?.split_at_checked(HEADER_BYTES)?;
         let length = word(header, 4) as usize;
         let has_magic = header[..4] == MAGIC_WHOLE || header[..4] == MAGIC;
         if !has_magic || length == 0 || length > BODY_BYTES_MAX {
@@ -222,10 +223,10 @@ impl<'a> Framed<'a> {
         self.checksum == word(self.header, 8)
     }
 
-    fn decode(self) -> Option<Read<'a>> {
+    fn decode(self) -> Option<DecodedRecord<'a>> {
         let Self { header, body, checksum } = self;
         let long = |at: usize| u64::from(word(header, at)) | u64::from(word(header, at + 4)) << 32;
-        Some(Read {
+        Some(DecodedRecord {
             header: Header {
                 chain: word(header, 12),
                 epoch: word(header, 16),
@@ -245,13 +246,13 @@ fn word(header: &[u8], at: usize) -> u32 {
     u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
 }
 
-/// Every record that begins in `range`, with its place: also where none is expected.
-pub fn find(file: FileBytes<'_>, range: Range<u64>) -> impl Iterator<Item = (u64, Read<'_>)> {
+/// Returns every record that starts in `range`, with its position, even where none is expected.
+pub fn find(file: FileBytes<'_>, range: Range<u64>) -> impl Iterator<Item = (u64, DecodedRecord<'_>)> {
     let end = file.end().min(range.end);
-    let starts = move |place: &u64| {
-        file.from(*place)
+    let starts = move |position: &u64| {
+        file.from(*position)
             .is_some_and(|bytes| bytes.starts_with(&MAGIC) || bytes.starts_with(&MAGIC_WHOLE))
     };
     let places = (range.start..end).filter(starts);
-    places.filter_map(move |place| Some((place, read(file, place)?)))
+    places.filter_map(move |position| Some((position, read(file, position)?)))
 }

@@ -1,4 +1,4 @@
-//! What is recovered from files that are whole, cut, torn, damaged or mixed up.
+//! Recovery from files that are intact, truncated, torn, corrupt or hit by misdirected writes.
 
 use super::*;
 use proptest::prelude::*;
@@ -111,7 +111,7 @@ proptest! {
     #[test]
     fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         let recovered = LogFile::recover(&DiskImage::new(&bytes));
-        prop_assert!(recovered.file.place.end <= bytes.len() as u64);
+        prop_assert!(recovered.file.position.end <= bytes.len() as u64);
     }
 
     #[test]
@@ -120,11 +120,11 @@ proptest! {
         let at = at.min(bytes.len() - 1);
         bytes[at] ^= 1 << bit;
         let recovered = LogFile::recover(&DiskImage::new(&bytes));
-        prop_assert!(recovered.file.place.end as usize <= at);
+        prop_assert!(recovered.file.position.end as usize <= at);
     }
 }
 
-/// A file of so many writes of one entry each, all but the last known to be durable; the bounds of the records.
+/// Returns a file of `count` single-entry writes, all but the last known to be durable, and the record boundaries.
 fn vouched(count: u64) -> (Vec<u8>, Vec<u64>) {
     let (mut file, mut bytes, mut bounds) = (LogFile::default(), Vec::new(), vec![0]);
     for index in 1..=count {
@@ -133,13 +133,13 @@ fn vouched(count: u64) -> (Vec<u8>, Vec<u64>) {
             .expect("not a barrier");
         bytes.extend_from_slice(record);
         bounds.push(bytes.len() as u64);
-        file.synced(file.place());
+        file.synced(file.position());
     }
     (bytes, bounds)
 }
 
-/// A file that was written anew: after so many snapshots, and with so many bytes of them in it, a record stands for all
-/// before it. Gives the writer, the bytes, and where that record begins.
+/// Writes `snapshots` snapshots followed by a checkpoint record. Returns the writer, the bytes, and the checkpoint's
+/// offset.
 fn rewritten(snapshots: u64) -> (LogFile, Vec<u8>, u64) {
     let (mut file, mut bytes) = (LogFile::default(), Vec::new());
     for index in 1..=snapshots {
@@ -150,7 +150,7 @@ fn rewritten(snapshots: u64) -> (LogFile, Vec<u8>, u64) {
             ..write(index, None, &[(index + 1, index, b"x")])
         };
         put(&mut bytes, file.append(&persist).expect("not a barrier"));
-        file.synced(file.place());
+        file.synced(file.position());
     }
     let snapshot = snapshot(snapshots);
     let core = core_of(&recover(&bytes).state);
@@ -160,16 +160,15 @@ fn rewritten(snapshots: u64) -> (LogFile, Vec<u8>, u64) {
     (file, bytes, offset)
 }
 
-/// Makes all of it durable, has it vouched for, and gives up what lies before `offset`. Gives how long the vouching
-/// record is.
-fn give_up(file: &mut LogFile, bytes: &mut Vec<u8>, offset: u64) -> usize {
-    file.synced(file.place());
+/// Syncs and vouches for everything, then discards the data before `offset`. Returns the length of the vouching record.
+fn discard_prefix(file: &mut LogFile, bytes: &mut Vec<u8>, offset: u64) -> usize {
+    file.synced(file.position());
     assert!(file.wants_vouching());
-    let (place, record) = file.vouch();
+    let (position, record) = file.vouch();
     let (length, record) = (record.len(), record.to_vec());
-    put(bytes, (place, &record));
-    file.synced(file.place());
-    file.give_up_before(offset);
+    put(bytes, (position, &record));
+    file.synced(file.position());
+    file.discard_before(offset);
     bytes.drain(..offset as usize);
     length
 }
@@ -182,7 +181,7 @@ fn snapshot(index: u64) -> Snapshot {
     }
 }
 
-/// A core that restarts from this.
+/// Restores a core from `state`.
 fn core_of(state: &DurableState) -> raft_core::Raft {
     let config = raft_core::Config::new(NodeId(1), vec![NodeId(1)], 0);
     raft_core::Raft::restore(config, state.clone(), raft_core::Time(0)).expect("a legal configuration")
@@ -192,7 +191,7 @@ fn recover(bytes: &[u8]) -> Recovered {
     LogFile::recover(&DiskImage::new(bytes))
 }
 
-/// Puts a record where the file wants it.
+/// Writes a record at its offset.
 fn put(bytes: &mut Vec<u8>, (offset, record): (u64, &[u8])) {
     bytes.resize(bytes.len().max(offset as usize + record.len()), 0);
     bytes[offset as usize..offset as usize + record.len()].copy_from_slice(record);
@@ -235,10 +234,10 @@ fn a_write_without_a_successor_wants_vouching_once_it_is_durable() {
     let mut file = LogFile::default();
     file.append(&write(1, None, &[(1, 1, b"x")]));
     assert!(!file.wants_vouching());
-    file.synced(file.place());
+    file.synced(file.position());
     assert!(file.wants_vouching());
     file.vouch();
-    file.synced(file.place());
+    file.synced(file.position());
     assert!(!file.wants_vouching());
 }
 
@@ -254,10 +253,10 @@ fn damage_is_remembered_until_the_entries_are_back_and_then_forgotten() {
         evidence,
         "nothing that speaks of the loss is overwritten"
     );
-    // A crash here tears the record that remembers the loss: then the loss is found again.
+    // A crash here tears the record that notes the loss, so the loss is detected again.
     let torn = &bytes[..bytes.len() - 3];
     assert_eq!(recover(torn).state.fence, Some(4));
-    found.file.synced(found.file.place());
+    found.file.synced(found.file.position());
     put(
         &mut bytes,
         found.file.append(&write(6, None, &[(2, 6, b"y")])).expect("a record"),
@@ -279,9 +278,9 @@ fn damage_is_remembered_until_the_entries_are_back_and_then_forgotten() {
         (healed.damaged, healed.state.fence, healed.state.entries.len()),
         (false, None, 4)
     );
-    // Fresh damage behind the old is found as well.
-    let place = found.file.place.end as usize - 10;
-    bytes[place] ^= 1;
+    // New damage after the old is detected as well.
+    let position = found.file.position.end as usize - 10;
+    bytes[position] ^= 1;
     let twice = recover(&bytes);
     assert!(twice.damaged && twice.state.fence == Some(4), "{:?}", twice.state);
 }
@@ -316,8 +315,8 @@ fn a_file_that_cannot_be_trusted_says_so_from_then_on() {
 fn what_failed_is_written_anew_at_the_same_place() {
     let mut file = LogFile::default();
     file.append(&write(1, None, &[(1, 1, b"a")]));
-    file.synced(file.place());
-    let durable = file.place();
+    file.synced(file.position());
+    let durable = file.position();
     file.append(&write(1, None, &[(2, 1, b"b")]));
     file.rewind();
     let (offset, _) = file.append(&write(1, None, &[(2, 1, b"b")])).expect("a record");
@@ -339,7 +338,7 @@ fn a_file_that_was_written_anew_holds_the_same_whether_the_old_part_was_given_up
     assert_eq!(done.state, before.state);
     let end = bytes.len() as u64;
     assert_eq!(
-        (half.file.place.end, done.file.place.end),
+        (half.file.position.end, done.file.position.end),
         (end, end),
         "all of it was read"
     );
@@ -357,10 +356,10 @@ fn a_file_is_written_anew_only_if_that_makes_it_much_smaller() {
     let (mut file, mut bytes, offset) = rewritten(40);
     let snapshot = snapshot(40);
     let core = core_of(&recover(&bytes).state);
-    give_up(&mut file, &mut bytes, offset);
+    discard_prefix(&mut file, &mut bytes, offset);
     assert!(!file.is_large());
     assert!(file.rewrite(Some(&snapshot), core.log()).is_none());
-    // All that there is is needed: entries that no snapshot stands for.
+    // All the data is live: no snapshot covers these entries.
     let entries = (1..=40).map(|index| (index, 1, &[7; 2_000][..])).collect::<Vec<_>>();
     let (mut file, persist) = (LogFile::default(), write(1, None, &entries));
     let bytes = file.append(&persist).expect("not a barrier").1.to_vec();
@@ -371,65 +370,65 @@ fn a_file_is_written_anew_only_if_that_makes_it_much_smaller() {
 #[test]
 fn writing_goes_on_after_the_old_part_was_given_up() {
     let (mut file, mut bytes, offset) = rewritten(40);
-    give_up(&mut file, &mut bytes, offset);
-    let (place, record) = file.append(&write(50, None, &[(42, 50, b"y")])).expect("a record");
-    put(&mut bytes, (place - offset, record));
+    discard_prefix(&mut file, &mut bytes, offset);
+    let (position, record) = file.append(&write(50, None, &[(42, 50, b"y")])).expect("a record");
+    put(&mut bytes, (position - offset, record));
     let mut again = LogFile::recover(&DiskImage::starting_at(offset, &bytes));
     assert_eq!((again.state.entries.len(), again.state.hard_state.term), (2, 50));
-    let (place, record) = again
+    let (position, record) = again
         .file
         .append(&write(51, None, &[(43, 51, b"z")]))
         .expect("a record");
-    put(&mut bytes, (place - offset, record));
+    put(&mut bytes, (position - offset, record));
     let state = LogFile::recover(&DiskImage::starting_at(offset, &bytes)).state;
     assert_eq!((state.entries.len(), state.hard_state.term), (3, 51));
 }
 
 #[test]
-#[should_panic(expected = "all that tells of a write that went astray")]
+#[should_panic(expected = "the only trace of a misdirected write")]
 fn the_old_part_is_given_up_only_when_all_is_vouched_for() {
     let (mut file, _, offset) = rewritten(40);
-    file.synced(file.place());
-    file.give_up_before(offset);
+    file.synced(file.position());
+    file.discard_before(offset);
 }
 
 #[test]
 fn damage_to_what_the_file_begins_with_is_told_from_a_torn_tail() {
     let (mut file, mut bytes, offset) = rewritten(40);
-    let vouching = give_up(&mut file, &mut bytes, offset);
+    let vouching = discard_prefix(&mut file, &mut bytes, offset);
     let whole = bytes.len() - vouching;
-    let (place, record) = file.append(&write(50, None, &[(42, 50, b"y")])).expect("a record");
-    put(&mut bytes, (place - offset, record));
+    let (position, record) = file.append(&write(50, None, &[(42, 50, b"y")])).expect("a record");
+    put(&mut bytes, (position - offset, record));
     bytes[100] ^= 1;
-    // Something behind it says how things stood.
+    // A later record supplies the metadata.
     let found = LogFile::recover(&DiskImage::starting_at(offset, &bytes));
     assert!(found.damaged && found.state.entries.is_empty() && found.state.snapshot.is_none());
     assert_eq!((found.state.fence, found.state.amnesia), (Some(42), false));
     assert_eq!(found.state.hard_state.term, 50);
-    // Nothing does; but a file never begins with what was not durable.
+    // No later record does, but the first record of a rewritten file must have been durable.
     for left in [&bytes[..whole], &bytes[..60], &[]] {
         let found = LogFile::recover(&DiskImage::starting_at(offset, left));
         assert!(found.damaged && found.state.amnesia, "{} bytes", left.len());
     }
-    // What is written from there on remembers it.
+    // Subsequent records preserve that.
     let mut found = LogFile::recover(&DiskImage::starting_at(offset, &bytes[..whole]));
-    let (place, record) = found.file.vouch();
-    assert_eq!(place, offset + whole as u64);
+    let (position, record) = found.file.vouch();
+    assert_eq!(position, offset + whole as u64);
     bytes.truncate(whole);
     bytes.extend_from_slice(record);
     let again = LogFile::recover(&DiskImage::starting_at(offset, &bytes));
     assert!(!again.damaged && again.state.amnesia);
 }
 
-/// A crash keeps the record that stands for all, and loses the one before it; the next incarnation writes another in
-/// its place, as long as it was, and writes the file anew. That write goes astray, and the older one is still in its
-/// place, intact.
+/// A crash keeps the checkpoint record but loses the one before it. The next incarnation writes a different record of
+/// the same length there, and rewrites the file. That write is misdirected, so the old checkpoint is still intact in
+/// its place.
 #[test]
 fn an_older_record_is_not_taken_for_what_the_file_began_with() {
     let anew = |bytes: &mut Vec<u8>, vote: u64| {
         let mut file = recover(bytes).file;
         put(bytes, file.append(&write(vote, None, &[])).expect("a vote"));
-        file.synced(file.place());
+        file.synced(file.position());
         let core = core_of(&recover(bytes).state);
         let (offset, record) = file
             .rewrite(Some(&snapshot(40)), core.log())
@@ -444,7 +443,7 @@ fn an_older_record_is_not_taken_for_what_the_file_began_with() {
     let mut bytes = old;
     let (mut file, begin, record) = anew(&mut bytes, 61);
     assert_eq!((offset, stale.len()), (begin, record.len()));
-    give_up(&mut file, &mut bytes, begin);
+    discard_prefix(&mut file, &mut bytes, begin);
     let intact = LogFile::recover(&DiskImage::starting_at(begin, &bytes));
     assert_eq!((intact.damaged, intact.state.hard_state.term), (false, 61));
     bytes[..stale.len()].copy_from_slice(&stale);

@@ -8,8 +8,8 @@ fn members(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-/// A follower that gets, as its first entry, that `voters` are the members, from the leader of `term`; returns the
-/// indexes of the configurations that it then says to act under.
+/// Sends a follower a configuration of `voters` as its first entry, from the leader of `term`. Returns the indexes of
+/// the configurations that it then reports as active.
 fn told_active(raft: &mut Raft, observer: &mut Observer, term: Term, voters: &[u64]) -> Vec<Index> {
     let entry = Entry {
         term,
@@ -37,11 +37,11 @@ fn told_active(raft: &mut Raft, observer: &mut Observer, term: Term, voters: &[u
     active.0
 }
 
-/// The indexes of the configurations that a node says to act under.
+/// The indexes of the configurations that a node reports as active.
 #[derive(Default)]
 struct Active(Vec<Index>);
 
-impl Tell for Active {
+impl Reporter for Active {
     type Stop = ();
 
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), ()> {
@@ -53,11 +53,11 @@ impl Tell for Active {
 
     fn sometimes(&mut self, _: &str) {}
 
-    fn sign(&mut self, _: Sign) {}
+    fn signal(&mut self, _: ServiceSignal) {}
 }
 
-/// Once in some thirteen hundred runs of `single-server-change` the checkers took such a node for one that acts under
-/// the members of the entry that is gone.
+/// In about one in 1,300 runs of `single-server-change`, the checkers believed that such a node was still using the
+/// configuration of the removed entry.
 #[test]
 fn a_configuration_that_takes_the_index_of_another_is_told() {
     let config = Config::new(FOLLOWER, members(&[0, 1, 2]), 1);

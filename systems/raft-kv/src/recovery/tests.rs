@@ -1,9 +1,9 @@
-//! Who can win an election of those that stay, and how much can be under way to a member at once.
+//! Tests of which survivors can win an election, and how much can be in flight to a member at once.
 
 use super::super::RaftKv;
-use super::{Standing, can_elect, window};
+use super::{Elector, can_elect, window};
 use raft_core::{Configuration, EntryId, NodeId};
-use squall::draw::Draw;
+use squall::draw::Parameters;
 use squall::scenario::{Flips, parse};
 use squall::system::{Cluster, register};
 
@@ -11,8 +11,8 @@ fn ids(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-fn standing(id: u64, (term, index): (u64, u64), members: &Configuration) -> Standing {
-    Standing {
+fn elector(id: u64, (term, index): (u64, u64), members: &Configuration) -> Elector {
+    Elector {
         id: NodeId(id),
         votes: true,
         last: EntryId { term, index },
@@ -20,7 +20,7 @@ fn standing(id: u64, (term, index): (u64, u64), members: &Configuration) -> Stan
     }
 }
 
-/// How much can be under way to a member under these settings, when upgrades flip those that are named.
+/// Returns the in-flight window under these settings, when upgrades flip those in `flipped`.
 fn window_under(settings: &[(&str, &str)], flipped: &[&str], largest: u64) -> u64 {
     let overrides: Vec<(String, String)> = settings
         .iter()
@@ -30,7 +30,7 @@ fn window_under(settings: &[(&str, &str)], flipped: &[&str], largest: u64) -> u6
     let calm = info.scenario("calm").unwrap();
     let scenario = parse("calm", calm.text, &overrides, &info.known).unwrap();
     let flipped = flipped.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
-    let draw = Draw::new(&scenario, 0);
+    let draw = Parameters::new(&scenario, 0);
     let cluster = Cluster {
         flips: Flips::try_from(flipped).ok(),
         ..Cluster::new(&scenario, &draw)
@@ -77,24 +77,24 @@ fn of_large_entries_few_go_into_one_append() {
 #[test]
 fn of_a_majority_that_stays_the_newest_log_can_win() {
     let members = Configuration::of(ids(&[0, 1, 2]));
-    let mut stay = vec![standing(1, (2, 5), &members), standing(2, (1, 9), &members)];
+    let mut stay = vec![elector(1, (2, 5), &members), elector(2, (1, 9), &members)];
     assert!(can_elect(&stay));
     stay[0].votes = false;
     assert!(!can_elect(&stay), "one of three votes");
 }
 
-/// A node that was taken out may not know it, and acts under its old members for ever: those too must have a quorum
-/// left, whoever else can win.
+/// A removed node may never learn of its removal, and keeps its old configuration forever. That one must keep a quorum
+/// too, whichever other node can win.
 #[test]
 fn whoever_stays_has_a_quorum_of_the_members_that_it_knows() {
     let (old, new) = (Configuration::of(ids(&[0, 1, 2])), Configuration::of(ids(&[3, 4, 5])));
     let mut stay = vec![
-        standing(0, (1, 5), &old),
-        standing(3, (2, 9), &new),
-        standing(4, (2, 9), &new),
+        elector(0, (1, 5), &old),
+        elector(3, (2, 9), &new),
+        elector(4, (2, 9), &new),
     ];
     assert!(!can_elect(&stay), "node 0 alone of its three");
-    stay.push(standing(2, (1, 5), &old));
+    stay.push(elector(2, (1, 5), &old));
     assert!(can_elect(&stay));
 }
 
@@ -110,13 +110,14 @@ fn a_learner_that_is_to_vote_and_has_the_newest_log_blocks_the_others() {
         ..Configuration::of(ids(&[0, 2, 3]))
     };
     let mut stay = vec![
-        standing(2, (5, 171), &old),
-        standing(3, (3, 171), &joint),
-        standing(4, (3, 158), &old),
+        elector(2, (5, 171), &old),
+        elector(3, (3, 171), &joint),
+        elector(4, (3, 158), &old),
     ];
     assert!(!can_elect(&stay));
-    // Node 1 would win under the old members, whose newest log it has; and node 3, if that of node 2 were no newer.
-    stay.push(standing(1, (7, 173), &old));
+    // Node 1 would win in the old configuration, where it has the newest log. Node 3 would win if node 2's log were not
+    // newer.
+    stay.push(elector(1, (7, 173), &old));
     assert!(can_elect(&stay));
     stay.pop();
     stay[0].last = EntryId { term: 3, index: 170 };

@@ -1,9 +1,9 @@
-//! The core alone, with all that may happen to it: what `exhaust` searches. Owns what the bounds are and who judges; a
-//! node is in `node`, and what happened to it in `words`.
+//! The bare core as a system for `exhaust` to search. This module defines the bounds and the judge; `node` implements a
+//! node, and `words` describes its steps.
 //!
-//! Nothing is modelled here. The nodes run `raft-core`, what they let be seen is told by the observer of the service,
-//! and the properties are those of every run. Time is only who may act next: the clock of a node stands still until its
-//! timer ends.
+//! Nothing is modelled here. The nodes run `raft-core`, the service's observer reports on them, and the properties are
+//! the same as in any run. Time is reduced to which node may act next: a node's clock stands still until its timer
+//! fires.
 
 mod node;
 mod words;
@@ -18,30 +18,30 @@ use exhaust::{QUOTAS, Quota, Step, System};
 use raft_core::{Config, DurableState, Message, NodeId, Raft, Time};
 use squall::system::PlantedBug;
 
-/// How small a cluster is, and how little may happen to it in one run.
+/// The bounds on the size of a cluster and on the events in one run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Scope {
-    /// Nodes; all of them vote.
+    /// The number of nodes, all of which are voters.
     pub nodes: usize,
     /// The highest term that a node enters.
     pub terms: u64,
     /// How many entries clients propose.
     pub entries: u8,
-    /// How often a leader's heartbeat timer ends. It sends heartbeats without that when it is elected.
+    /// How many times a leader's heartbeat timer fires. Heartbeats sent on election do not count.
     pub heartbeats: u8,
-    /// How many nodes crash, and start again from their disks.
+    /// How many times a node crashes and restarts from its disk.
     pub crashes: u8,
-    /// How many writes a node has under way; before there are more, its disk must have done some.
+    /// The maximum number of in-flight writes per node.
     pub writes: usize,
-    /// How many reads clients ask leaders for.
+    /// How many reads clients send to leaders.
     pub reads: u8,
-    /// How often an operator orders a leader to hand over.
+    /// How many leadership transfers an operator requests.
     pub transfers: u8,
     /// Whether nodes ask for pre-votes.
     pub pre_vote: bool,
-    /// Whether leaders without a quorum quit, and voters with a leader ignore candidates.
+    /// Whether leaders without a quorum step down, and voters with a leader ignore candidates.
     pub check_quorum: bool,
-    /// After how many applied entries a node takes a snapshot and compacts its log.
+    /// The number of applied entries after which a node takes a snapshot and compacts its log.
     pub snapshots: Option<u64>,
     /// The planted bug of the core, if there is one.
     pub bug: Option<&'static PlantedBug>,
@@ -72,12 +72,12 @@ const CRASHES: Quota = 2;
 const READS: Quota = 3;
 const TRANSFERS: Quota = 4;
 
-/// What counts against each of the quotas of [`Scope::quotas`].
+/// The names of the quotas in [`Scope::quotas`].
 pub const QUOTA_NAMES: [&str; 5] = ["entries", "heartbeats", "crashes", "reads", "transfers"];
 
-/// These ask how long something took, and here nothing takes any time. The last one counts refusals, and would make
-/// three states of each.
-const NOT_HELD: [&str; 5] = [
+/// Properties that are not checked. They measure durations, and nothing takes time here. The last one counts
+/// rejections, which would triple the number of states.
+const UNCHECKED: [&str; 5] = [
     "no-disruption",
     "heartbeat-pause",
     "check-quorum",
@@ -85,11 +85,11 @@ const NOT_HELD: [&str; 5] = [
     "bounded-catch-up",
 ];
 
-/// Leaders speak so often, in nanoseconds of a clock that nobody looks at.
+/// The heartbeat interval, in nanoseconds. The value is arbitrary.
 const HEARTBEAT: u64 = 100;
 
 impl Scope {
-    /// What each run may spend.
+    /// Returns the quotas for each run.
     pub fn quotas(&self) -> [u8; QUOTAS - 1] {
         let mut quotas = [0; QUOTAS - 1];
         quotas[ENTRIES] = self.entries;
@@ -100,10 +100,10 @@ impl Scope {
         quotas
     }
 
-    /// The names of the properties that are held.
+    /// Returns the names of the properties that are checked.
     pub fn properties() -> Vec<&'static str> {
         let names = PROPERTIES.iter().map(|property| property.name);
-        names.filter(|name| !NOT_HELD.contains(name)).collect()
+        names.filter(|name| !UNCHECKED.contains(name)).collect()
     }
 
     /// Whether a planted bug is in the core, and not in the service around it.
@@ -122,12 +122,12 @@ impl Scope {
         None
     }
 
-    /// Starts the core of a node from what its disk has.
+    /// Starts a node's core from its durable state.
     fn start(&self, node: usize, state: DurableState, now: Time) -> Raft {
         let voters = (0..self.nodes as u64).map(NodeId).collect();
         let mut config = Config::new(NodeId(node as u64), voters, node as u64);
         config.heartbeat_interval = HEARTBEAT;
-        // No more than that, or heartbeats to a silent follower would become rarer.
+        // With a longer timeout, heartbeats to a silent follower would back off.
         config.election_timeout_min = 2 * HEARTBEAT;
         config.election_timeout_max = 1_000_000 * HEARTBEAT;
         config.pre_vote = self.pre_vote;
@@ -183,7 +183,7 @@ impl System for Scope {
         properties.only(&Self::properties()).expect("names of properties")
     }
 
-    fn hear(&self, judge: &mut Properties, event: u64, node: usize, notes: &Notes) -> Result<(), Box<Violation>> {
+    fn observe(&self, judge: &mut Properties, event: u64, node: usize, notes: &Notes) -> Result<(), Box<Violation>> {
         notes.tell(judge, event, node)
     }
 

@@ -1,5 +1,4 @@
-//! One node: the core with a disk whose writes take a while, and a state machine that remembers what it was given, in
-//! order.
+//! One node: the core, a disk with asynchronous writes, and a state machine that hashes its commands in order.
 
 use super::super::observe::Observer;
 use super::{CRASHES, ENTRIES, HEARTBEATS, READS, Scope, TRANSFERS};
@@ -10,35 +9,35 @@ use raft_core::{
     Time,
 };
 use squall::panics::caught;
-use squall::situations::Sign;
-use squall::system::Tell;
+use squall::situations::ServiceSignal;
+use squall::system::Reporter;
 use squall::verdict::Failure;
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::hash::{Hash, Hasher};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
-/// What may happen to a node, beside a message that reaches it.
+/// An action on a node, other than a message delivery.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Act {
-    /// Its timer ends: that of the election, or a leader's for heartbeats.
+    /// The election timer fires, or on a leader the heartbeat timer.
     Timer,
-    /// So much time passes that it misses its leader, and not enough for it to stand for election.
+    /// Enough time passes for the node to consider its leader gone, but not enough for it to campaign.
     Miss,
-    /// The oldest write that is under way becomes durable.
+    /// The oldest in-flight write becomes durable.
     Written,
-    /// It crashes and starts again; of the writes under way, so many had become durable.
+    /// The node crashes and restarts.
     Crash {
-        /// How many.
+        /// The number of in-flight writes that survive, oldest first.
         kept: u8,
     },
     /// A client proposes a command.
     Propose,
     /// A client reads.
     Read,
-    /// An operator orders it to hand over to this node.
+    /// An operator requests a leadership transfer.
     Transfer {
-        /// The node.
+        /// The node that should become leader.
         to: u8,
     },
 }
@@ -48,18 +47,18 @@ pub enum Act {
 pub struct Node {
     raft: Raft,
     now: Time,
-    /// What the disk has.
+    /// The durable state.
     disk: DurableState,
-    /// What the disk was given and does not have for sure.
+    /// Writes that were submitted but are not known to be durable.
     writes: VecDeque<Persist>,
-    /// The state machine: a hash over all that was applied, in order.
+    /// The state machine: a hash of all applied commands, in order.
     machine: u64,
-    /// How many reads it was asked for, by which they are named.
+    /// The number of reads requested so far, which also provides their ids.
     reads: u64,
     observer: Observer,
 }
 
-/// Of nodes with equal hashes all is equal that can make a difference.
+/// Nodes with equal hashes agree in everything that can affect their behaviour.
 impl Hash for Node {
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self {
@@ -69,7 +68,7 @@ impl Hash for Node {
             writes,
             machine,
             reads,
-            // What it has not told yet is empty here, and what it has told follows from the core.
+            // It has no pending observations here, and its other state follows from the core.
             observer: _,
         } = self;
         let DurableState {
@@ -98,12 +97,12 @@ impl Hash for Node {
 }
 
 impl Node {
-    /// The core.
+    /// Returns the node's Raft core.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What the disk was given and does not have for sure, oldest first.
+    /// Returns the writes that are not yet known to be durable, oldest first.
     pub fn writes(&self) -> impl ExactSizeIterator<Item = &Persist> {
         self.writes.iter()
     }
@@ -178,7 +177,7 @@ impl Node {
                     Input::Timeout
                 }
                 Act::Written => {
-                    let write = node.writes.pop_front().expect("a write that ends was under way");
+                    let write = node.writes.pop_front().expect("a completed write was in flight");
                     node.observer.durable(&write);
                     write_to(&mut node.disk, &write);
                     for message in write.then {
@@ -186,9 +185,9 @@ impl Node {
                     }
                     Input::Persisted(write.id)
                 }
-                Act::Crash { .. } => unreachable!("a crash is no input"),
+                Act::Crash { .. } => unreachable!("a crash is not an input"),
                 Act::Propose => {
-                    // No other entry of any run has this place and term, so no two commands are the same.
+                    // No other entry in a run has this index and term, so all commands are distinct.
                     let next = (node.raft.term(), node.raft.log().last_index() + 1);
                     let payload = [next.0.to_le_bytes(), next.1.to_le_bytes()].concat();
                     Input::Propose {
@@ -222,7 +221,7 @@ impl Node {
         })
     }
 
-    /// The node ends, and starts again from what its disk has with the first `kept` writes.
+    /// Crashes the node and restarts it from its disk plus the first `kept` writes.
     fn crash(&self, scope: &Scope, kept: usize) -> Step<Scope> {
         let mut disk = self.disk.clone();
         self.writes
@@ -240,7 +239,7 @@ impl Node {
         }
     }
 
-    /// Lets something happen to a copy of the node. A panic is what the step lets be seen.
+    /// Applies an event to a copy of the node. A panic is reported in the step's notes.
     fn step(&self, happen: impl FnOnce(&mut Self, &mut Vec<(usize, Message)>)) -> Step<Scope> {
         let (mut node, mut sent) = (self.clone(), Vec::new());
         let panic = caught(|| happen(&mut node, &mut sent)).err();
@@ -257,7 +256,7 @@ impl Node {
         sent.push((to, message));
     }
 
-    /// Gives one input to the core and carries out all that comes of it, in the order of the service.
+    /// Passes one input to the core and executes all resulting outputs, in the same order as the service.
     fn input(&mut self, input: Input, sent: &mut Vec<(usize, Message)>) {
         self.observer.clock(self.now.0);
         self.raft.handle(self.now, input);
@@ -299,7 +298,7 @@ impl Node {
         entry.index
     }
 
-    /// Takes out what the node has let be seen, if a property may care.
+    /// Drains the node's observations. Returns `None` if none is relevant to a property.
     fn notes(&mut self, crashed: bool, panic: Option<Box<Failure>>) -> Option<Notes> {
         let seen = self.observer.clone();
         let mut digest = Digest(Xxh3::new(), crashed || panic.is_some());
@@ -319,7 +318,7 @@ fn machine_of(snapshot: &Snapshot) -> u64 {
     u64::from_le_bytes(snapshot.data[..].try_into().expect("snapshots here are eight bytes"))
 }
 
-/// What the disk has once a write is durable.
+/// Applies a durable write to the disk.
 fn write_to(disk: &mut DurableState, write: &Persist) {
     if let Some(hard_state) = write.hard_state {
         disk.hard_state = hard_state;
@@ -337,7 +336,7 @@ fn write_to(disk: &mut DurableState, write: &Persist) {
     disk.entries.extend_from_slice(&write.entries);
 }
 
-/// What a node has let be seen in one step.
+/// The observations from one step of a node.
 #[derive(Clone, Debug)]
 pub struct Notes {
     fingerprint: u128,
@@ -353,7 +352,7 @@ impl Hash for Notes {
 }
 
 impl Notes {
-    /// The panic that ended the step, in its words.
+    /// Returns the message of the panic that ended the step, if any.
     pub fn panic(&self) -> Option<&str> {
         self.panic.as_ref().map(|panic| panic.message.as_str())
     }
@@ -377,13 +376,13 @@ impl Notes {
         if self.crashed {
             judge.observe(at, node, &Observation::Crashed)?;
         }
-        let mut hearing = Hearing { judge, at, node };
-        self.seen.clone().tell(&mut hearing)?;
+        let mut sink = PropertySink { judge, at, node };
+        self.seen.clone().tell(&mut sink)?;
         judge.event_over()
     }
 }
 
-/// Whether an observation is about more than time, or how often something was tried.
+/// Returns whether an observation concerns more than timing or retry counts.
 fn counts(observation: &Observation<'_>) -> bool {
     !matches!(
         observation,
@@ -400,10 +399,10 @@ fn counts(observation: &Observation<'_>) -> bool {
     )
 }
 
-/// Tells notes apart, and whether there are any.
+/// A hash of the notes, and whether there are any.
 struct Digest(Xxh3, bool);
 
-impl Tell for Digest {
+impl Reporter for Digest {
     type Stop = Infallible;
 
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Infallible> {
@@ -416,17 +415,17 @@ impl Tell for Digest {
 
     fn sometimes(&mut self, _: &str) {}
 
-    fn sign(&mut self, _: Sign) {}
+    fn signal(&mut self, _: ServiceSignal) {}
 }
 
-/// Puts notes to the properties.
-struct Hearing<'j> {
+/// Feeds notes to the property checker.
+struct PropertySink<'j> {
     judge: &'j mut Properties,
     at: At,
     node: u32,
 }
 
-impl Tell for Hearing<'_> {
+impl Reporter for PropertySink<'_> {
     type Stop = Box<Violation>;
 
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
@@ -438,5 +437,5 @@ impl Tell for Hearing<'_> {
 
     fn sometimes(&mut self, _: &str) {}
 
-    fn sign(&mut self, _: Sign) {}
+    fn signal(&mut self, _: ServiceSignal) {}
 }

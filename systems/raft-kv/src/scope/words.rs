@@ -1,17 +1,17 @@
-//! What happened in one step, as a sentence: first the cause, then what the node made of it.
+//! Describes one step as a sentence: first the cause, then the node's reaction.
 
 use super::{Act, Node, Scope};
-use exhaust::{Happened, Moment};
+use exhaust::{PathStep, StepCause};
 use raft_core::{Body, Entry, Message, Role};
 
 /// The sentence for a step of a path.
-pub fn sentence(moment: &Moment<'_, Scope>) -> String {
-    let mut effects = changes(moment.before, moment.after);
-    effects.extend(sent(moment));
-    if let Some(panic) = moment.notes.and_then(super::Notes::panic) {
+pub fn sentence(step: &PathStep<'_, Scope>) -> String {
+    let mut effects = changes(step.before, step.after);
+    effects.extend(sent(step));
+    if let Some(panic) = step.notes.and_then(super::Notes::panic) {
         effects = vec![panic.to_owned()];
     }
-    let cause = cause(moment);
+    let cause = cause(step);
     if effects.is_empty() {
         cause
     } else {
@@ -19,17 +19,19 @@ pub fn sentence(moment: &Moment<'_, Scope>) -> String {
     }
 }
 
-fn cause(moment: &Moment<'_, Scope>) -> String {
-    let node = moment.node;
-    match &moment.happened {
-        Happened::Arrival(message) => format!("node {node} gets {}", named(message)),
-        Happened::Act(Act::Timer) if moment.before.raft().role() == Role::Leader => {
-            format!("node {node}'s heartbeat timer ends")
+fn cause(step: &PathStep<'_, Scope>) -> String {
+    let node = step.node;
+    match &step.cause {
+        StepCause::Arrival(message) => format!("node {node} receives {}", named(message)),
+        StepCause::Act(Act::Timer) if step.before.raft().role() == Role::Leader => {
+            format!("node {node}'s heartbeat timer fires")
         }
-        Happened::Act(Act::Timer) => format!("node {node}'s election timer ends"),
-        Happened::Act(Act::Miss) => format!("node {node} has not heard a leader for the shortest election timeout"),
-        Happened::Act(Act::Written) => {
-            let write = moment.before.writes().next();
+        StepCause::Act(Act::Timer) => format!("node {node}'s election timer fires"),
+        StepCause::Act(Act::Miss) => {
+            format!("node {node} has not heard from a leader for the minimum election timeout")
+        }
+        StepCause::Act(Act::Written) => {
+            let write = step.before.writes().next();
             let held = write.map_or_else(Vec::new, |write| {
                 let hard_state = write.hard_state.map(|state| match state.voted_for {
                     Some(candidate) => format!("term {} with the vote for node {}", state.term, candidate.0),
@@ -45,49 +47,49 @@ fn cause(moment: &Moment<'_, Scope>) -> String {
             } else {
                 listed(&held)
             };
-            format!("node {node}'s disk has {held}")
+            format!("node {node} persists {held}")
         }
-        Happened::Act(Act::Crash { kept }) => {
-            let lost = moment.before.writes().count() - usize::from(*kept);
+        StepCause::Act(Act::Crash { kept }) => {
+            let lost = step.before.writes().count() - usize::from(*kept);
             let writes = match (lost, kept) {
                 (0, _) => String::new(),
                 (lost, 0) => format!(" and loses {lost} {}", plural("write", lost)),
                 (lost, kept) => format!(" and loses {lost} of {} writes", lost + usize::from(*kept)),
             };
-            format!("node {node} crashes{writes}, and starts again")
+            format!("node {node} crashes{writes}, and restarts")
         }
-        Happened::Act(Act::Propose) => format!("a client proposes a command to node {node}"),
-        Happened::Act(Act::Read) => format!("a client reads from node {node}"),
-        Happened::Act(Act::Transfer { to }) => format!("an operator orders node {node} to hand over to node {to}"),
+        StepCause::Act(Act::Propose) => format!("a client proposes a command to node {node}"),
+        StepCause::Act(Act::Read) => format!("a client reads from node {node}"),
+        StepCause::Act(Act::Transfer { to }) => format!("an operator tells node {node} to hand over to node {to}"),
     }
 }
 
-/// A message, by what it means to who gets it.
+/// Describes a message from the receiver's point of view.
 fn named(message: &Message) -> String {
     let (from, term) = (message.from.0, message.term);
     let what = match &message.body {
-        Body::PreVote { .. } => "question whether it would get its vote".to_owned(),
-        Body::PreVoteReply { granted: true } => "promise of a vote".to_owned(),
-        Body::PreVoteReply { granted: false } => "refusal to promise a vote".to_owned(),
-        Body::RequestVote { .. } => "request for its vote".to_owned(),
+        Body::PreVote { .. } => "pre-vote request".to_owned(),
+        Body::PreVoteReply { granted: true } => "pre-vote".to_owned(),
+        Body::PreVoteReply { granted: false } => "pre-vote rejection".to_owned(),
+        Body::RequestVote { .. } => "vote request".to_owned(),
         Body::VoteReply { granted: true } => "vote".to_owned(),
-        Body::VoteReply { granted: false } => "refusal to vote for it".to_owned(),
+        Body::VoteReply { granted: false } => "vote rejection".to_owned(),
         Body::AppendEntries { entries, commit, .. } if entries.is_empty() => {
-            format!("heartbeat, which says that {commit} entries are committed,")
+            format!("heartbeat with commit index {commit}")
         }
         Body::AppendEntries { entries: new, .. } => entries(new),
-        Body::AppendAccepted { match_index, .. } => format!("word that it has the log up to entry {match_index}"),
-        Body::AppendRejected { prev_index, .. } => format!("word that its log differs at entry {prev_index}"),
+        Body::AppendAccepted { match_index, .. } => format!("acknowledgement up to entry {match_index}"),
+        Body::AppendRejected { prev_index, .. } => format!("report of a log mismatch at entry {prev_index}"),
         Body::InstallSnapshot { last, .. } => format!("snapshot up to entry {}", last.index),
-        Body::SnapshotProgress { received, .. } => format!("word that it has {received} bytes of the snapshot"),
-        Body::TimeoutNow => "order to stand for election".to_owned(),
-        Body::ReadIndex { .. } => "question how far it must be to answer a read".to_owned(),
-        Body::ReadIndexReply { .. } => "answer about a read".to_owned(),
+        Body::SnapshotProgress { received, .. } => format!("acknowledgement of {received} bytes of the snapshot"),
+        Body::TimeoutNow => "request to campaign".to_owned(),
+        Body::ReadIndex { .. } => "read index request".to_owned(),
+        Body::ReadIndexReply { .. } => "read index reply".to_owned(),
     };
     format!("node {from}'s {what} (term {term})")
 }
 
-/// What a step has changed of a node.
+/// Describes how a step changed a node.
 fn changes(before: &Node, after: &Node) -> Vec<String> {
     let (before, after) = (before.raft(), after.raft());
     let mut changes = Vec::new();
@@ -109,31 +111,31 @@ fn changes(before: &Node, after: &Node) -> Vec<String> {
         });
     }
     if after.commit_index() > before.commit_index() {
-        changes.push(format!("takes entry {} for committed", after.commit_index()));
+        changes.push(format!("considers entry {} committed", after.commit_index()));
     }
     changes
 }
 
-/// What a node has sent: each kind of message once, with all that get it.
-fn sent(moment: &Moment<'_, Scope>) -> Vec<String> {
+/// Describes the messages sent: each kind once, with all its recipients.
+fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
     let mut kinds: Vec<(&str, Vec<usize>)> = Vec::new();
-    for (to, message) in &moment.sent {
+    for (to, message) in &step.sent {
         let kind = match &message.body {
-            Body::PreVote { .. } => "whether it would get the vote of",
+            Body::PreVote { .. } => "for the pre-vote of",
             Body::RequestVote { .. } => "for the vote of",
             Body::VoteReply { granted: true } => "its vote to",
-            Body::VoteReply { granted: false } => "a refusal to",
-            Body::PreVoteReply { granted: true } => "the promise of a vote to",
-            Body::PreVoteReply { granted: false } => "no promise to",
+            Body::VoteReply { granted: false } => "a vote rejection to",
+            Body::PreVoteReply { granted: true } => "its pre-vote to",
+            Body::PreVoteReply { granted: false } => "a pre-vote rejection to",
             Body::AppendEntries { entries, .. } if entries.is_empty() => "heartbeats to",
             Body::AppendEntries { .. } => "entries to",
             Body::AppendAccepted { .. } => "an acknowledgement to",
-            Body::AppendRejected { .. } => "word that the logs differ to",
+            Body::AppendRejected { .. } => "a report of a log mismatch to",
             Body::InstallSnapshot { .. } => "a snapshot to",
             Body::SnapshotProgress { .. } => "its progress to",
-            Body::TimeoutNow => "the order to stand to",
+            Body::TimeoutNow => "a request to campaign to",
             Body::ReadIndex { .. } => "a read to",
-            Body::ReadIndexReply { .. } => "word of a read to",
+            Body::ReadIndexReply { .. } => "a read index reply to",
         };
         match kinds.iter_mut().find(|(known, _)| *known == kind) {
             Some((_, all)) if !all.contains(to) => all.push(*to),
@@ -142,11 +144,7 @@ fn sent(moment: &Moment<'_, Scope>) -> Vec<String> {
         }
     }
     let sentence = |(kind, to): (&str, Vec<usize>)| {
-        let verb = if kind.starts_with("for ") || kind.starts_with("whether ") {
-            "asks"
-        } else {
-            "sends"
-        };
+        let verb = if kind.starts_with("for ") { "asks" } else { "sends" };
         let nodes: Vec<String> = to.iter().map(ToString::to_string).collect();
         format!("{verb} {kind} {} {}", plural("node", to.len()), listed(&nodes))
     };

@@ -100,7 +100,7 @@ fn processed(effect: bool, reply: u64) -> Observation<'static> {
     }
 }
 
-/// Node 0 carried out command 1 of session 4 at entry 1, and has applied entry 2, of the three that are committed.
+/// Three entries are committed. Node 0 executed command 1 of session 4 at entry 1, and has applied entry 2.
 fn carried_out() -> Feed {
     let mut feed = committed(3);
     feed.commit(1, 3);

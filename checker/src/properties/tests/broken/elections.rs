@@ -35,7 +35,7 @@ fn election_restriction_vote_for_a_lesser_log() {
     feed.ok(1, durable(2, Some(2)));
     feed.ok(1, Observation::Term { term: 2 });
     feed.breaks(1, vote(2, 2), signature);
-    // The later term of the last entry counts for more than the length of the log.
+    // The term of the last entry takes precedence over the length of the log.
     let mut feed = committed(1);
     feed.store(1, entry(2, 1));
     feed.store(1, entry(3, 1));
@@ -56,7 +56,7 @@ fn election_restriction_holds_for_a_vote_that_leaves_late() {
     feed.stand(1, 2);
     feed.ok(0, role(Role::Follower, 2));
     feed.ok(0, durable(2, Some(1)));
-    // Meanwhile it has got more from whoever leads that term.
+    // Meanwhile, it has received more entries from the leader of that term.
     feed.ok(0, Observation::Appended(entry(2, 2)));
     feed.ok(0, vote(2, 1));
 }

@@ -1,9 +1,9 @@
-//! Streams that break what is asked of a node that hears a leader, and of a leader towards its members.
+//! Streams that violate the duties of a node that hears from a leader, and of a leader toward its members.
 
 use super::super::{Feed, Observation, Role, TIMING, Timing, configuration, entry, role, timed};
 use super::{committed, led};
 
-/// As [`led`], with election timeouts of at least 150 ns and heartbeats every 50 ns.
+/// Like [`led`], with election timeouts of at least 150 ns and heartbeats every 50 ns.
 fn timed_led() -> Feed {
     let mut feed = timed(led());
     feed.follow(1, 1);
@@ -28,7 +28,7 @@ fn no_disruption_heard_a_candidate() {
     feed.ok(1, asked);
     let entered = feed.observe_in_event(1, Observation::Term { term: 2 }).unwrap_err();
     assert_eq!(entered.signature(), "no-disruption/heard-a-candidate");
-    // A leader hears no candidate either, whether its role or its term is told first.
+    // A leader must ignore candidates too, whether its role or its term is reported first.
     let mut feed = timed_led();
     feed.ok(0, asked);
     let entered = feed.observe_in_event(0, role(Role::Follower, 2)).unwrap_err();
@@ -41,12 +41,12 @@ fn no_disruption_stood_without_pre_votes() {
     let mut feed = timed_led();
     feed.ok(1, role(Role::PreCandidate, 1));
     feed.breaks(1, role(Role::Candidate, 2), signature);
-    // Of three voters one is too few, and what was granted for another term counts for nothing.
+    // One of three voters is too few, and pre-votes for a different term do not count.
     let mut feed = timed_led();
     feed.ok(1, role(Role::PreCandidate, 1));
     feed.ok(1, Observation::PreVoteReceived { term: 1, from: 2 });
     feed.breaks(1, role(Role::Candidate, 2), signature);
-    // The same node twice is one; five voters need two others.
+    // A duplicate pre-vote counts once. With five voters, two other nodes are needed.
     let mut feed = timed(Feed::new(5));
     feed.ok(1, role(Role::PreCandidate, 0));
     feed.ok(1, Observation::PreVoteReceived { term: 1, from: 2 });
@@ -84,7 +84,7 @@ fn elected_by_quorum_too_few_votes() {
     feed.stand_with_pre_votes(0, 1, &[1]);
     feed.vote(0, 1, 0);
     feed.breaks(0, role(Role::Leader, 1), signature);
-    // A vote for somebody else, and one of another term, are none for this.
+    // Votes for a different candidate or term do not count.
     let mut feed = timed(Feed::new(3));
     feed.ok(1, Observation::Term { term: 1 });
     feed.vote(1, 1, 0);
@@ -117,7 +117,7 @@ fn check_quorum_deaf_leader() {
     deaf(&mut feed, &[1, 2], 350, 1_000).unwrap();
     deaf(&mut feed, &[1, 2], 399, 1_049).unwrap();
     assert_eq!(deaf(&mut feed, &[1, 2], 400, 1_050), deaf_leader);
-    // Of two, either is enough; the leader itself counts.
+    // Either of the two members is enough, because the leader counts itself.
     let mut feed = timed_led();
     deaf(&mut feed, &[1], 350, 1_000).unwrap();
     deaf(&mut feed, &[1], 9_000, 9_000).unwrap();
@@ -182,7 +182,7 @@ fn leader_progress_match_not_durable() {
     feed.breaks(0, progress(1, 1, 2), signature);
 }
 
-/// As [`led`], with the logs 1 1 1 2 2 4 of the leader of term 4 and 1 1 3 3 3 3 of node 1.
+/// Like [`led`], but the log terms are 1 1 1 2 2 4 on the leader of term 4, and 1 1 3 3 3 3 on node 1.
 fn parted() -> Feed {
     let mut feed = Feed::new(5);
     feed.elect(0, 1, &[0, 1, 3]);
@@ -232,13 +232,13 @@ fn bounded_catch_up_walks_back() {
     for next in [7, 6, 5, 4, 3] {
         feed.ok(0, refused(next, 2, next));
     }
-    // The same again, late and twice, is no move.
+    // Late or duplicate rejections do not count as moves.
     feed.ok(0, refused(7, 2, 7));
     feed.ok(0, refused(3, 2, 3));
     feed.breaks(0, refused(2, 2, 2), "bounded-catch-up/walks-back");
 }
 
-fn under_way(match_index: u64, messages: u64, bytes: u64) -> Observation<'static> {
+fn in_flight(match_index: u64, messages: u64, bytes: u64) -> Observation<'static> {
     Observation::MemberProgress {
         member: 1,
         acquaintance: 1,
@@ -251,13 +251,13 @@ fn under_way(match_index: u64, messages: u64, bytes: u64) -> Observation<'static
 
 #[test]
 fn nothing_under_way_bytes_without_messages() {
-    committed(2).breaks(0, under_way(1, 0, 7), "nothing-under-way/bytes-without-messages");
+    committed(2).breaks(0, in_flight(1, 0, 7), "nothing-under-way/bytes-without-messages");
 }
 
 #[test]
 fn nothing_under_way_messages_after_their_acknowledgement() {
     let signature = "nothing-under-way/messages-after-their-acknowledgement";
-    committed(2).breaks(0, under_way(2, 1, 7), signature);
+    committed(2).breaks(0, in_flight(2, 1, 7), signature);
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn transfer_holds_writes_command_during_a_transfer() {
     feed.ok(0, Observation::TransferBegun);
     feed.ok(0, Observation::Appended(entry(1, 1)));
     feed.leaves("transfer-holds-writes/command-during-a-transfer");
-    // A configuration at another place does not make it one.
+    // A configuration at a different index does not excuse the entry.
     let mut feed = led();
     feed.store(0, entry(1, 1));
     feed.store(1, entry(1, 1));
@@ -334,7 +334,7 @@ fn leads_until_removed_quit_before_committed() {
     feed.configure(0, entry(2, 1), &[1, 2], &[]);
     let quits = feed.observe_in_event(0, role(Role::Follower, 1)).unwrap_err();
     assert_eq!(quits.signature(), "leads-until-removed/quit-before-committed");
-    // It has lost sight of one of three; two are a quorum.
+    // The leader has lost contact with one of three voters, but the other two are a quorum.
     let mut feed = committed(1);
     feed.configure(0, entry(2, 1), &[1, 2, 3], &[]);
     feed.also(0, Observation::MemberLost { member: 3 });

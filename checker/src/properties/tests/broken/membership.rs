@@ -1,4 +1,4 @@
-//! Streams that break the properties of configurations and of snapshots that are installed.
+//! Streams that break the properties of configurations and installed snapshots.
 
 use super::super::{Feed, Observation, Role, booted, configuration, entry, role};
 use super::committed;
@@ -41,7 +41,7 @@ fn configuration_of_log_after_a_boot() {
     feed.leaves("configuration-of-log/not-the-last-of-the-log");
 }
 
-/// Nodes 0 and 1 hold and committed entry 1, with a configuration of four, and entry 2; node 2 holds nothing.
+/// Nodes 0 and 1 have committed entry 1, with a four-node configuration, and entry 2. Node 2 holds nothing.
 fn four() -> Feed {
     let mut feed = led();
     for node in [0, 1, 3] {
@@ -55,7 +55,7 @@ fn four() -> Feed {
     feed
 }
 
-/// As [`led`], with node 3 up too.
+/// Like [`led`], with node 3 up too.
 fn led() -> Feed {
     let mut feed = super::led();
     feed.ok(3, booted(1, None, 0, &[]));
@@ -188,7 +188,7 @@ fn quorum_overlap_looks_at_the_election_before() {
 #[test]
 fn committed_durable_under_a_new_configuration() {
     let mut feed = committed(1);
-    // Two of three are no majority of four.
+    // Two nodes are a majority of three, but not of four.
     feed.configure(0, entry(2, 1), &[0, 1, 2, 3], &[]);
     feed.configure(1, entry(2, 1), &[0, 1, 2, 3], &[]);
     feed.breaks(

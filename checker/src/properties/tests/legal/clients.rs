@@ -1,4 +1,4 @@
-//! Leases, reads and sessions that look wrong and are not.
+//! Leases, reads and sessions that look wrong but are valid.
 
 use super::super::{Feed, Observation, applied, booted, entry};
 
@@ -66,7 +66,7 @@ fn a_read_sees_what_was_committed_when_it_was_asked_and_need_not_see_more() {
     feed.ok(1, applied(entry(1, 1), 1));
     feed.ok(1, Observation::ReadAsked { read: 5 });
     feed.commit(0, 2);
-    // Asked again after the second commit, and answered twice: an answer to the first is enough for both.
+    // The read arrives again after the second commit and is served twice. The first arrival sets the bound for both.
     feed.ok(1, Observation::ReadAsked { read: 5 });
     feed.ok(1, Observation::ReadServed { read: 5, index: 1 });
     feed.ok(1, Observation::ReadServed { read: 5, index: 1 });

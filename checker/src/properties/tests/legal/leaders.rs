@@ -1,4 +1,4 @@
-//! What nodes do beside a leader, and leaders towards their members, that looks wrong and is not.
+//! Behavior of leaders and their members that looks wrong but is valid.
 
 use super::super::super::Timing;
 use super::super::{Feed, Observation, Role, TIMING, booted, durable, entry, role, timed};
@@ -34,11 +34,11 @@ fn a_node_forgets_a_leader_with_its_term_and_with_its_life() {
 
 #[test]
 fn a_candidate_that_is_not_heard_may_be_followed_by_one_that_is() {
-    // The order of the leader makes the second one heard, in the next event.
+    // In the next event, a second request is accepted because it is part of a leadership transfer.
     let mut feed = heard();
     feed.ok(1, Observation::VoteAsked { term: 2, clock: 1_001 });
     feed.ok(1, Observation::Term { term: 2 });
-    // A leader of a later term is heard at once, whoever asked in vain before.
+    // A leader of a later term is accepted immediately, regardless of any ignored vote request.
     let mut feed = heard();
     feed.ok(1, Observation::VoteAsked { term: 2, clock: 1_001 });
     feed.also(1, Observation::LeaderHeard { term: 3, clock: 1_001 });
@@ -51,7 +51,7 @@ fn a_candidate_has_the_pre_votes_of_a_quorum_or_the_order_of_a_leader() {
     feed.ok(1, role(Role::PreCandidate, 1));
     feed.ok(1, Observation::PreVoteReceived { term: 2, from: 2 });
     feed.also(1, role(Role::Candidate, 2));
-    // A late copy of a pre-vote of an earlier term takes none of them away.
+    // A late pre-vote for an earlier term does not displace the current ones.
     let mut feed = timed(Feed::new(4));
     feed.ok(1, Observation::Term { term: 4 });
     feed.ok(1, role(Role::PreCandidate, 4));
@@ -59,7 +59,7 @@ fn a_candidate_has_the_pre_votes_of_a_quorum_or_the_order_of_a_leader() {
     feed.ok(1, Observation::PreVoteReceived { term: 4, from: 3 });
     feed.ok(1, Observation::PreVoteReceived { term: 5, from: 0 });
     feed.also(1, role(Role::Candidate, 5));
-    // Nor one for a later term, of an earlier life whose term did not become durable.
+    // Neither does one for a later term, requested before a restart that lost the unsynced term.
     let mut feed = timed(Feed::new(4));
     feed.ok(1, role(Role::PreCandidate, 0));
     feed.ok(1, Observation::PreVoteReceived { term: 2, from: 3 });
@@ -70,7 +70,7 @@ fn a_candidate_has_the_pre_votes_of_a_quorum_or_the_order_of_a_leader() {
     feed.ok(2, Observation::Term { term: 1 });
     feed.ok(2, Observation::TransferReceived { term: 1 });
     feed.also(2, role(Role::Candidate, 2));
-    // Alone, its own is a quorum.
+    // In a single-node cluster, the node's own pre-vote is a quorum.
     let mut feed = timed(Feed::new(1));
     feed.ok(0, role(Role::PreCandidate, 0));
     feed.also(0, role(Role::Candidate, 1));
@@ -143,7 +143,7 @@ fn an_acknowledgement_may_be_out_of_date_when_it_arrives() {
     feed.ok(1, Observation::DurableTruncated { from: 1 });
     feed.ok(0, progress(1, 1));
     feed.ok(0, Observation::TransferOrdered { term: 1, member: 1 });
-    // Or its disk has failed it since.
+    // Or its disk has since lost the entry.
     let mut feed = committed(2);
     feed.ok(1, Observation::Crashed);
     feed.ok(1, Observation::Damaged);
@@ -179,7 +179,7 @@ fn a_leader_that_hands_over_leaves_a_joint_configuration() {
     feed.ok(0, Observation::TransferEnded);
     feed.store(0, entry(3, 1));
     feed.ok(0, Observation::LeaseDropped);
-    // Another leader's entries reach one that handed over.
+    // A node that transferred leadership receives entries from the new leader.
     let mut feed = committed(1);
     feed.ok(0, Observation::TransferBegun);
     feed.elect(1, 2, &[0, 1]);
@@ -205,7 +205,7 @@ fn a_leader_may_look_for_the_end_of_a_log_again_and_again() {
     for next in [4, 3, 2] {
         feed.ok(0, refused(1, next, 0, next));
     }
-    // The member has more, is met anew, or has restarted: another search.
+    // A new search starts when the match index advances, tracking is reset, or the member restarts.
     for next in [4, 3] {
         feed.ok(0, refused(1, next, 2, next));
     }
@@ -217,7 +217,7 @@ fn a_leader_may_look_for_the_end_of_a_log_again_and_again() {
     for next in [4, 3, 2] {
         feed.ok(0, refused(2, next, 0, next));
     }
-    // Who leads no more asks nobody.
+    // A former leader is not checked.
     feed.follow(0, 2);
     feed.ok(0, refused(2, 2, 0, 3));
 }
@@ -236,13 +236,13 @@ fn a_leader_may_quit_once_its_removal_is_committed_or_for_another_reason() {
     }
     feed.commit(0, 2);
     feed.also(0, role(Role::Follower, 1));
-    // Later; or at once, because it hears no quorum.
+    // The leader may step down later, or immediately if it cannot hear a quorum.
     let mut feed = removed();
     feed.follow(0, 1);
     let mut feed = removed();
     feed.also(0, Observation::MemberLost { member: 2 });
     feed.also(0, role(Role::Follower, 1));
-    // At once, for a later term; or without being removed.
+    // It may also step down immediately for a later term, or if it is not being removed.
     let mut feed = removed();
     feed.also(0, Observation::Term { term: 2 });
     feed.also(0, role(Role::Follower, 2));

@@ -1,4 +1,4 @@
-//! Configurations, transfers and installed snapshots that look wrong and are not.
+//! Configurations, transfers and installed snapshots that look wrong but are valid.
 
 use super::super::{Feed, Observation, Role, applied, booted, configuration, entry, role, vote};
 
@@ -17,7 +17,7 @@ fn five() -> Feed {
     feed
 }
 
-/// The nodes hold entry `index` of `term` with a configuration, the last of them last.
+/// Appends a configuration entry at `index` and `term` on each of `nodes`, in order.
 fn configured(feed: &mut Feed, nodes: &[u32], (index, term): (u64, u64), voters: &[u32], outgoing: &[u32]) {
     for node in nodes {
         feed.configure(*node, entry(index, term), voters, outgoing);
@@ -34,14 +34,14 @@ fn a_cluster_moves_to_other_nodes_through_a_joint_configuration() {
     feed.also(0, Observation::ConfigurationActive { index: 3 });
     feed.also(0, Observation::Committed { index: 2 });
     configured(&mut feed, &[3, 4], (3, 1), &[3, 4], &[]);
-    // Decided by others alone; the leader is not among them and steps down.
+    // The other nodes decide alone. The leader is not a voter, and steps down.
     feed.commit(0, 3);
     feed.follow(0, 1);
     feed.elect(3, 2, &[3, 4]);
     feed.store(3, entry(4, 2));
     feed.store(4, entry(4, 2));
     feed.commit(3, 4);
-    // The disks of the old voters count no more.
+    // The disks of the old voters no longer count.
     for node in 0..3 {
         feed.ok(node, Observation::Crashed);
     }
@@ -108,7 +108,7 @@ fn a_node_that_restarts_acts_under_the_configuration_of_its_disk() {
         }
         feed.also(3, Observation::ConfigurationActive { index: 2 });
     }
-    // From a snapshot, the index of which stands for its configuration.
+    // Boot from a snapshot, whose index identifies its configuration.
     feed.ok(3, Observation::Crashed);
     feed.ok(3, booted(1, None, 2, &[]));
     feed.also(3, configuration(2, &[0, 1, 2, 3], &[]));
@@ -128,7 +128,7 @@ fn an_installed_snapshot_brings_its_configuration() {
     feed.also(2, configuration(3, &[0, 1, 2, 3], &[]));
     feed.also(2, Observation::ConfigurationActive { index: 3 });
     feed.ok(2, Observation::DurableInstalled { term: 1, index: 3 });
-    // It counts for a majority from now on, and goes on behind the snapshot.
+    // The node now counts toward a majority, and continues after the snapshot.
     feed.store(0, entry(4, 1));
     feed.store(1, entry(4, 1));
     feed.store(2, entry(4, 1));

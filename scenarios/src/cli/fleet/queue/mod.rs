@@ -1,6 +1,7 @@
-//! The commands of the queue: sweeps wait in a database, and workers on any number of hosts take their shards.
+//! The queue commands. Sweeps wait in a database, and workers on any number of hosts claim their shards.
 //!
-//! The crate `squall_queue` owns the database. Here are the arguments, and the commands that only change a sweep.
+//! The `squall_queue` crate owns the database. This module holds the arguments and the commands that only modify a
+//! sweep.
 
 mod report;
 mod status;
@@ -15,12 +16,12 @@ use crate::program;
 use clap::{Args, Subcommand};
 use squall_queue::{Address, Queue, Sweep};
 
-/// The queue of a single machine.
+/// The default queue, for a single machine.
 const DATABASE_DEFAULT: &str = "target/squall/queue.db";
 
 #[derive(Debug, Subcommand)]
 pub enum QueueCommand {
-    /// Put a sweep into a queue in PostgreSQL or SQLite
+    /// Submit a sweep to a queue in PostgreSQL or SQLite
     Submit(submit::SubmitArgs),
     /// Run shards from the queue until none are left
     Work(work::WorkArgs),
@@ -28,22 +29,22 @@ pub enum QueueCommand {
     Status(status::StatusArgs),
     /// Merge the results of a sweep in the queue, finished or not
     Report(report::ReportArgs),
-    /// Hand out no more shards of a sweep
-    Pause(Selection),
-    /// Continue a paused sweep, or a stopped one without its --max-fail, and retry the shards that were given up
-    Resume(Selection),
+    /// Stop handing out a sweep's shards
+    Pause(SweepSelection),
+    /// Resume a paused sweep, or a stopped one without its --max-fail, and retry abandoned shards
+    Resume(SweepSelection),
     /// Set the priority of a sweep: higher ones run first
     Priority {
         /// From 0 to 65535; sweeps are submitted with 100
         #[arg(value_name = "N")]
         priority: u16,
         #[command(flatten)]
-        selection: Selection,
+        selection: SweepSelection,
     },
 }
 
 impl QueueCommand {
-    /// Carries the command out.
+    /// Runs the command.
     pub fn run(&self, global: &Global) -> Done {
         match self {
             Self::Submit(args) => submit::submit(args, global),
@@ -93,7 +94,7 @@ impl DatabaseArgs {
     }
 }
 
-/// An open queue whose errors name it.
+/// An open queue that adds its address to errors.
 struct Database {
     queue: Queue,
     address: Address,
@@ -126,7 +127,7 @@ impl Database {
         )))
     }
 
-    /// A command for this queue, as a user would type it. A URL may hold secrets, so it is not repeated.
+    /// Formats a command line for this queue. A URL may hold secrets, so it is not echoed.
     fn line(&self, command: &str) -> String {
         let option = match self.address.file().map(|path| path.display().to_string()) {
             _ if self.is_usual => String::new(),
@@ -153,24 +154,24 @@ fn failed(address: &Address, error: &squall_queue::Error) -> CliError {
     }
 }
 
-/// One sweep of a queue.
+/// Arguments that select one sweep in a queue.
 #[derive(Args, Debug)]
-pub struct Selection {
-    /// The id of the sweep, or its first digits; the last one submitted if not given
+pub struct SweepSelection {
+    /// The sweep's ID, or a prefix of it (default: the last sweep submitted)
     #[arg(value_name = "SWEEP")]
     sweep: Option<String>,
     #[command(flatten)]
     database: DatabaseArgs,
 }
 
-impl Selection {
+impl SweepSelection {
     fn open(&self) -> Result<(Database, Sweep), CliError> {
         let database = self.database.connect(Queue::open)?;
         let sweep = database.sweep(self.sweep.as_deref())?;
         Ok((database, sweep))
     }
 
-    /// Changes the sweep, and shows how it stands then.
+    /// Modifies the sweep and prints its new status.
     fn change(&self, global: &Global, change: impl FnOnce(&Queue, &str) -> Result<(), squall_queue::Error>) -> Done {
         let (database, sweep) = self.open()?;
         database.call(|queue| change(queue, &sweep.id))?;

@@ -3,7 +3,7 @@
 //! Workers store counts and seeds only. Traces, stories and capsules are made here, once for each signature, by running
 //! the seed again.
 
-use super::{Database, Selection, stored};
+use super::{Database, SweepSelection, stored};
 use crate::cli::ci::{self, Reports};
 use crate::cli::error::CliError;
 use crate::cli::fleet::counted;
@@ -11,9 +11,9 @@ use crate::cli::journal::{Header, build};
 use crate::cli::output::grouped;
 use crate::cli::shard::Shard;
 use crate::cli::signals::interruption;
-use crate::cli::sweep::{self, ShrinkArgs, SweepResult};
+use crate::cli::sweep::{self, AutoShrinkArgs, SweepResult};
 use crate::cli::{Done, Global, commit, isolate, merge, output};
-use crate::sweep::merge::Merged;
+use crate::sweep::merge::MergedSweep;
 use clap::Args;
 use squall_queue::{State, Sweep};
 use std::path::PathBuf;
@@ -22,24 +22,24 @@ use std::path::PathBuf;
 #[derive(Args, Debug)]
 pub struct ReportArgs {
     #[command(flatten)]
-    selection: Selection,
-    /// The folder for report.html, results.json and failures/SIGNATURE/
+    selection: SweepSelection,
+    /// Directory for report.html, results.json and failures/SIGNATURE/
     #[arg(long, value_name = "DIR", default_value = "target/squall")]
     out: PathBuf,
     #[command(flatten)]
-    shrink: ShrinkArgs,
+    shrink: AutoShrinkArgs,
     #[command(flatten)]
     reports: Reports,
 }
 
-/// Carries out `squall fleet report`.
+/// Runs `squall fleet report`.
 pub fn report(args: &ReportArgs, global: &Global) -> Done {
     let (database, queued) = args.selection.open()?;
     let id = &queued.id;
     if queued.build != build() {
         return Err(CliError::Usage(format!(
-            "sweep {id} was submitted by another build (commit {}), and only that binary can run its seeds again; `{}` \
-             shows its failures with any build",
+            "sweep {id} was submitted by a different build (commit {}), and only that binary can run its seeds \
+             again; `{}` shows its failures with any build",
             commit::short(&queued.revision),
             database.line(&format!("status {id}"))
         )));
@@ -66,7 +66,7 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
     sweep::announce(global, &subjects, &report.groups);
     let shrinking = args.shrink.options(true, sweep::processors());
     let failures = sweep::failures(&subjects, &report, |subject, group, seed| {
-        isolate::kept(
+        isolate::save_failure(
             global,
             subject,
             (group, seed),
@@ -82,15 +82,15 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
     Ok(result.exit_code)
 }
 
-/// Adds up the results in the order of their seeds, and says what is missing.
+/// Merges the shard results in seed order, and lists the missing ones.
 fn read(
     database: &Database,
     sweep: &Sweep,
     header: &Header,
     scenarios: usize,
-) -> Result<(Merged, Vec<String>), CliError> {
+) -> Result<(MergedSweep, Vec<String>), CliError> {
     let resume = database.line(&format!("resume {}", sweep.id));
-    let (mut merged, mut missing) = (Merged::new(scenarios), Vec::new());
+    let (mut merged, mut missing) = (MergedSweep::new(scenarios), Vec::new());
     let (mut after, mut unfinished) = (0, sweep.shards);
     loop {
         let page = database.call(|queue| queue.results(&sweep.id, after))?;
@@ -102,7 +102,7 @@ fn read(
                 return Err(damaged(
                     database,
                     sweep,
-                    &format!("it has a result for shard {}, and no such shard", result.shard),
+                    &format!("it has a result for shard {}, but no such shard", result.shard),
                 ));
             };
             match stored::unpack(&result.journal, scenarios) {

@@ -1,4 +1,4 @@
-//! `squall fleet status`: how the sweeps of a queue stand. Any build can ask.
+//! `squall fleet status`: shows the status of the sweeps in a queue. Works from any build.
 
 use super::{Database, DatabaseArgs};
 use crate::cli::error::CliError;
@@ -13,20 +13,20 @@ use serde_json::json;
 use squall_queue::{Backlog, Finding, Host, Queue, State, Sweep};
 use std::fmt::Write;
 
-/// More hosts than this are counted and not named, except with `--verbose`.
+/// The maximum number of hosts listed by name without `--verbose`.
 const HOSTS_NAMED_MAX: usize = 8;
 
 /// Arguments of `squall fleet status`.
 #[derive(Args, Debug)]
 pub struct StatusArgs {
-    /// The id of a sweep, or its first digits; all sweeps if not given
+    /// A sweep's ID, or a prefix of it (default: all sweeps)
     #[arg(value_name = "SWEEP")]
     sweep: Option<String>,
     #[command(flatten)]
     database: DatabaseArgs,
 }
 
-/// One sweep in the document of `squall fleet status`.
+/// One sweep in the JSON output of `squall fleet status`.
 #[derive(Serialize)]
 struct Status {
     #[serde(flatten)]
@@ -41,7 +41,7 @@ struct Status {
     failures: Vec<Finding>,
 }
 
-/// Carries out `squall fleet status`.
+/// Runs `squall fleet status`.
 pub fn status(args: &StatusArgs, global: &Global) -> Done {
     let database = args.database.connect(Queue::open)?;
     let sweeps = match args.sweep.as_deref() {
@@ -51,7 +51,7 @@ pub fn status(args: &StatusArgs, global: &Global) -> Done {
     show(&database, sweeps, global)
 }
 
-/// Prints how these sweeps stand.
+/// Prints the status of these sweeps.
 pub fn show(database: &Database, sweeps: Vec<Sweep>, global: &Global) -> Done {
     let read = sweeps.into_iter().map(|sweep| Status::read(database, sweep));
     let all = read.collect::<Result<Vec<_>, _>>()?;
@@ -102,7 +102,7 @@ impl Status {
             format!("commit {}", plain::line(&commit::short(&sweep.revision))),
         ];
         state.extend((sweep.max_fail > 0).then(|| format!("--max-fail {}", sweep.max_fail)));
-        state.extend((sweep.build != build()).then(|| "of another build than this program".to_owned()));
+        state.extend((sweep.build != build()).then(|| "from a different build".to_owned()));
         text += &labelled("state", &state);
         let mut shards = vec![format!(
             "{} of {} complete",

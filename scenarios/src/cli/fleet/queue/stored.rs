@@ -1,14 +1,14 @@
-//! What the engine keeps in the queue: a sweep's plan is the header of its journal, and a shard's result is the rest.
+//! The engine's data in the queue. A sweep's plan is its journal header, and a shard's result is its journal records.
 
 use super::Database;
 use crate::cli::error::CliError;
 use crate::cli::journal::{self, Header};
-use crate::sweep::Begun;
+use crate::sweep::SweepState;
 use crate::sweep::journal::Record;
-use crate::sweep::merge::Part;
+use crate::sweep::merge::SweepPart;
 use std::io::{self, Read};
 
-/// The most bytes that the records of one shard may unpack to.
+/// The maximum decompressed size of one shard's records, in bytes.
 const UNPACKED_MAX: u64 = 1 << 30;
 
 /// Reads the plan of the sweep `id`.
@@ -28,12 +28,12 @@ pub fn pack(records: &[Record]) -> Vec<u8> {
     packed().expect("writing to memory does not fail")
 }
 
-/// Adds up what [`pack`] wrote for a sweep of this many scenarios.
-pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<Part> {
+/// Decodes and sums the records that [`pack`] wrote for a sweep with this many scenarios.
+pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
     let mut json = Vec::new();
     zstd::Decoder::new(packed)?.take(UNPACKED_MAX).read_to_end(&mut json)?;
-    let mut part = Part {
-        begun: Begun::new(scenarios),
+    let mut part = SweepPart {
+        begun: SweepState::new(scenarios),
         took: None,
     };
     for record in serde_json::from_slice::<Vec<Record>>(&json)? {

@@ -1,7 +1,7 @@
 //! `squall fleet submit`: puts a sweep into the queue.
 
 use super::DatabaseArgs;
-use crate::cli::fleet::{Parting, counted, short_hash};
+use crate::cli::fleet::{ShardingArgs, counted, short_hash};
 use crate::cli::journal::{build, line_of};
 use crate::cli::{Done, Global, commit, exit, output};
 use crate::clock;
@@ -11,16 +11,16 @@ use squall_queue::{Queue, State, Sweep};
 use std::time::Duration;
 
 const EXAMPLES: &str = "\
-The scenarios are stored with the sweep. A worker needs only the database and a copy of this very binary.
+The scenarios are stored with the sweep. A worker needs only the database and a copy of this exact binary.
 Submitting the same sweep of the same commit again adds nothing.
 
 Examples:
   squall fleet submit --seeds 0..10000             into an SQLite file, for workers on this machine
   squall fleet submit storm --seeds 0..1000000 --max-fail 5 --database postgres://ci@db/squall";
 
-/// The most jobs of one sweep.
+/// The maximum number of shards in one sweep.
 const SHARDS_MAX: u64 = 100_000;
-/// How long a shard takes on one thread unless the user says otherwise.
+/// The default duration of a shard on one thread.
 const SHARD_TIME: Duration = Duration::from_secs(10);
 
 /// Arguments of `squall fleet submit`.
@@ -28,23 +28,23 @@ const SHARD_TIME: Duration = Duration::from_secs(10);
 #[command(after_help = EXAMPLES)]
 pub struct SubmitArgs {
     #[command(flatten)]
-    parting: Parting,
-    /// Hand out no more shards after this many distinct failure signatures; 0 for never
+    sharding: ShardingArgs,
+    /// Stop handing out shards after this many distinct failure signatures; 0 for no limit
     #[arg(long, value_name = "N", default_value_t = 0)]
     max_fail: u32,
-    /// Sweeps of a higher priority run first
+    /// Sweeps with a higher priority run first
     #[arg(long, value_name = "N", default_value_t = 100)]
     priority: u16,
-    /// The commit of the code under test; what Git says of this folder if not given
+    /// The commit of the code under test (default: Git's HEAD in the current directory)
     #[arg(long, value_name = "COMMIT")]
     commit: Option<String>,
     #[command(flatten)]
     database: DatabaseArgs,
 }
 
-/// Carries out `squall fleet submit`.
+/// Runs `squall fleet submit`.
 pub fn submit(args: &SubmitArgs, global: &Global) -> Done {
-    let whole = args.parting.whole(global, str::to_owned)?;
+    let whole = args.sharding.whole(global, str::to_owned)?;
     let database = args.database.connect(Queue::create)?;
     let commit = args.commit.clone().or_else(commit::here);
     let sweep = Sweep {
@@ -52,7 +52,7 @@ pub fn submit(args: &SubmitArgs, global: &Global) -> Done {
         build: build(),
         revision: commit.unwrap_or_else(|| format!("build-{}", build())),
         title: whole.arguments.clone(),
-        shards: args.parting.shards(&whole, SHARDS_MAX, SHARD_TIME)?,
+        shards: args.sharding.shards(&whole, SHARDS_MAX, SHARD_TIME)?,
         max_fail: args.max_fail.into(),
         priority: args.priority,
         state: State::Active,

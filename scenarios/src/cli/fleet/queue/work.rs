@@ -1,4 +1,4 @@
-//! `squall fleet work`: takes shards from the queue, runs them, and stores what they came to.
+//! `squall fleet work`: claims shards from the queue, runs them and stores their results.
 //!
 //! A failure is stored the moment it is found, with the runs before it. A shard is acknowledged only after its whole
 //! result is stored. So a worker may be killed at any moment: that costs the time of one shard, and nothing else.
@@ -8,18 +8,18 @@ use crate::cli::error::CliError;
 use crate::cli::fleet::counted;
 use crate::cli::journal::{Header, build, line_of};
 use crate::cli::output::{self, grouped, span};
-use crate::cli::progress::Display;
+use crate::cli::progress::SweepDisplay;
 use crate::cli::shard::Shard;
 use crate::cli::signals::{self, interruption};
 use crate::cli::subject::Subject;
 use crate::cli::sweep::processors;
-use crate::cli::{Done, Global, ProgressStyle, exit, isolate, seed};
+use crate::cli::{Done, Global, ProgressMode, exit, isolate, seed};
 use crate::clock::{self, Stopwatch};
 use crate::program;
 use crate::scenario::Scenario;
 use crate::sweep::isolate::{NOT_STARTED, PROCESS};
 use crate::sweep::journal::Record;
-use crate::sweep::{Begun, Group, Observer, Progress, Sweep, SweepReport, sweep};
+use crate::sweep::{Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, sweep};
 use crate::verdict::FailureKind;
 use clap::Args;
 use serde::Serialize;
@@ -41,20 +41,20 @@ Examples:
 const LEASE: Duration = Duration::from_secs(20);
 /// How soon an idle worker notices a signal, and how long it waits between two attempts at the database.
 const TICK: Duration = Duration::from_millis(250);
-/// An idle worker counts what is left after its first tick, and then once in this many.
+/// An idle worker checks the backlog after its first tick, and then at this interval in ticks.
 const TICKS_PER_COUNT: u64 = 8;
 
 /// Arguments of `squall fleet work`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct WorkArgs {
-    /// Threads; as many as there are processors if not given
+    /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
     /// Wait for more sweeps when the queue is empty
     #[arg(long)]
     wait: bool,
-    /// What this machine is called in `fleet status`; its host name if not given
+    /// This machine's name in `fleet status` (default: its host name)
     #[arg(long, value_name = "NAME")]
     host: Option<String>,
     /// Give up when the database has been failing for this long
@@ -64,24 +64,24 @@ pub struct WorkArgs {
     database: DatabaseArgs,
 }
 
-/// The document of `squall fleet work`.
+/// The JSON output of `squall fleet work`.
 #[derive(Debug, Default, Serialize)]
-struct Worked {
+struct WorkResult {
     /// `squall-worked/1`.
     schema: &'static str,
-    /// Shards that were run to their end and stored.
+    /// The number of shards completed and stored.
     shards: u64,
-    /// Runs, those of an interrupted shard included.
+    /// The number of runs, including those of an interrupted shard.
     runs: u64,
     /// Runs that failed.
     failed: u64,
-    /// The gravest kind among them.
+    /// The most severe kind of failure.
     gravest: Option<FailureKind>,
 }
 
-/// Carries out `squall fleet work`.
+/// Runs `squall fleet work`.
 pub fn work(args: &WorkArgs, global: &Global) -> Done {
-    let shift = Shift {
+    let shift = WorkerSession {
         args,
         global,
         database: args
@@ -96,14 +96,14 @@ pub fn work(args: &WorkArgs, global: &Global) -> Done {
     };
     shift.check_build()?;
     let name = format!("{}-{:016x}", shift.host, clock::fresh_seed());
-    let mut worked = Worked {
+    let mut worked = WorkResult {
         schema: "squall-worked/1",
-        ..Worked::default()
+        ..WorkResult::default()
     };
     let trouble = shift
         .take_all(&shift.database.queue.worker(&build(), &name, LEASE), &mut worked)
         .err();
-    trouble.iter().for_each(output::complain);
+    trouble.iter().for_each(output::print_error);
     let (shards, runs) = (counted(worked.shards, "shard"), counted(worked.runs, "run"));
     let line = format!(
         "this worker completed {shards}: {runs}, {} failed",
@@ -116,8 +116,8 @@ pub fn work(args: &WorkArgs, global: &Global) -> Done {
         .unwrap_or(exit::PASSED))
 }
 
-/// One worker from its start to its end.
-struct Shift<'a> {
+/// The context of one worker process.
+struct WorkerSession<'a> {
     args: &'a WorkArgs,
     global: &'a Global,
     database: Database,
@@ -126,7 +126,7 @@ struct Shift<'a> {
 }
 
 /// A sweep of the queue, ready to run.
-struct Loaded {
+struct LoadedSweep {
     id: String,
     header: Header,
     subjects: Vec<Subject>,
@@ -136,7 +136,7 @@ struct Loaded {
 /// The failures that this worker has printed, by sweep and signature.
 type Printed = BTreeSet<(String, String)>;
 
-impl Shift<'_> {
+impl WorkerSession<'_> {
     fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }
@@ -158,7 +158,7 @@ impl Shift<'_> {
         Ok(())
     }
 
-    fn take_all(&self, worker: &Worker<'_>, worked: &mut Worked) -> Result<(), CliError> {
+    fn take_all(&self, worker: &Worker<'_>, worked: &mut WorkResult) -> Result<(), CliError> {
         let (mut loaded, mut printed) = (None, Printed::new());
         let (mut idle_ticks, mut awaited) = (0, "");
         let mut outage: Option<Stopwatch> = None;
@@ -183,7 +183,7 @@ impl Shift<'_> {
                 None if self.args.wait => {}
                 None => {
                     if idle_ticks % TICKS_PER_COUNT == 0 {
-                        let Some(reason) = self.patiently(reason_to_wait)? else {
+                        let Some(reason) = self.with_retries(reason_to_wait)? else {
                             break;
                         };
                         if idle_ticks > 0 && std::mem::replace(&mut awaited, reason) != reason {
@@ -201,7 +201,7 @@ impl Shift<'_> {
     fn endure(&self, outage: &mut Option<Stopwatch>, error: CliError) -> Result<(), CliError> {
         let since = outage.get_or_insert_with(|| {
             let patience = span(self.args.patience.as_nanos());
-            output::lost(&CliError::Database(format!("{error}; retrying for {patience}")));
+            output::warn(&CliError::Database(format!("{error}; retrying for {patience}")));
             Stopwatch::start()
         });
         if since.elapsed() >= self.args.patience || self.is_interrupted() {
@@ -211,8 +211,8 @@ impl Shift<'_> {
         }
     }
 
-    /// Repeats a call until the database answers it.
-    fn patiently<T>(&self, call: impl Fn(&Queue) -> Result<T, squall_queue::Error>) -> Result<T, CliError> {
+    /// Retries a call until the database answers or `--patience` runs out.
+    fn with_retries<T>(&self, call: impl Fn(&Queue) -> Result<T, squall_queue::Error>) -> Result<T, CliError> {
         let mut outage = None;
         loop {
             match self.database.call(&call) {
@@ -223,11 +223,11 @@ impl Shift<'_> {
         }
     }
 
-    fn load(&self, job: &Job) -> Result<Loaded, CliError> {
-        let plan = self.patiently(|queue| queue.plan(&job.sweep))?;
+    fn load(&self, job: &Job) -> Result<LoadedSweep, CliError> {
+        let plan = self.with_retries(|queue| queue.plan(&job.sweep))?;
         let header = stored::header(&self.database, &job.sweep, &plan)?;
         let subjects = header.subjects()?;
-        Ok(Loaded {
+        Ok(LoadedSweep {
             id: job.sweep.clone(),
             scenarios: subjects.iter().map(|subject| subject.scenario.clone()).collect(),
             header,
@@ -239,11 +239,11 @@ impl Shift<'_> {
     fn shard(
         &self,
         job: &Job,
-        last: &mut Option<Loaded>,
+        last: &mut Option<LoadedSweep>,
         printed: &mut Printed,
-        worked: &mut Worked,
+        worked: &mut WorkResult,
     ) -> Result<bool, CliError> {
-        if self.patiently(|queue| queue.is_complete(job))? {
+        if self.with_retries(|queue| queue.is_complete(job))? {
             return Ok(true);
         }
         let loaded = match last {
@@ -273,12 +273,12 @@ impl Shift<'_> {
             failed,
             journal: stored::pack(&[Record::of(&report), Record::End(report.took())]),
         };
-        self.patiently(|queue| {
+        self.with_retries(|queue| {
             found().try_for_each(|group| queue.add_finding(&job.sweep, &loaded.finding(group)))?;
             queue.store(&job.sweep, &result)
         })?;
         worked.shards += 1;
-        if self.global.progress != ProgressStyle::None {
+        if self.global.progress != ProgressMode::None {
             let (runs, took) = (counted(runs, "run"), span(report.wall.as_nanos()));
             let shard = format!("sweep {} shard {}/{}", job.sweep, job.shard, job.shards);
             output::notice(
@@ -289,7 +289,7 @@ impl Shift<'_> {
         Ok(true)
     }
 
-    fn run(&self, job: &Job, loaded: &Loaded, printed: &mut Printed) -> Result<SweepReport, CliError> {
+    fn run(&self, job: &Job, loaded: &LoadedSweep, printed: &mut Printed) -> Result<SweepReport, CliError> {
         let mut header = loaded.header.clone();
         let seeds = Shard::new(job.shard, job.shards).and_then(|shard| shard.part(&header.seeds).ok());
         let no_such = || CliError::BadDatabase(format!("sweep {} has no shard {}", job.sweep, job.shard));
@@ -314,8 +314,8 @@ impl Shift<'_> {
             shard: job.shard,
             printed,
             records: Vec::new(),
-            so_far: Begun::new(loaded.scenarios.len()),
-            display: Display::new(self.global, &loaded.subjects, None, None),
+            so_far: SweepState::new(loaded.scenarios.len()),
+            display: SweepDisplay::new(self.global, &loaded.subjects, None, None),
         };
         let report = sweep(&plan, &self.interrupted, &mut observer);
         observer.display.finish();
@@ -323,12 +323,12 @@ impl Shift<'_> {
     }
 }
 
-/// Whether a run failed because this host could start no process for it. Such a host must not use the shards up.
+/// Returns whether a run failed because this host could not start its process. Such a host must not drain the queue.
 fn is_of_this_host(group: &Group) -> bool {
     group.failure.property == PROCESS && group.failure.rule() == NOT_STARTED
 }
 
-/// Says why a worker without a shard may still get one; `None` if it will not.
+/// Returns the reason an idle worker may still get a shard, or `None` if it will not.
 fn reason_to_wait(queue: &Queue) -> Result<Option<&'static str>, squall_queue::Error> {
     let mut reason = None;
     for sweep in queue.sweeps()?.iter().filter(|sweep| sweep.build == build()) {
@@ -348,7 +348,7 @@ fn reason_to_wait(queue: &Queue) -> Result<Option<&'static str>, squall_queue::E
     Ok(reason)
 }
 
-impl Loaded {
+impl LoadedSweep {
     fn finding(&self, group: &Group) -> Finding {
         let replay = |seed| self.subjects[group.scenario].replay_of(seed, &group.failure);
         Finding {
@@ -362,18 +362,18 @@ impl Loaded {
 
 /// Shows the progress of a shard, and stores its failures as they are found.
 struct Recorder<'a> {
-    shift: &'a Shift<'a>,
-    loaded: &'a Loaded,
+    shift: &'a WorkerSession<'a>,
+    loaded: &'a LoadedSweep,
     shard: u64,
     printed: &'a mut Printed,
     records: Vec<Record>,
     /// The sum of `records`.
-    so_far: Begun,
-    display: Display<'a>,
+    so_far: SweepState,
+    display: SweepDisplay<'a>,
 }
 
-impl Observer for Recorder<'_> {
-    fn progress(&mut self, progress: &Progress) {
+impl SweepObserver for Recorder<'_> {
+    fn progress(&mut self, progress: &SweepProgress) {
         self.display.progress(progress);
     }
 
@@ -389,8 +389,8 @@ impl Observer for Recorder<'_> {
         if is_of_this_host(group) || !self.printed.insert((sweep.clone(), group.failure.signature.clone())) {
             return;
         }
-        // Printing comes first, since the database may be away. Then the end of the shard stores it, or its next
-        // worker.
+        // Print first, since the database may be down. In that case the failure is stored when the shard ends, or by
+        // the shard's next worker.
         self.display.found(group);
         let result = ShardResult {
             shard: self.shard,
@@ -404,6 +404,6 @@ impl Observer for Recorder<'_> {
             queue.store(sweep, &result)?;
             queue.add_finding(sweep, &self.loaded.finding(group))
         });
-        stored.err().iter().for_each(output::lost);
+        stored.err().iter().for_each(output::warn);
     }
 }

@@ -1,5 +1,5 @@
-//! The course of a run as data: which faults strike when, what each client asks for, and what chance decides. What a
-//! seed stands for, written out, so that it can be kept, changed in one place, and run without the seed.
+//! A run as data: the fault schedule, each client's requests and the random decisions. A run plan spells out everything
+//! a seed determines, so it can be saved, edited in one place and run without the seed.
 
 use crate::budget::Damageable;
 use crate::scenario::Flips;
@@ -11,21 +11,21 @@ use serde::{Deserialize, Serialize};
 use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
 use std::sync::Arc;
 
-/// Most faults of a course.
+/// The maximum number of faults in a run plan.
 pub const FAULTS_MAX: usize = 100_000;
 
-/// What happens in a run beside what follows from it.
+/// The inputs of a run. Everything else that happens follows from them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Course {
-    /// Faults, by time. Those of one instant strike in this order.
-    pub faults: Vec<Strike>,
-    /// What lasts when the faults have ended: nodes that never come back.
+pub struct RunPlan {
+    /// The faults, sorted by time. Faults at the same instant fire in this order.
+    pub faults: Vec<ScheduledFault>,
+    /// Failures that persist after the fault phase: nodes that never come back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<FaultAction>,
-    /// What each client does, client 0 first; a client that is not listed does nothing.
+    /// The tasks of each client, indexed by client ID. A client that is not listed does nothing.
     pub clients: Vec<Tasks>,
-    /// What the operator orders, if the scenario has one.
+    /// The operator's commands, if the scenario has an operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orders: Option<Tasks>,
     /// The nodes whose disks may be damaged.
@@ -34,21 +34,21 @@ pub struct Course {
     /// The settings that upgrades flip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flips: Option<Flips>,
-    /// What chance decides otherwise than the neutral way.
+    /// The random decisions that differ from their neutral default.
     #[serde(default)]
     pub decisions: Arc<Decisions>,
 }
 
-/// A fault at its time.
+/// A fault and the time at which it fires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Strike {
+pub struct ScheduledFault {
     /// True time in nanoseconds.
     pub at: Time,
-    /// How many events of its instant come before it; it waits for no more than there are.
+    /// The number of events at the same instant that run first. If there are fewer, the fault fires after the last one.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub after: u64,
-    /// What is done, to whom.
+    /// The action and its target.
     pub action: FaultAction,
 }
 
@@ -57,26 +57,28 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-impl Course {
-    /// What happened in a world that recorded it: so many faults had `struck` when they ended, if they have. What is
-    /// settled before a run begins, a world does not know: whose disks may be damaged, and what upgrades flip.
+impl RunPlan {
+    /// Extracts the run plan from a recording world. `struck` is the number of faults applied by the end of the fault
+    /// phase, or `None` if that phase has not ended.
+    ///
+    /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
     pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
         let is_fault = |action: &FaultAction| *action != FaultAction::Heal;
         let applied = world.applied();
         let (faults, losses) = applied.split_at(struck.unwrap_or(applied.len()));
-        // A node that panics while it is healed leaves the run in its first phase.
+        // If a node panics during healing, the run is still in its first phase.
         let faults = faults.iter().filter(|applied| is_fault(&applied.fault.action));
-        let strike = |applied: &simulator::Applied| Strike {
+        let strike = |applied: &simulator::Applied| ScheduledFault {
             at: applied.fault.at,
             after: applied.after,
             action: applied.fault.action.clone(),
         };
         let actors = || world.clients().map(|client| world.client(client));
         let losses = losses.iter().map(|applied| applied.fault.action.clone());
-        // What those with one order do is in the scenario.
-        let orders = actors().find_map(|actor| actor.operator().map(crate::workloads::operator::Operator::tasks));
+        // Scripted commands are already in the scenario.
+        let orders = actors().find_map(|actor| actor.operator().map(crate::workloads::operator::RandomOperator::tasks));
         let mut decisions = world.decisions();
-        // What clients do is told by their tasks.
+        // The clients' tasks already capture the workload decisions.
         decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
         Self {
             faults: faults.map(strike).collect(),
@@ -88,7 +90,7 @@ impl Course {
         }
     }
 
-    /// The faults that strike before all else of their instants.
+    /// Returns the faults that fire before any other event at their instant.
     pub fn planned(&self) -> impl Iterator<Item = PlannedFault> + '_ {
         let first = self.faults.iter().filter(|strike| strike.after == 0);
         first.map(|strike| PlannedFault {
@@ -97,36 +99,36 @@ impl Course {
         })
     }
 
-    /// The faults for which other events of their instants come first.
-    pub fn afterwards(&self) -> impl Iterator<Item = &Strike> + '_ {
+    /// Returns the faults that fire after other events at their instant.
+    pub fn afterwards(&self) -> impl Iterator<Item = &ScheduledFault> + '_ {
         self.faults.iter().filter(|strike| strike.after > 0)
     }
 
-    /// What a client does.
+    /// Returns the tasks of `client`.
     pub fn tasks_of(&self, client: u16) -> Tasks {
         self.clients.get(usize::from(client)).cloned().unwrap_or_default()
     }
 
-    /// Whether old messages are delivered again.
+    /// Returns whether any fault redelivers old messages.
     pub fn replays_old(&self) -> bool {
-        let replays = |strike: &Strike| matches!(strike.action, FaultAction::Replay { .. });
+        let replays = |strike: &ScheduledFault| matches!(strike.action, FaultAction::Replay { .. });
         self.faults.iter().any(replays)
     }
 
-    /// How many faults strike, without those that only end one.
+    /// Counts the faults and permanent losses, excluding actions that only end a fault.
     pub fn strikes(&self) -> usize {
         let strikes = self.faults.iter().filter(|strike| !ends_a_fault(&strike.action));
         strikes.count() + self.losses.len()
     }
 
-    /// How many operations and orders there are.
+    /// Counts the client operations and operator commands.
     pub fn operations(&self) -> usize {
         let all = self.clients.iter().chain(&self.orders);
         all.map(|tasks| tasks.tasks.len()).sum()
     }
 }
 
-/// Whether an action only ends what another began.
+/// Returns whether `action` only ends an earlier fault.
 pub fn ends_a_fault(action: &FaultAction) -> bool {
     match action {
         FaultAction::Mend { .. }
