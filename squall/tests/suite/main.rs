@@ -8,7 +8,7 @@ mod faults;
 mod leases;
 mod lives;
 mod named;
-mod once_failed;
+mod regressions;
 mod triggers;
 mod verdicts;
 mod workloads;
