@@ -18,7 +18,7 @@ pub(crate) struct Votes {
 }
 
 impl Votes {
-    /// See `same`.
+    /// See `state_hash`.
     pub(crate) fn distinguish<H: Hasher>(&self, state: &mut H) {
         let Self { granted, refused } = self;
         for votes in [granted, refused] {

@@ -96,10 +96,10 @@ mod read;
 mod readme {}
 mod replication;
 mod rounds;
-mod same;
 mod server;
 pub mod sessions;
 mod snapshot;
+mod state_hash;
 mod status;
 mod storage;
 mod transfer;

@@ -3,7 +3,7 @@
 
 use crate::bugs::Planted;
 use crate::config::Config;
-use crate::same::ago;
+use crate::state_hash::ago;
 use crate::types::{EntryId, Index, NodeId, Snapshot, Time};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -284,8 +284,8 @@ impl Progress {
             .after(mutate!(self, HeartbeatBackoffUncapped, bounded => pause))
     }
 
-    /// See `same`. Rounds matter only if the leader `confirms` reads or a lease with them, and unanswered heartbeats
-    /// only if heartbeats back off.
+    /// See `state_hash`. Rounds matter only if the leader `confirms` reads or a lease with them, and unanswered
+    /// heartbeats only if heartbeats back off.
     pub(crate) fn distinguish<H: Hasher>(&self, config: &Config, now: Time, confirms: bool, state: &mut H) {
         let Self {
             id,

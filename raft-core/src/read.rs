@@ -6,8 +6,8 @@ use crate::leader::Leader;
 use crate::message::Body;
 use crate::raft::{Raft, RoleState};
 use crate::rounds::Reader;
-use crate::same::ago;
 use crate::server::Server;
+use crate::state_hash::ago;
 use crate::types::{Index, NodeId, RequestId, Time};
 use alloc::collections::VecDeque;
 use core::hash::{Hash, Hasher};
@@ -84,7 +84,7 @@ impl Reads {
 }
 
 impl Reads {
-    /// See `same`.
+    /// See `state_hash`.
     pub(crate) fn distinguish<H: Hasher>(&self, now: Time, state: &mut H) {
         let Self {
             confirmed,

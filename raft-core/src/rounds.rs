@@ -3,7 +3,7 @@
 //! lease, because nodes that acknowledge a round elect no other leader for a while after it began (section 6.4.1).
 
 use crate::config::Config;
-use crate::same::ago;
+use crate::state_hash::ago;
 use crate::types::{Index, NodeId, RequestId, Time};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -79,7 +79,7 @@ impl Rounds {
         (confirmed, self.confirming_index)
     }
 
-    /// See `same`. Without a lease, only rounds that confirm reads matter.
+    /// See `state_hash`. Without a lease, only rounds that confirm reads matter.
     pub(crate) fn distinguish<H: Hasher>(&self, config: &Config, now: Time, state: &mut H) {
         let Self {
             begun,

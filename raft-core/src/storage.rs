@@ -79,7 +79,7 @@ impl Storage {
 }
 
 impl Storage {
-    /// See `same`.
+    /// See `state_hash`.
     pub(crate) fn distinguish<H: Hasher>(&self, state: &mut H) {
         let Self {
             hard_state,

@@ -3,8 +3,8 @@
 use crate::io::{Outcome, Refusal};
 use crate::leader::Leader;
 use crate::message::Body;
-use crate::same::ago;
 use crate::server::Server;
+use crate::state_hash::ago;
 use crate::types::{NodeId, RequestId, Time};
 use core::hash::{Hash, Hasher};
 
@@ -20,7 +20,7 @@ pub(crate) struct Transfer {
 }
 
 impl Transfer {
-    /// See `same`.
+    /// See `state_hash`.
     pub(crate) fn distinguish<H: Hasher>(&self, now: Time, state: &mut H) {
         let Self {
             id,

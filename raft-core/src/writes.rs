@@ -106,8 +106,8 @@ impl Writes {
         self.then.push(message);
     }
 
-    /// See `same`. In-flight writes are identified by relative position, as is `awaited`, which is in flight or yet to
-    /// come.
+    /// See `state_hash`. In-flight writes are identified by relative position, as is `awaited`, which is in flight or
+    /// yet to come.
     pub(crate) fn distinguish<H: Hasher>(&self, awaited: Option<WriteId>, state: &mut H) {
         let Self {
             last_id,

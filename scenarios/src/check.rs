@@ -18,6 +18,7 @@
 //! `PROPTEST_RNG_SEED` the choice of seeds.
 
 use crate::Registered;
+use crate::atomic_file;
 use crate::capsule::Capsule;
 use crate::expectation;
 use crate::program;
@@ -25,7 +26,6 @@ use crate::run::{RunOptions, guarded};
 use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, shrink};
 use crate::system::{self, PlantedBug};
-use crate::whole;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -142,8 +142,8 @@ impl Check {
             let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
             let name: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
             let path = self.folder.join(name + ".capsule.json");
-            whole::create_folder(&self.folder)?;
-            whole::write(&path, shrunk.capsule.to_json().as_bytes())?;
+            atomic_file::create_folder(&self.folder)?;
+            atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
             let (before, after) = (shrunk.before, shrunk.after);
             Ok(format!(
                 "shrunk: {} → {} events, {} → {} faults, {} → {} operations\nreplay: {} replay {}",

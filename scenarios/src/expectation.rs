@@ -8,12 +8,12 @@
 //! runs, coverage is reported as thin, along with the number of runs needed. Anything that a scenario enables but that
 //! cannot have an effect is always a finding.
 
-mod chance;
-mod due;
+mod goals;
+mod probability;
 mod tags;
 
-pub use chance::{ACCIDENT, runs_needed};
-pub use due::{Goal, RatedGoal, due};
+pub use goals::{Goal, RatedGoal, due};
+pub use probability::{ACCIDENT, runs_needed};
 pub use tags::tags;
 
 use crate::scenario::{self, Ineffective, Rate, Scenario, Verdict};

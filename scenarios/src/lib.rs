@@ -86,6 +86,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod atomic_file;
 pub mod budget;
 pub mod bugs;
 pub mod campaign;
@@ -94,7 +95,6 @@ pub mod check;
 mod cli;
 pub mod clock;
 pub mod decided;
-pub mod draw;
 pub mod expectation;
 pub mod explain;
 pub mod explore;
@@ -105,6 +105,7 @@ pub mod nemesis;
 pub mod operation;
 pub mod pairs;
 pub mod panics;
+pub mod parameters;
 pub mod plain;
 pub mod prelude;
 pub mod program;
@@ -124,7 +125,6 @@ pub mod timeline;
 pub mod timers;
 pub mod verdict;
 pub mod view;
-pub mod whole;
 pub mod workloads;
 
 #[cfg(test)]
@@ -139,7 +139,7 @@ mod raft_kv;
 
 pub use checker;
 pub use clap;
-pub use cli::own as command;
+pub use cli::command;
 pub use simulator;
 
 /// The tool's name and version, as written to traces.
@@ -183,6 +183,6 @@ pub fn main_with(
 ) -> std::process::ExitCode {
     let first = systems.into_iter().fold(None, |first, system| first.or(Some(system)));
     assert!(first.is_some(), "a program has at least one system");
-    cli::own::register(commands.into_iter().collect());
+    command::register(commands.into_iter().collect());
     cli::main()
 }

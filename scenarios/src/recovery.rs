@@ -1,9 +1,9 @@
 //! The second phase of a run. After the faults end, the cluster must elect a leader, serve every client and converge.
 //! This module tracks that and diagnoses failures.
 
-mod left;
 mod losses;
 mod milestones;
+mod remaining;
 #[cfg(test)]
 mod tests;
 

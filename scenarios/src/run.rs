@@ -6,20 +6,20 @@
 
 mod fork;
 mod judgement;
+mod node_report;
 mod phases;
 mod prepare;
 mod report;
 mod runner;
-mod told;
 mod watch;
 
 pub use fork::Fork;
 pub use report::RunReport;
 pub use runner::register;
 
-use crate::draw::Parameters;
 use crate::nemesis::{self, Triggers};
 use crate::panics;
+use crate::parameters::Parameters;
 use crate::recovery::RecoveryProgress;
 use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
@@ -223,7 +223,7 @@ fn execute<S: System>(
 ) -> Result<RunReport, ConfigError> {
     let mut run = prepared(system, given, options, &mut steering)?;
     let scenario = given.scenario;
-    run.probe = NotForked(steering.probe.take());
+    run.probe = steering.probe.take();
     let drive = panics::caught(|| run.drive()).unwrap_or_else(Err);
     if let (Some(wanted), Some(states)) = (steering.states, run.states.take()) {
         wanted.extend(states);
@@ -306,9 +306,9 @@ struct Run<'a, S: System> {
     /// Whether anything was observed since the last abstract state was recorded.
     has_changed: bool,
     /// The online linearizability check, or `None` if the history is only checked at the end.
-    online: NotForked<Online>,
+    online: Option<Online>,
     /// Inspects the world after each step.
-    probe: NotForked<Probe<'a>>,
+    probe: Option<Probe<'a>>,
     /// Whether the nodes report log observations.
     observes: bool,
     seed: u64,
@@ -320,9 +320,6 @@ struct Run<'a, S: System> {
     /// The last status traced for each node.
     statuses: Vec<Option<NodeStatus>>,
 }
-
-/// State that a fork does not inherit. Forks check the client history only at the end.
-struct NotForked<T>(Option<T>);
 
 impl<S: System> Run<'_, S> {
     /// Returns a copy that continues identically, or `None` if the system's processes cannot be copied.
@@ -350,8 +347,9 @@ impl<S: System> Run<'_, S> {
             effects: self.effects.clone(),
             states: self.states.clone(),
             has_changed: self.has_changed,
-            online: NotForked(None),
-            probe: NotForked(None),
+            // A fork checks the client history only at the end, and has no probe.
+            online: None,
+            probe: None,
             observes: self.observes,
             seed: self.seed,
             faults_end: self.faults_end,

@@ -1,6 +1,6 @@
 //! Builds a simulated world from a scenario and a seed, configuring each component with the drawn parameters.
 
-use crate::draw::small;
+use crate::parameters::small;
 use crate::run_plan::RunPlan;
 use crate::scenario::{self, DurationRange, Fault, FaultKind, Flips, Pace, PermanentLoss, Scenario};
 use crate::system::{Cluster, PlantedBug, System};
@@ -13,7 +13,7 @@ use simulator::{
     NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
 
-pub use crate::draw::Parameters;
+pub use crate::parameters::Parameters;
 
 /// The inputs to a world other than the scenario, its drawn parameters and the fault plan.
 #[derive(Clone, Copy, Debug)]

@@ -25,10 +25,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
+pub mod divergence;
 pub mod isolate;
 pub mod journal;
 pub mod merge;
-pub mod parting;
 #[cfg(test)]
 mod tests;
 
@@ -110,6 +110,13 @@ pub struct Sweep<'a> {
     pub verify_every: u64,
     /// How to start worker processes, or `None` to run in this process.
     pub isolation: Option<&'a Isolation>,
+}
+
+impl Sweep<'_> {
+    /// Returns whether the seed at `index` is run twice, to check determinism.
+    fn runs_twice(&self, index: u64) -> bool {
+        self.verify_every > 0 && self.seeds.number(index).is_multiple_of(self.verify_every)
+    }
 }
 
 /// The result of a sweep. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it does not depend on the thread
@@ -377,7 +384,7 @@ fn job(sweep: &Sweep<'_>, index: u64) -> JobOutcome {
         tally.runs_with_effect.clear();
     }
     let mut failure = expectation::judged(scenario, report.failure.clone());
-    if sweep.verify_every > 0 && sweep.seeds.number(seed_index).is_multiple_of(sweep.verify_every) {
+    if sweep.runs_twice(seed_index) {
         tally.verified = 1;
         let again = guarded(scenario, seed, options);
         failure = difference(scenario, seed, sweep.bug, &report, &again).or(failure);
@@ -426,7 +433,7 @@ fn difference(
         };
         guarded_with_sink(scenario, seed, options, Some(sink));
     };
-    let details = match parting::of_runs(traced, traced) {
+    let details = match divergence::of_runs(traced, traced) {
         Some(place) => place,
         None => "two more runs with tracing were identical, so the first difference is not known".to_owned(),
     };

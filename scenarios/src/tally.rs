@@ -68,7 +68,7 @@ impl Tally {
             digests: xxh3_64_with_seed(&report.digest.0, report.seed),
             exposure: report.exposure.clone(),
             situations: report.situations,
-            slowest: report.recovered,
+            slowest: report.recovered.map(Option::unwrap_or_default),
             recoveries: report.recovered.map(recovery),
             runs_with_fault: report.exposure.present(),
             runs_with_situation: report.situations.present(),
@@ -107,11 +107,11 @@ impl Tally {
     }
 }
 
-/// Returns the histogram of one recovery time, given in thousandths of an election timeout. It is empty for 0 (not
-/// reached).
-fn recovery(thousandths: u64) -> Recoveries {
+/// Returns the histogram of one recovery time, given in thousandths of an election timeout. It is empty if the
+/// milestone was not reached.
+fn recovery(thousandths: Option<u64>) -> Recoveries {
     let mut runs = Recoveries::default();
-    if thousandths > 0 {
+    if let Some(thousandths) = thousandths {
         let within = RECOVERY_BOUNDS.iter().position(|bound| thousandths <= bound * 1_000);
         runs[within.unwrap_or(RECOVERY_BOUNDS.len())] = 1;
     }
@@ -124,10 +124,11 @@ mod tests {
 
     #[test]
     fn a_recovery_counts_within_the_least_bound_that_it_kept() {
-        let within = |thousandths| recovery(thousandths).iter().position(|runs| *runs > 0);
+        let within = |thousandths| recovery(Some(thousandths)).iter().position(|runs| *runs > 0);
         assert_eq!(
             [0, 1, 1_000, 1_001, 256_000, 256_001].map(within),
-            [None, Some(0), Some(0), Some(1), Some(8), Some(9)]
+            [0, 0, 0, 1, 8, 9].map(Some)
         );
+        assert_eq!(recovery(None), Recoveries::default());
     }
 }

@@ -72,7 +72,7 @@ pub enum ConfigError {
         error: FaultError,
     },
     /// There are too many nodes or clients.
-    #[error("there are {count} {what}: at most 65535")]
+    #[error("{count} {what} are too many: the limits are 65534 nodes or clients, and 2^32 - 1 faults")]
     TooMany {
         /// Nodes, clients or faults.
         what: &'static str,

@@ -3,7 +3,7 @@
 //! times the time, and counts as a false alarm if it then passes.
 //!
 //! ```sh
-//! cargo run --release -p squall-cli --example feasible -- SETTINGS FAULTS [FIRST]    # make feasible: 200 and 500, from 0 on
+//! cargo run --release -p squall-cli --example feasible -- SETTINGS FAULTS [FIRST]
 //! ```
 //!
 //! The arguments determine all cases. Exits with 1 on a false alarm, a panic, any other failure, or a run longer than a

@@ -4,7 +4,7 @@
 //! frequencies. The first half of each campaign makes the forecast, and the second half is checked against it.
 //!
 //! ```sh
-//! cargo run --release -p squall-cli --example risk -- CAMPAIGNS RUNS    # RUNS in each half; prints the table of docs/campaigns.md
+//! cargo run --release -p squall-cli --example risk -- CAMPAIGNS RUNS    # RUNS in each half
 //! ```
 
 use simulator::Stream;

@@ -8,8 +8,8 @@
 //! operations makes the rest explainable. (Freeing is monotone, so one pass over single operations is enough.)
 //!
 //! Both claims are verified. A core is proven impossible by an exhaustive search in which every other relevant
-//! operation is free ([`freedom`](super::freedom)). A subset is proven possible by an order, which is replayed against
-//! the model. If neither can be proven within the budget, no claim is made, and the core may not be minimal.
+//! operation is free ([`relevance`](super::relevance)). A subset is proven possible by an order, which is replayed
+//! against the model. If neither can be proven within the budget, no claim is made, and the core may not be minimal.
 //!
 //! The *context* closes the core. It is a minimal set of free operations that, with all others deleted, explains the
 //! rest of the core whenever one core operation is freed. Core and context together form a self-contained history that
@@ -20,9 +20,9 @@
 use std::collections::BTreeSet;
 
 use super::budget::SharedBudget;
+use super::erased::AnyModel;
 use super::excerpt::{Cut, Excerpt, set_free};
-use super::freedom::{RelevantOps, relevant_ops};
-use super::object::AnyModel;
+use super::relevance::{RelevantOps, relevant_ops};
 use super::search::Outcome;
 use super::set_sweep::{SetOutcome, sweep};
 use super::sets::Sets;

@@ -5,7 +5,7 @@
 //! written once.
 
 use super::budget::Budget;
-use super::lower::{Lowered, Moment, NEVER, Timed, by_call, known_at};
+use super::lowering::{Lowered, Moment, NEVER, Timed, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{Sequential, Transactions};

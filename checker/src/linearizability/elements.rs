@@ -8,7 +8,7 @@
 //! The methods rely on one more fact: omitting some elements with all their operations leaves a history of the same
 //! type. A contradiction among a few elements therefore holds whatever happened to the others.
 
-use super::lower::{Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at};
+use super::lowering::{Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, OperationId};
 use crate::models::{Action, DataType};

@@ -9,7 +9,7 @@
 //! If a miss has no gap, the caller's contradictions or [`local_repair`](super::local_repair) decide the outcome.
 
 use super::local_repair::{self, UnplacedCas};
-use super::lower::{Cells, NONE, RegisterOp};
+use super::lowering::{Cells, NONE, RegisterOp};
 use super::portfolio::Contradiction;
 use super::zones::Zones;
 

@@ -13,7 +13,7 @@ use super::budget::{Budget, SharedBudget};
 use super::core::Core;
 use super::ledger_sweep::is_impossible;
 use super::ledgers::{Ledger, LedgerOp, NOWHERE};
-use super::lower::{NEVER, Timed};
+use super::lowering::{NEVER, Timed};
 use crate::history::OperationId;
 
 /// The number of trailing operations tried first, and the factor by which it grows.

@@ -1,7 +1,8 @@
 //! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
 //!
-//! As in [`settling`](super::settling), a configuration consists of the current state and the effects that in-flight
-//! operations still *owe*, and nothing is posted until a return requires it. The difference is that postings commute:
+//! As in [`just_in_time`](super::just_in_time), a configuration consists of the current state and the effects that
+//! in-flight operations still *owe*, and nothing is posted until a return requires it. The difference is that postings
+//! commute:
 //!
 //! 1. At a return, the sweep posts only the returning operation, or postings that lead to the result of an in-flight
 //!    read. Everything else can wait.
@@ -22,11 +23,11 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
-use super::flight::Slots;
+use super::combinations::{Combinations, Group};
+use super::in_flight::Slots;
 use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
-use super::lower::{NEVER, NONE};
+use super::lowering::{NEVER, NONE};
 use super::paths::{Paths, Placement, SUPPLY};
-use super::ways::{Combinations, Group};
 
 /// The maximum number of configurations at one time. A thrifty pass keeps only the cheapest once it exceeds
 /// `THRIFTY_MAX`.
@@ -67,9 +68,7 @@ pub(super) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> LedgerOutcome {
         swept => return swept,
     }
     let most = budget.steps / SHOWING_SHARE;
-    let mut showing = Budget::of_steps(most);
-    let shown = LedgerSweep::new(ledger, false).run(&mut showing);
-    budget.steps -= most - showing.steps;
+    let shown = budget.part(most, |part| LedgerSweep::new(ledger, false).run(part));
     match shown {
         // An order from this pass may overdraw accounts.
         (LedgerOutcome::Stuck(due, _), true) => LedgerOutcome::Stuck(due, None),

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use super::budget::Budget;
 use super::ledger_sweep::{LedgerOutcome, sweep};
-use super::lower::{Lowered, Moment, NEVER, NONE, Timed, by_call, by_time, known_at};
+use super::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, by_time, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, Operation, OperationId};
 use crate::models::{self, Accounts, DataType};

@@ -11,7 +11,7 @@
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::lower::{Lowered, Moment, NEVER, NONE, Timed, by_call, known_at};
+use super::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
 use crate::history::{Atom, History, OperationId};
 use crate::models::{Action, DataType};

@@ -12,9 +12,9 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
-use super::lower::{CellOp, Cells, NEVER, RegisterOp, by_call};
+use super::just_in_time;
+use super::lowering::{CellOp, Cells, NEVER, RegisterOp, by_call};
 use super::portfolio::Decision;
-use super::settling;
 
 /// The initial and maximum numbers of operations that a segment includes on each side of a miss's gaps.
 const REACH: usize = 24;
@@ -174,7 +174,7 @@ fn arranged(cells: &Cells, initial: u32, ops: &[u32], breakers: &[u32]) -> Optio
         values: names.len() as u32,
         initial,
     };
-    match settling::decide(&small, &mut Budget::of_steps(STEPS_MAX)) {
+    match just_in_time::decide(&small, &mut Budget::of_steps(STEPS_MAX)) {
         Decision::Order(order) => Some(order.into_iter().map(|at| ops[at as usize]).collect()),
         Decision::Impossible(_) | Decision::Undecided => None,
     }

@@ -4,15 +4,15 @@
 //! This module turns a history into a [`Report`]. It partitions by key, tries the methods in turn, and then either
 //! replays the resulting order against the model or explains why no order exists.
 //!
-//! `portfolio` lists the methods and chooses among them, and `lower` converts operations to their input form. The fast
-//! methods are `zones` (with `failed_cas` and `local_repair`), `settling` (with `flight`, `paths`, `settle_replay` and
-//! `spare`), `lists`, `sets` (with `set_sweep`), `ledgers` (with `ledger_sweep`, `ways` and `ledger_core`),
-//! `dependencies`, and `elements` (with `queues`, `stacks` and `priorities`). `timeline`, `bits` and `search` find an
-//! order for any model, helped by `automaton` and `state_sweep` if it has few states; `object` erases the model's
-//! types.
+//! `portfolio` lists the methods and chooses among them, and `lowering` converts operations to their input form. The
+//! fast methods are `zones` (with `failed_cas` and `local_repair`), `just_in_time` (with `in_flight`, `paths`,
+//! `just_in_time_replay` and `supply`), `lists`, `sets` (with `set_sweep`), `ledgers` (with `ledger_sweep`,
+//! `combinations` and `ledger_core`), `dependencies`, and `elements` (with `queues`, `stacks` and `priorities`).
+//! `timeline`, `bits` and `search` find an order for any model, helped by `automaton` and `state_sweep` if it has few
+//! states; `erased` erases the model's types.
 //!
-//! `witness` verifies an order. `core` (with `excerpt`, `freedom` and `interference`) finds the operations that make a
-//! history impossible, and `refusal`, `sentence`, `prose`, `picture`, `page` and `report` present them. `online` and
+//! `witness` verifies an order. `core` (with `excerpt`, `relevance` and `interference`) finds the operations that make
+//! a history impossible, and `refusal`, `sentence`, `prose`, `picture`, `page` and `report` present them. `online` and
 //! `in_order` check a history while it is being recorded.
 //!
 //! A verdict is never a guess. *Linearizable* carries an order that was replayed. *Not linearizable* follows from an
@@ -21,22 +21,24 @@
 
 mod automaton;
 mod bits;
+mod combinations;
 mod core;
 mod dependencies;
 mod elements;
+mod erased;
 mod excerpt;
 mod failed_cas;
-mod flight;
-mod freedom;
+mod in_flight;
 mod in_order;
 mod interference;
+mod just_in_time;
+mod just_in_time_replay;
 mod ledger_core;
 mod ledger_sweep;
 mod ledgers;
 mod lists;
 mod local_repair;
-mod lower;
-mod object;
+mod lowering;
 mod online;
 mod page;
 mod partition;
@@ -47,18 +49,16 @@ mod priorities;
 mod prose;
 mod queues;
 mod refusal;
+mod relevance;
 mod report;
 mod search;
 mod sentence;
 mod set_sweep;
 mod sets;
-mod settle_replay;
-mod settling;
-mod spare;
 mod stacks;
 mod state_sweep;
+mod supply;
 mod timeline;
-mod ways;
 mod witness;
 mod zones;
 
@@ -80,7 +80,7 @@ pub use report::{Report, Unfinished, Verdict, has_answers};
 pub use witness::{Witness, WitnessError};
 
 use budget::{Budget, SharedBudget};
-use object::{AnyCompiled, AnyModel};
+use erased::{AnyCompiled, AnyModel};
 use partition::Partitions;
 use portfolio::Decided;
 use refusal::Explained;

@@ -1,6 +1,6 @@
 //! The placements that led to each configuration of a sweep, stored as a tree from which dead branches are pruned.
 
-use super::lower::NONE;
+use super::lowering::NONE;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Placement {

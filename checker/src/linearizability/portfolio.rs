@@ -34,9 +34,9 @@ use super::dependencies::Dependencies;
 use super::elements::Elements;
 use super::ledgers::Ledger;
 use super::lists::ListOps;
-use super::lower::{Cells, Lowered, Moment, NEVER, Timed};
+use super::lowering::{Cells, Lowered, Moment, NEVER, Timed};
 use super::sets::Sets;
-use super::{settling, zones};
+use super::{just_in_time, zones};
 use crate::history::{History, OperationId};
 use crate::models::{DataType, Kind};
 
@@ -270,7 +270,7 @@ fn decide_from(
         Kind::Register { initial } => {
             let lower = |until| Cells::new(history, model, ids, initial, until);
             ask(ids, question, lower, |cells| match zones::decide(cells) {
-                Decision::Undecided => (Method::Settling, settling::decide(cells, budget)),
+                Decision::Undecided => (Method::Settling, just_in_time::decide(cells, budget)),
                 decision => (Method::Zones, decision),
             })
         }

@@ -10,7 +10,7 @@
 //! n).
 
 use super::elements::{Covered, Element, Elements};
-use super::lower::{NEVER, NONE};
+use super::lowering::{NEVER, NONE};
 use super::portfolio::Contradiction;
 
 /// The maximum number of elements in a contradiction that is worth reporting.

@@ -16,7 +16,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::elements::{Covered, Element, Elements, OpsByElement};
-use super::lower::{Lowered, NEVER, NONE};
+use super::lowering::{Lowered, NEVER, NONE};
 use super::portfolio::Contradiction;
 
 /// First in, first out.

@@ -6,9 +6,9 @@
 use super::bits::Bits;
 use super::budget::SharedBudget;
 use super::core::{Core, CoreOutcome, CoreSearch};
+use super::erased::AnyModel;
 use super::excerpt::{Cut, Excerpt};
 use super::ledgers::Ledger;
-use super::object::AnyModel;
 use super::portfolio::Impossible;
 use super::search::Outcome;
 use super::sentence::{Case, Start};

@@ -9,8 +9,8 @@
 mod listed;
 mod taken;
 
+use super::erased::AnyModel;
 use super::excerpt::Cut;
-use super::object::AnyModel;
 use crate::history::{Atom, History, OPERATIONS, Op, Operation, OperationId, Output, TextId, Value};
 use crate::models::{self, Access, Kind, accesses};
 

@@ -1,9 +1,9 @@
 //! Decides sets that are read as a whole, with a sweep over calls and returns that keeps every non-dominated
 //! configuration.
 //!
-//! The rules of [`settling`](super::settling) apply to each element. A configuration consists of the set's contents,
-//! the effects that in-flight operations still *owe*, and the operations that are still *usable*. There are three
-//! additions.
+//! The rules of [`just_in_time`](super::just_in_time) apply to each element. A configuration consists of the set's
+//! contents, the effects that in-flight operations still *owe*, and the operations that are still *usable*. There are
+//! three additions.
 //!
 //! 1. Configurations agree on nearly all elements, so each stores only its difference from a common *base*.
 //! 2. An operation on one element interacts with other elements only through a full read. At a return, the sweep
@@ -21,11 +21,11 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::budget::Budget;
-use super::flight::Slots;
-use super::lower::{NEVER, NONE, by_time};
+use super::in_flight::Slots;
+use super::lowering::{NEVER, NONE, by_time};
 use super::paths::{Paths, Placement, SUPPLY};
 use super::sets::{SetOp, Sets};
-use super::spare::{CLOSELY, Spare};
+use super::supply::{CLOSELY, Spare};
 
 /// The maximum number of configurations at one time.
 const CONFIGURATIONS_MAX: usize = 1024;
@@ -318,7 +318,7 @@ impl<'a> SetSweep<'a> {
         differs
     }
 
-    /// Advances every configuration until `due` owes nothing, as in [`settling`](super::settling).
+    /// Advances every configuration until `due` owes nothing, as in [`just_in_time`](super::just_in_time).
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.at.iter().position(|&at| at == due);
         let slot: Slots = 1 << place.expect("an operation that returns is in flight");

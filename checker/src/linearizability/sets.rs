@@ -10,10 +10,10 @@
 //! This module lowers the operations and chooses between the two approaches.
 
 use super::budget::Budget;
-use super::lower::{Cells, Lowered, Moment, NEVER, RegisterOp, Timed, ValueIds, by_call, known_at};
+use super::lowering::{Cells, Lowered, Moment, NEVER, RegisterOp, Timed, ValueIds, by_call, known_at};
 use super::portfolio::{Contradiction, Decision};
 use super::set_sweep::{SetOutcome, sweep};
-use super::{settling, zones};
+use super::{just_in_time, zones};
 use crate::history::{History, Operation, OperationId};
 use crate::models::{Action, DataType};
 
@@ -159,7 +159,7 @@ impl Sets {
                 initial: 0,
             };
             let decision = match zones::decide(&cells) {
-                Decision::Undecided => settling::decide(&cells, budget),
+                Decision::Undecided => just_in_time::decide(&cells, budget),
                 decision => decision,
             };
             let order = match decision {

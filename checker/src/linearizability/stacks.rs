@@ -14,7 +14,7 @@
 //! c operations in flight.
 
 use super::elements::{Covered, Element, Elements};
-use super::lower::{NEVER, NONE};
+use super::lowering::{NEVER, NONE};
 use super::portfolio::Contradiction;
 
 /// Last in, first out.

@@ -19,7 +19,7 @@
 
 mod contradictions;
 
-use super::lower::{CellOp, Cells, NEVER, NONE, RegisterOp, by_time};
+use super::lowering::{CellOp, Cells, NEVER, NONE, RegisterOp, by_time};
 use super::portfolio::{Contradiction, Decision};
 
 /// A plain write, or the initial value, with all operations chained to it.

@@ -89,7 +89,6 @@ mod leads_until_removed;
 mod lease_disjointness;
 mod legal_roles;
 mod log_matching;
-mod memory;
 mod monotonic_commit;
 mod monotonic_term;
 mod names;
@@ -102,6 +101,7 @@ mod quiet_when_settled;
 mod quorum_overlap;
 mod read_freshness;
 mod state_determinism;
+mod state_hash;
 mod state_machine_safety;
 #[cfg(test)]
 mod tests;

@@ -2,14 +2,14 @@
 //!
 //! `cluster` is a small, correct Raft that reports what it does, and `clean` runs it under arbitrary schedules.
 //! `broken` has one stream per rule of each property, and `legal` has streams that are surprising but correct. `only`
-//! tests enabling a subset of the properties, and `memory` tests state hashing.
+//! tests enabling a subset of the properties, and `state_hash` tests state hashing.
 
 mod broken;
 mod clean;
 mod cluster;
 mod legal;
-mod memory;
 mod only;
+mod state_hash;
 
 use super::{At, EntryMark, Observation, Properties, PropertyResult, Role, Timing};
 

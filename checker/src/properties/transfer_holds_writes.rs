@@ -21,9 +21,9 @@ pub const INFO: PropertyInfo = PropertyInfo {
 pub struct TransferHoldsWrites {
     /// The (node, term) of each leader that is transferring.
     begun: Vec<(u32, u64)>,
-    /// The step, term and index of an entry that such a leader appended in the current event, and that has not been
+    /// The step, term and index of each entry that such a leader appended in the current event, and that has not been
     /// reported as a configuration.
-    open: Option<(Step, u64, u64)>,
+    open: Vec<(Step, u64, u64)>,
 }
 
 impl TransferHoldsWrites {
@@ -46,29 +46,29 @@ impl TransferHoldsWrites {
         }
         let node = ghost.node(step.node);
         if node.leads_now() && self.begun.contains(&(step.node, node.role_term)) {
-            self.open = Some((step, node.role_term, index));
+            self.open.push((step, node.role_term, index));
         }
     }
 
     /// Exempts the node's entry at `index`, which holds a configuration.
     pub fn is_configuration(&mut self, step: Step, index: u64) {
-        self.open = self.open.filter(|(open, _, at)| (open.node, *at) != (step.node, index));
+        self.open.retain(|(open, _, at)| (open.node, *at) != (step.node, index));
     }
 
     /// Runs the check deferred by an event before `event`.
     #[inline]
     pub fn settle(&mut self, event: u64) -> PropertyResult {
-        if self.open.is_none_or(|(step, ..)| step.at.event == event) {
+        if self.open.first().is_none_or(|(step, ..)| step.at.event == event) {
             return Ok(());
         }
         let verdict = self.at_rest();
-        self.open = None;
+        self.open.clear();
         verdict
     }
 
     /// Runs any remaining deferred check. No event may be in progress.
     pub fn at_rest(&self) -> PropertyResult {
-        let Some((step, term, index)) = self.open else {
+        let Some(&(step, term, index)) = self.open.first() else {
             return Ok(());
         };
         let message = format!(

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use super::database::{Database, START, Txn};
 use super::graph::{Edge, Edges};
 use super::infer::{Dependency, Inferred, View};
-use super::seen;
+use super::visibility;
 
 /// An isolation level, ordered from weakest to strongest. Each level forbids everything that the earlier ones do,
 /// except that only [`Causal`](Self::Causal) and the `strong-session` levels consider session order.
@@ -147,8 +147,8 @@ pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, leve
     let (nodes, txns) = (Nodes::of(level), database.txns.len());
     let mut graph = G::new(nodes.count(txns));
     match level {
-        Level::ReadAtomic => seen::add_atomic(database, inferred, &mut graph),
-        Level::Causal => seen::add_causal(database, inferred, &mut graph)?,
+        Level::ReadAtomic => visibility::add_atomic(database, inferred, &mut graph),
+        Level::Causal => visibility::add_causal(database, inferred, &mut graph)?,
         Level::StrictSerializable => real_time(database, inferred, &mut graph),
         _ => (0..txns as u32).for_each(|txn| graph.add(nodes.begin(txn), nodes.end(txn), Edge::Step)),
     }

@@ -1,9 +1,10 @@
 //! Checks transactions at every isolation level, from read committed to strict serializability.
 //!
 //! A history becomes a [`IsolationReport`] in stages. `database` indexes the transactions, and `infer` derives what
-//! their responses show, with version orders from `lists` and `hints`. `level` builds the dependency graph. `seen` adds
-//! the edges for levels below snapshot isolation, and `polygraph` and `mending` add those for registers, whose version
-//! order is unknown. `graph` and `cycles` find the shortest cycle, which `report` describes and `picture` draws.
+//! their responses show, with version orders from `lists` and `hints`. `level` builds the dependency graph.
+//! `visibility` adds the edges for levels below snapshot isolation, and `polygraph` and `repair` add those for
+//! registers, whose version order is unknown. `graph` and `cycles` find the shortest cycle, which `report` describes
+//! and `picture` draws.
 //!
 //! [`Level`] defines each level. The verdict is exact if no value is written to the same key twice. Lists take linear
 //! time at all levels, with a factor of the number of clients at *causal*. So do registers below snapshot isolation.
@@ -34,11 +35,11 @@ mod hints;
 mod infer;
 mod level;
 mod lists;
-mod mending;
 mod picture;
 mod polygraph;
+mod repair;
 mod report;
-mod seen;
+mod visibility;
 
 use crate::budget::Budget;
 use crate::history::{History, Operation, OperationId, OwnedValue};

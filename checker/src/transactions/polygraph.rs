@@ -1,14 +1,14 @@
 //! Handles registers, whose write order is unknown: of any two writers of a key, either may be first.
 //!
 //! A choice that would close a cycle forces the opposite one, and if both would, no order exists (Papadimitriou's
-//! polygraphs, pruned as in Cobra, Tan et al. 2020). [`mending`](super::mending) finds an order if there is one. If
+//! polygraphs, pruned as in Cobra, Tan et al. 2020). [`repair`](super::repair) finds an order if there is one. If
 //! not, this module finds a cycle that shows why.
 
 use super::database::{Database, START};
 use super::graph::{Edge, Edges, Graph};
 use super::infer::Inferred;
 use super::level::Nodes;
-use super::mending::OrderRepair;
+use super::repair::OrderRepair;
 use crate::budget::Budget;
 
 /// The maximum number of nodes for which the transitive closure is stored.

@@ -28,7 +28,8 @@ static NOTHING: Shape = Shape(&[]);
 /// The shape of entry ids and of stamps.
 static PAIR: Shape = Shape(&[(1, Number), (2, Number)]);
 static CONFIGURATION: Shape = Shape(&[(1, Numbers), (2, Numbers), (3, Numbers), (4, Numbers)]);
-static ENTRY_ID_AND_NUMBER: Shape = Shape(&[(1, Message(&PAIR)), (2, Number)]);
+static PRE_VOTE: Shape = Shape(&[(1, Message(&PAIR))]);
+static REQUEST_VOTE: Shape = Shape(&[(1, Message(&PAIR)), (2, Number)]);
 static FLAG: Shape = Shape(&[(1, Number)]);
 static APPEND_ENTRIES: Shape = Shape(&[
     (1, Message(&PAIR)),
@@ -37,7 +38,7 @@ static APPEND_ENTRIES: Shape = Shape(&[
     (4, Number),
     (5, Message(&PAIR)),
 ]);
-static APPEND_ACCEPTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR))]);
+static APPEND_ACCEPTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number)]);
 static APPEND_REJECTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number), (4, Message(&PAIR))]);
 static INSTALL_SNAPSHOT: Shape = Shape(&[
     (1, Message(&PAIR)),
@@ -53,9 +54,9 @@ pub static MESSAGE: Shape = Shape(&[
     (1, Number),
     (2, Number),
     (3, Number),
-    (4, Message(&ENTRY_ID_AND_NUMBER)),
+    (4, Message(&PRE_VOTE)),
     (5, Message(&FLAG)),
-    (6, Message(&ENTRY_ID_AND_NUMBER)),
+    (6, Message(&REQUEST_VOTE)),
     (7, Message(&FLAG)),
     (8, Message(&APPEND_ENTRIES)),
     (9, Message(&APPEND_ACCEPTED)),
@@ -195,4 +196,29 @@ impl Scan<'_> {
 
 fn malformed(body_at: usize, reason: &'static str) -> WireError {
     WireError::Malformed { body_at, reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::schema;
+    use prost::Message as _;
+
+    /// Fails when the schema gains a field and its shape does not.
+    #[test]
+    fn the_shapes_have_exactly_the_fields_of_the_schema() {
+        const VARINT: u8 = 0;
+        const BYTES: u8 = 2;
+        for (kind, field) in (1..16).flat_map(|kind| (1..16).map(move |field| (kind, field))) {
+            for wire_type in [VARINT, BYTES] {
+                let body = [kind << 3 | BYTES, 2, field << 3 | wire_type, 0];
+                let decodes = schema::Message::decode(&body[..]).is_ok();
+                assert_eq!(
+                    check(&body, &MESSAGE, 8).is_ok(),
+                    decodes,
+                    "field {field} of kind {kind}"
+                );
+            }
+        }
+    }
 }

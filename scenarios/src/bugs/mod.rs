@@ -154,7 +154,7 @@ pub fn resume(
         let Some(ended) = of_bug.find(is_it) else { return true };
         done += 1;
         found += u64::from(ended.trial.found.is_some());
-        reports[task.bug].add(task.range, task.blind, ended.trial.clone());
+        reports[task.bug].add(task.blind, ended.trial.clone());
         false
     });
     let next = AtomicU64::new(0);
@@ -177,7 +177,7 @@ pub fn resume(
                 Ok((task, trial)) => {
                     done += 1;
                     found += u64::from(trial.found.is_some());
-                    reports[task.bug].add(task.range, task.blind, trial.clone());
+                    reports[task.bug].add(task.blind, trial.clone());
                     let bug = plan.bugs[task.bug].id.to_owned();
                     let TrialKey { range, blind, .. } = task;
                     Some(FinishedTrial {

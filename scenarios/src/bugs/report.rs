@@ -36,7 +36,7 @@ impl BugReport {
         }
     }
 
-    pub(super) fn add(&mut self, _range: u64, blind: bool, trial: Trial) {
+    pub(super) fn add(&mut self, blind: bool, trial: Trial) {
         let trials = if blind { &mut self.blind } else { &mut self.trials };
         let at = trials.partition_point(|other| other.first_seed < trial.first_seed);
         trials.insert(at, trial);

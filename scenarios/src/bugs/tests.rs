@@ -63,7 +63,7 @@ fn quantiles_put_censored_trials_last_and_never_drop_them() {
     for (range, found) in [Some("a"), None, Some("b"), Some("b"), None].into_iter().enumerate() {
         // A censored trial may have used less time than another trial needed to find the bug.
         let cpu = if found.is_some() { 100 * range as u64 } else { 5 };
-        report.add(range as u64, false, trial(range as u64, cpu, found));
+        report.add(false, trial(range as u64, cpu, found));
     }
     assert_eq!(report.times_found(), 3);
     assert_eq!(report.cpu_us(50), Some(Quantile::Exactly(300)));

@@ -6,15 +6,15 @@
 //! capsules smaller.
 
 mod format;
+mod render;
 mod replay;
 #[cfg(test)]
 mod tests;
-mod words;
 
 pub use crate::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
 pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
+pub use render::{to_rust_test, to_scenario};
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
-pub use words::{to_rust_test, to_scenario};
 
 use crate::explore::{self, Candidate};
 use crate::run::{RunOptions, RunReport, guarded, run_with_plan};

@@ -6,11 +6,11 @@ use super::expected::{self, ExpectedOutcome};
 use super::files::{self, Draft};
 use super::output::{self, BAD, GOOD, Table, grouped};
 use super::subject::quoted;
-use super::{Done, Global, artefacts, exit, seed};
+use super::{Done, Global, artifacts, exit, seed};
+use crate::atomic_file;
 use crate::capsule::{Capsule, Expectation, Outcome, compare};
 use crate::program;
 use crate::run::RunOptions;
-use crate::whole;
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use std::fmt::Write;
@@ -143,7 +143,7 @@ pub fn entries(dir: &Path) -> Result<Vec<CorpusEntry>, CliError> {
 }
 
 fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> Done {
-    artefacts::folder(dir)?;
+    artifacts::folder(dir)?;
     let mut there = entries(dir)?;
     let mut text = String::new();
     // Read and replay all capsules before adding any.
@@ -172,7 +172,7 @@ fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> 
     }
     for (path, capsule) in tried {
         let entry = CorpusEntry {
-            path: dir.join(artefacts::folder_name(&name_of(&capsule)) + ".capsule.json"),
+            path: dir.join(artifacts::folder_name(&name_of(&capsule)) + ".capsule.json"),
             capsule,
         };
         let smaller = there.iter().find(|kept| {
@@ -322,7 +322,7 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
         lines.push(CorpusRow {
             now: Some(match ended {
                 None => "passes".to_owned(),
-                Some(_) if comparison.outcome == Outcome::Reproduced => "fails as expected".to_owned(),
+                Some(_) if expected.missed(&comparison, ended).is_none() => "fails as expected".to_owned(),
                 Some(failure) => failure.signature.clone(),
             }),
             stale: Some(comparison.stale),
@@ -364,7 +364,7 @@ fn prune(dir: &Path, global: &Global) -> Done {
             None if ends_otherwise() => "its failure is gone".to_owned(),
             None => continue,
         };
-        whole::remove(&entry.path).map_err(|error| CliError::Unwritable {
+        atomic_file::remove(&entry.path).map_err(|error| CliError::Unwritable {
             path: entry.path.clone(),
             error,
         })?;

@@ -3,7 +3,7 @@
 use super::output::{self, BAD, DIM, GOOD, indented, labelled, width, wrapped};
 use super::signals;
 use super::when::{self, ForkBudget, ForkSource};
-use super::{Done, Global, exit, kept, replay, run, seed, sweep};
+use super::{Done, Global, exit, failure_path, replay, run, seed, sweep};
 use crate::cli::error::CliError;
 use crate::explain::{self, Columns, Explanation, NoSuchEvent, NodeSummary, Question, Sentence};
 use crate::timeline::state::ReportedState;
@@ -35,7 +35,7 @@ const LAST: usize = 6;
 #[command(after_help = EXAMPLES)]
 pub struct ExplainArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
     trace: PathBuf,
     /// Explain this event instead of the failure
     #[arg(long, value_name = "SEQ")]
@@ -129,7 +129,7 @@ fn inevitable(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> D
         slack: u64::try_from(args.within.as_nanos()).unwrap_or(u64::MAX),
         jobs: args.jobs.map_or_else(sweep::processors, usize::from),
     };
-    let when = when::when(&fork_source, timeline, failed_at, effort, global)?;
+    let when = when::when(&fork_source, timeline, failed_at, effort, global);
     output::result(global, &when, || when.text())?;
     Ok(signals::ended_early().unwrap_or(exit::PASSED))
 }

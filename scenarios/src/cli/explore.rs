@@ -5,7 +5,7 @@ use super::output::{self, BAD, GOOD, grouped, span};
 use super::signals::{self, interruption};
 use super::subject::{Changes, Subject, quoted};
 use super::sweep::processors;
-use super::{Done, Global, ProgressMode, artefacts, exit, seed};
+use super::{Done, Global, ProgressMode, artifacts, exit, seed};
 use crate::TOOL;
 use crate::capsule::Capsule;
 use crate::explore::{Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy};
@@ -28,6 +28,8 @@ const TIME_DEFAULT: Duration = Duration::from_secs(60);
 const OUT_DEFAULT: &str = "target/squall";
 
 const EXAMPLES: &str = "\
+Prefer `squall sweep`: on the planted Raft bugs, neither strategy finds more than plain seeds do.
+
 Examples:
   squall explore                                   a minute, guided by state coverage
   squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
@@ -204,7 +206,7 @@ impl ExploreFailure {
                 seed: seed::shown(of),
                 error: Box::new(error),
             })?;
-            artefacts::write_capsule(out, &found.failure.signature, &capsule)
+            artifacts::write_capsule(out, &found.failure.signature, &capsule)
         };
         let (capsule, replay) = match found.candidate.plan {
             None => (None, subject.replay_line(of)),

@@ -2,7 +2,7 @@
 
 use super::error::CliError;
 use super::files::{Draft, TraceReader};
-use super::{Done, Global, exit, kept, output, run};
+use super::{Done, Global, exit, failure_path, output, run};
 use crate::export::{self, ExportError, Format};
 use crate::timeline;
 use clap::{Args, ValueEnum};
@@ -27,7 +27,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct ExportArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
     trace: PathBuf,
     /// The output format
     #[arg(long, value_enum, value_name = "FORMAT")]
@@ -116,7 +116,7 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
             Err(StreamError::Write(_)) => Ok(exit::PASSED),
         };
     };
-    let mut writing = Draft::create(path)?.begin()?;
+    let mut writing = Draft::create(path)?.begin();
     match lines(&mut trace, format, &mut writing) {
         Ok(last) => {
             let path = writing.finish()?;

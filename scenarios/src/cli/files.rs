@@ -3,10 +3,11 @@
 
 use super::error::CliError;
 use super::output;
+use super::zstd;
+use crate::atomic_file::AtomicFile;
 use crate::capsule::{BYTES_MAX, Capsule};
 use crate::program;
 use crate::scenario::MAX_TEXT;
-use crate::whole::AtomicFile;
 use checker::history::{Format, History, HistoryError, Keys, OperationId, jsonl};
 use checker::linearizability::Witness;
 use flate2::bufread::MultiGzDecoder;
@@ -18,10 +19,6 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-/// The fastest zstd level. Traces shrink more than tenfold at any level.
-const LEVEL: i32 = 1;
-/// The zstd magic number.
-const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// The gzip magic number.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 /// The maximum number of events in an in-memory trace.
@@ -87,8 +84,8 @@ fn unpacked(file: Box<dyn Read + Send>, path: &Path) -> Result<Box<dyn BufRead +
     };
     let mut file = BufReader::new(file);
     let start = file.fill_buf().map_err(unreadable)?;
-    if start.starts_with(&ZSTD) {
-        let decoder = zstd::Decoder::with_buffer(file).map_err(unreadable)?;
+    if start.starts_with(&zstd::MAGIC) {
+        let decoder = zstd::Decompressor::new(file);
         Ok(Box::new(BufReader::new(Decompressor(decoder))))
     } else if start.starts_with(&GZIP) {
         Ok(Box::new(BufReader::new(Decompressor(MultiGzDecoder::new(file)))))
@@ -407,7 +404,7 @@ impl Draft {
     /// # Errors
     /// Fails if the write cannot be completed, in which case no new file appears.
     pub fn write(self, content: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<PathBuf, CliError> {
-        let mut writing = self.begin()?;
+        let mut writing = self.begin();
         match content(&mut writing) {
             Ok(()) => writing.finish(),
             Err(error) => Err(writing.failed(error)),
@@ -415,19 +412,16 @@ impl Draft {
     }
 
     /// Starts writing incrementally, compressed if the name ends in `.zst`.
-    pub fn begin(self) -> Result<DraftWriter, CliError> {
+    pub fn begin(self) -> DraftWriter {
         let Self(file) = self;
         let path = file.path().to_owned();
         let out = BufWriter::new(file);
         let out = if is_compressed(&path) {
-            match zstd::Encoder::new(out, LEVEL) {
-                Ok(encoder) => FileEncoder::Compressed(encoder),
-                Err(error) => return Err(CliError::Unwritable { path, error }),
-            }
+            FileEncoder::Compressed(zstd::Compressor::new(out))
         } else {
             FileEncoder::Plain(out)
         };
-        Ok(DraftWriter { path, out })
+        DraftWriter { path, out }
     }
 
     /// Copies `from` verbatim, for example when it is already compressed.
@@ -473,7 +467,7 @@ pub struct DraftWriter {
 
 enum FileEncoder {
     Plain(BufWriter<AtomicFile>),
-    Compressed(zstd::Encoder<'static, BufWriter<AtomicFile>>),
+    Compressed(zstd::Compressor<BufWriter<AtomicFile>>),
 }
 
 impl DraftWriter {

@@ -3,7 +3,7 @@
 //! Both kinds run this same binary with the hidden `worker` command. Whatever happens to the process that writes the
 //! trace, the page and the smallest capsule, the sweep and its verdict are unaffected.
 
-use super::artefacts;
+use super::artifacts;
 use super::error::CliError;
 use super::journal::Header;
 use super::output;
@@ -347,7 +347,7 @@ fn keep(global: &Global) -> Done {
     let mut subjects = order.header.subjects()?;
     let mut subject = subjects.remove(0);
     subject.isolated = order.limits;
-    let written = artefacts::write_failure(&order.out, &subject, &order.group, order.seed)?;
+    let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed)?;
     say(&SaveReply::Artefacts(written.folder.clone()))?;
     let mut smallest = None;
     if let Some((time, jobs)) = order.shrink {
@@ -362,7 +362,7 @@ fn keep(global: &Global) -> Done {
             say(&SaveReply::Shrunk(shrunk))?;
         }
     }
-    artefacts::show_smaller(global, &written, smallest.as_deref());
+    artifacts::show_smaller(global, &written, smallest.as_deref());
     Ok(exit::PASSED)
 }
 

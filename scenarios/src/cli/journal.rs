@@ -7,15 +7,15 @@
 use super::error::CliError;
 use super::output::{self, notice};
 use super::subject::{Subject, quoted};
-use super::{Global, artefacts, isolate};
+use super::{Global, artifacts, isolate};
 use crate::TOOL;
+use crate::atomic_file::{self, AppendFile};
 use crate::program;
 use crate::scenario;
 use crate::sweep::isolate::Limits;
 use crate::sweep::journal::{Record, Took};
 use crate::sweep::{Seeds, SweepState};
 use crate::system;
-use crate::whole::{self, AppendFile};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fs::{File, TryLockError};
@@ -233,6 +233,14 @@ impl Header {
         if let Some(bug) = &self.bug {
             line += &format!(" --bug {bug}");
         }
+        if let Some(subject) = self.subjects().unwrap_or_default().first() {
+            line += &super::subject::system_option(&subject.scenario);
+        }
+        match self.verify_every {
+            super::sweep::VERIFY_DEFAULT => {}
+            0 => line += " --verify-determinism off",
+            every => line += &format!(" --verify-determinism 1/{every}"),
+        }
         line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(isolate::options_of).unwrap_or_default()
     }
 }
@@ -271,12 +279,12 @@ impl Journal {
             path: path.to_owned(),
             error,
         };
-        artefacts::folder(folder)?;
+        artifacts::folder(folder)?;
         if let Ok(old) = File::open(path) {
             old.try_lock_shared().map_err(|error| busy(path, error))?;
             if !has_ended(old) {
                 let previous = folder.join(PREVIOUS);
-                whole::rename(path, &previous).map_err(unwritable)?;
+                atomic_file::rename(path, &previous).map_err(unwritable)?;
                 notice(
                     global,
                     &format_args!(
@@ -288,7 +296,7 @@ impl Journal {
             }
         }
         let line = line_of(header);
-        whole::write(path, line.as_bytes()).map_err(unwritable)?;
+        atomic_file::write(path, line.as_bytes()).map_err(unwritable)?;
         let file = AppendFile::open(path).map_err(unwritable)?;
         file.file().try_lock().map_err(|error| busy(path, error))?;
         Ok(file)

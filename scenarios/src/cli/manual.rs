@@ -2,7 +2,7 @@
 
 use super::files::Draft;
 use super::output::{self, notice};
-use super::{Done, Global, artefacts, exit};
+use super::{Done, Global, artifacts, exit};
 use crate::program;
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Args, Command};
@@ -84,7 +84,7 @@ pub fn man(args: &ManArgs, global: &Global) -> Done {
         output::raw(&page(whole))?;
         return Ok(exit::PASSED);
     };
-    artefacts::folder(dir)?;
+    artifacts::folder(dir)?;
     let all = pages(&whole, program::name());
     for (name, page) in &all {
         Draft::create(&dir.join(format!("{name}.1")))?.write(|out| out.write_all(page))?;

@@ -7,7 +7,7 @@ use super::shrink::ShrinkSummary;
 use super::signals::interruption;
 use super::subject::Subject;
 use super::sweep::{self, AutoShrinkArgs, SavedFailure};
-use super::{Done, Global, artefacts, isolate, output, seed};
+use super::{Done, Global, artifacts, isolate, output, seed};
 use crate::program;
 use crate::sweep::merge::{MergedSweep, SweepPart};
 use crate::sweep::{Group, Seeds};
@@ -262,7 +262,7 @@ fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
 
 /// Copies a failure's artifacts from its shard to `out`. Returns `None` if the shard was killed before saving them.
 fn kept(shards: &[ShardOutput], group: &Group, of: u64, out: &Path) -> Option<SavedFailure> {
-    let name = artefacts::folder_name(&group.failure.signature);
+    let name = artifacts::folder_name(&group.failure.signature);
     let has = |shard: &&ShardOutput| shard.kept.begun.groups().iter().any(|known| known.seed == Some(of));
     let shard = shards.iter().find(has)?;
     let (from, to) = (
@@ -273,7 +273,7 @@ fn kept(shards: &[ShardOutput], group: &Group, of: u64, out: &Path) -> Option<Sa
     if !from.is_dir() || !shard.folder.join("results.json").is_file() {
         return None;
     }
-    Some(match output::catch_panic(|| artefacts::copy(&from, &to)) {
+    Some(match output::catch_panic(|| artifacts::copy(&from, &to)) {
         Ok(()) => (
             Some(to.clone()),
             smallest(shard, group).map(|smallest| smallest.moved(&to)),

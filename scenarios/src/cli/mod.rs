@@ -3,11 +3,12 @@
 //! Each command has its own module. Shared code is in `subject` (scenario selection and overrides), `seed` (seed
 //! syntax), `output` (formats), `files` (file I/O) and `error`. Standard output carries results and nothing else.
 
-mod artefacts;
+mod artifacts;
 mod bugs;
 mod campaign;
 mod check;
 mod ci;
+pub mod command;
 mod commit;
 mod corpus;
 mod diff;
@@ -16,18 +17,17 @@ mod expected;
 mod explain;
 mod explore;
 mod export;
+mod failure_path;
 mod files;
 mod fleet;
 mod isolate;
 mod journal;
-mod kept;
 mod list;
 mod manual;
 mod merge;
 mod new;
 mod operations;
 mod output;
-pub mod own;
 mod progress;
 mod recording;
 mod replay;
@@ -42,11 +42,12 @@ mod subject;
 mod sweep;
 mod view;
 mod when;
+mod zstd;
 
+#[cfg(feature = "bugs")]
+use crate::atomic_file::fault::{self, Injected};
 use crate::program;
 use crate::system::{self, Info};
-#[cfg(feature = "bugs")]
-use crate::whole::fault::{self, Injected};
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use error::CliError;
 #[cfg(feature = "bugs")]
@@ -172,11 +173,11 @@ enum OutputFormat {
     #[default]
     Human,
     Json,
-    /// A Markdown summary (run, sweep, campaign run, replay, corpus verify and bugs)
+    /// A Markdown summary (run, sweep, merge, fleet report, campaign run, replay, corpus verify and bugs)
     Markdown,
-    /// JUnit XML (run, sweep, campaign run, replay and corpus verify)
+    /// JUnit XML (run, sweep, merge, fleet report, campaign run, replay and corpus verify)
     Junit,
-    /// GitHub annotations (run, sweep, campaign run, replay and corpus verify)
+    /// GitHub annotations (run, sweep, merge, fleet report, campaign run, replay and corpus verify)
     Github,
 }
 
@@ -224,7 +225,7 @@ enum CliCommand {
     Diff(diff::DiffArgs),
     /// Check a recorded history against a model
     Check(check::CheckArgs),
-    /// Search by coverage: vary the faults of runs that reach new states
+    /// Experimental: vary the faults of runs that reach new states
     Explore(explore::ExploreArgs),
     /// Measure how long it takes to find the planted bugs
     Bugs(bugs::BugsArgs),
@@ -247,8 +248,8 @@ enum CliCommand {
 fn command() -> clap::Command {
     let name = program::name();
     match program::told() {
-        None => own::added(Cli::command()),
-        Some(_) => renamed(own::added(Cli::command())).name(name).bin_name(name),
+        None => command::added(Cli::command()),
+        Some(_) => renamed(command::added(Cli::command())).name(name).bin_name(name),
     }
 }
 
@@ -313,7 +314,7 @@ pub fn main() -> ExitCode {
     program::started_as(std::env::args_os().next().as_deref());
     let matches = command().get_matches();
     refuse_two_folders(&matches);
-    if let Some((own, arguments)) = own::called(&matches) {
+    if let Some((own, arguments)) = command::called(&matches) {
         let global = Global::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         return ended(&global, false, || own.run(arguments, &global));
     }

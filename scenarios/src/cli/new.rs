@@ -3,8 +3,8 @@
 use super::error::CliError;
 use super::output;
 use super::{Done, Global, exit};
+use crate::atomic_file;
 use crate::program;
-use crate::whole;
 use clap::{Args, Subcommand};
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -39,7 +39,7 @@ pub fn new(args: &NewArgs, global: &Global) -> Done {
     // Parsing validates the name.
     crate::scenario::parse(name, &text, &[], &super::system().known)?;
     let path = PathBuf::from(format!("{name}.toml"));
-    let written = whole::write_new(&path, text.as_bytes());
+    let written = atomic_file::write_new(&path, text.as_bytes());
     written.map_err(|error| CliError::BadFile {
         path: path.clone(),
         what: match error.kind() {

@@ -6,8 +6,8 @@
 
 use super::error::CliError;
 use super::{Global, OutputFormat, seed};
+use crate::atomic_file::fault::{self, Call};
 use crate::plain;
-use crate::whole::fault::{self, Call};
 use anstyle::{AnsiColor, Style};
 use serde::Serialize;
 use std::fmt::{Display, Write as _};

@@ -31,7 +31,7 @@ enum State {
 impl Recording {
     /// Begins a trace with its header.
     pub fn begin(draft: Draft, header: &TraceHeader) -> Self {
-        let mut state = draft.begin().map_or_else(State::Failed, State::Writing);
+        let mut state = State::Writing(draft.begin());
         state.write(|out| format::write_line(out, header));
         Self(Arc::new(Mutex::new(Shared {
             state,

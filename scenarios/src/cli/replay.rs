@@ -8,12 +8,12 @@ use super::output::{BAD, notice};
 use super::results::{self, RunResult};
 use super::run::{self, Outputs};
 use super::subject::{self, Changes, Subject};
-use super::{Done, Global, exit, files, kept, seed};
+use super::{Done, Global, exit, failure_path, files, seed};
 use crate::capsule::{Capsule, Comparison, Size};
 use crate::program;
 use crate::run::{RunOptions, guarded_with_sink};
 use crate::scenario;
-use crate::sweep::parting;
+use crate::sweep::divergence;
 use crate::system;
 use crate::verdict::FailureKind;
 use clap::Args;
@@ -41,7 +41,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct ReplayArgs {
     /// A capsule (.capsule.json), a trace (optionally compressed), a failure directory from a sweep, or a seed
-    #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = kept::parse_or_seed)]
+    #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = failure_path::parse_or_seed)]
     what: String,
     /// How a capsule's run must end (default: as recorded in the capsule)
     #[arg(long, value_enum, value_name = "HOW")]
@@ -240,7 +240,7 @@ fn difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<Strin
         bug: subject.bug,
         ..RunOptions::default()
     };
-    Ok(parting::of_run(next, |sink| {
+    Ok(divergence::of_run(next, |sink| {
         guarded_with_sink(&subject.scenario, seed, options, Some(sink));
     }))
 }

@@ -216,7 +216,7 @@ impl RunResult {
             operations: report.operations,
             unknown_outcomes: report.unknown_outcomes,
             committed: report.committed,
-            recovery: Recovered::of(report.recovered),
+            recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
             faults: Counts::of_faults(&report.exposure),
             faults_skipped: report.exposure.skipped(),
             situations: Counts::of_situations(&report.situations),

@@ -10,11 +10,11 @@ use super::subject::{Changes, Subject, quoted};
 use super::sweep::processors;
 use super::{Done, Global, exit, seed};
 use crate::TOOL;
+use crate::atomic_file;
 use crate::capsule::{Capsule, Outcome, Size, compare, to_rust_test, to_scenario};
 use crate::program;
 use crate::run::RunOptions;
 use crate::shrink::{Options, ShrinkObserver, ShrinkProgress, Shrunk};
-use crate::whole;
 use clap::Args;
 use indicatif::ProgressBar;
 use schemars::JsonSchema;
@@ -229,7 +229,7 @@ fn set_aside(path: &Path, next: &Capsule) -> Result<(), CliError> {
     };
     let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
     let name = format!("capsule-{bug}-{}.json", earlier.origin.seed);
-    whole::rename(path, &path.with_file_name(name)).map_err(|error| CliError::NotCreatable {
+    atomic_file::rename(path, &path.with_file_name(name)).map_err(|error| CliError::NotCreatable {
         path: path.to_owned(),
         error,
     })

@@ -5,7 +5,7 @@
 //! behind and the exit code identifies the signal.
 
 use super::exit;
-use crate::whole;
+use crate::atomic_file;
 use std::io;
 use std::sync::Arc;
 use std::sync::OnceLock;
@@ -43,7 +43,7 @@ fn handle_signal(signal: i32) {
     match FLAG.get() {
         Some(flag) if is_first => flag.store(true, Ordering::Relaxed),
         _ => {
-            whole::abandon();
+            atomic_file::abandon();
             std::process::exit(128 + i32::from(number));
         }
     }

@@ -16,7 +16,7 @@ use super::shard::Shard;
 use super::shrink::ShrinkSummary;
 use super::signals::interruption;
 use super::subject::{Changes, Subject};
-use super::{Done, Global, artefacts, seed};
+use super::{Done, Global, artifacts, seed};
 use crate::scenario::Scenario;
 use crate::shrink::Options;
 use crate::sweep::isolate::Limits;
@@ -234,8 +234,8 @@ fn reported(
 /// Writes the results to a directory as JSON and HTML, and prints the report's path.
 pub fn write(global: &Global, out: &Path, result: &SweepResult) {
     let kept = output::catch_panic(|| {
-        artefacts::write_results(out, result)?;
-        artefacts::write_report(out, &result.page(out))
+        artifacts::write_results(out, result)?;
+        artifacts::write_report(out, &result.page(out))
     });
     match kept {
         Ok(path) => output::notice(global, &format_args!("report      {}", path.display())),

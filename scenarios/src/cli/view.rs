@@ -2,7 +2,7 @@
 
 use super::files::Draft;
 use super::output;
-use super::{Done, Global, exit, kept, run, seed};
+use super::{Done, Global, exit, failure_path, run, seed};
 use crate::timeline;
 use crate::view::{self, SIZE_LEAST, SIZE_MAX};
 use clap::Args;
@@ -23,13 +23,13 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct ViewArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = kept::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
     trace: PathBuf,
     /// Output file (default: next to the trace)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// A second trace or capsule, shown below the first on the same time axis
-    #[arg(long, value_name = "TRACE", value_parser = kept::parser())]
+    #[arg(long, value_name = "TRACE", value_parser = failure_path::parser())]
     compare: Option<PathBuf>,
     /// Open the page in a browser
     #[arg(long)]

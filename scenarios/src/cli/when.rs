@@ -3,7 +3,6 @@
 //! The world is forked at checkpoints along the run, and many random futures of each are followed until slightly after
 //! the original failure. The share that fails in the same way measures how much was already decided at that checkpoint.
 
-use super::error::CliError;
 use super::output::{DIM, Table, notice};
 use super::signals::interruption;
 use super::subject::Subject;
@@ -86,16 +85,13 @@ impl Checkpoint {
 }
 
 /// Finds when the failure at `failed_at` became inevitable.
-///
-/// # Errors
-/// Fails if Ctrl-C cannot be caught.
 pub fn when(
     fork_source: &ForkSource,
     timeline: &Timeline<'_>,
     failed_at: u64,
     effort: ForkBudget,
     global: &Global,
-) -> Result<WhenResult, CliError> {
+) -> WhenResult {
     let signature = timeline.trace.footer.verdict.clone();
     let search = ForkSearch {
         fork_source,
@@ -142,7 +138,7 @@ pub fn when(
             &"the time was up before all futures had been followed: increase --time",
         );
     }
-    Ok(WhenResult {
+    WhenResult {
         schema: "squall-when/1",
         failed_at,
         until: search.until,
@@ -152,7 +148,7 @@ pub fn when(
         between: told,
         incomplete,
         signature: signature.clone(),
-    })
+    }
 }
 
 /// Returns the last checkpoint at which the failure was avoidable, and the one after it, if any.

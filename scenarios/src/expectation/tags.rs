@@ -1,6 +1,6 @@
 //! Tags for selecting scenarios by topic.
 
-use super::due::{Goal, due};
+use super::goals::{Goal, due};
 use crate::scenario::{Order, Scenario};
 use std::collections::BTreeSet;
 

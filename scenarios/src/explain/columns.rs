@@ -1,11 +1,12 @@
 //! The last events of all nodes side by side, with one line per event and one column per node.
 
-use super::units::{Steps, listed};
-use super::words;
+use super::phrases;
+use super::steps::{Steps, listed};
 use super::{Row, Scene};
 use crate::timeline::Timeline;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use serde::Serialize;
+use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The marks and their meanings.
@@ -96,10 +97,10 @@ struct Letters {
 const STATUSES: [(DisplayStatus, &str); 7] = [
     (DisplayStatus::Absent, "."),
     (DisplayStatus::Up, "u"),
-    (DisplayStatus::Follower, "f"),
-    (DisplayStatus::PreCandidate, "p"),
-    (DisplayStatus::Candidate, "c"),
-    (DisplayStatus::Leader, "L"),
+    (DisplayStatus::Role(TracedRole::Follower), "f"),
+    (DisplayStatus::Role(TracedRole::PreCandidate), "p"),
+    (DisplayStatus::Role(TracedRole::Candidate), "c"),
+    (DisplayStatus::Role(TracedRole::Leader), "L"),
     (DisplayStatus::Crashed, "x"),
 ];
 const PAUSED: &str = "z";
@@ -116,12 +117,7 @@ impl Letters {
             let is_taken = |beginning: &str| {
                 let others = words.keys().filter(|other| *other != word);
                 // The letters of the built-in roles are free if no node reports such a role.
-                let of_roles = |stand: DisplayStatus| {
-                    !matches!(
-                        stand,
-                        DisplayStatus::Absent | DisplayStatus::Up | DisplayStatus::Crashed
-                    )
-                };
+                let of_roles = |status| matches!(status, DisplayStatus::Role(_));
                 let reserved = STATUSES
                     .iter()
                     .filter(|(stand, _)| scene.tells.roles || !of_roles(*stand));
@@ -248,7 +244,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
         t: sentence.t,
         node,
         cell: format!("{letter}{number}{marks}"),
-        text: words::plain(&text),
+        text: phrases::plain(&text),
     })
 }
 

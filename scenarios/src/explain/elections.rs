@@ -1,7 +1,7 @@
 //! Explains why there is no leader: how each node campaigned and what the others answered.
 
-use super::units::listed;
-use super::words::span;
+use super::phrases::span;
+use super::steps::listed;
 use super::{Row, Scene};
 use crate::timeline::state::{DisplayStatus, term_at};
 use simulator::TraceEvent;

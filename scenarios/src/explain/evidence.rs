@@ -2,7 +2,7 @@
 //! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
 
 use super::Scene;
-use super::units::is_from_leader;
+use super::steps::is_from_leader;
 use crate::timeline::Row;
 use simulator::TraceEvent;
 

@@ -1,6 +1,6 @@
 //! Folds repeated steps, such as failed election attempts, into one occurrence and a count.
 
-use super::units::Steps;
+use super::steps::Steps;
 use crate::timeline::{Row, Timeline};
 use std::collections::BTreeMap;
 

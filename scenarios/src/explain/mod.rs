@@ -9,15 +9,15 @@ mod columns;
 mod elections;
 mod evidence;
 mod folded;
-mod story;
+mod narrative;
+mod phrases;
+mod steps;
 #[cfg(test)]
 mod tests;
-mod units;
-mod words;
 
 pub use columns::{Columns, Line};
-pub use units::Sentence;
-pub use words::span;
+pub use phrases::span;
+pub use steps::Sentence;
 
 use crate::system;
 use crate::timeline::operations::{self, Operations, RefusalRole};
@@ -27,7 +27,7 @@ use checker::properties::PROPERTIES;
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::Violated;
-use units::Steps;
+use steps::Steps;
 
 /// Selects what to explain in a trace.
 #[derive(Clone, Copy, Debug)]
@@ -167,11 +167,11 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
     };
     let told = match focus {
         // When a cluster fails to recover, the last event is no more to blame than any other.
-        Some(row) if question.at.is_none() && is_liveness(&verdict) => story::select_for_recovery(&scene, row),
-        Some(row) => story::select(&scene, row),
-        None => story::Narrative::default(),
+        Some(row) if question.at.is_none() && is_liveness(&verdict) => narrative::select_for_recovery(&scene, row),
+        Some(row) => narrative::select(&scene, row),
+        None => narrative::Narrative::default(),
     };
-    let short = |text: &str| words::plain(text);
+    let short = |text: &str| phrases::plain(text);
     Ok(Explanation {
         schema: "squall-explain/1",
         verdict: short(&verdict),
@@ -186,7 +186,7 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
         bug: scene.bug(),
         moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
         tells: scene.tells,
-        remarks: focus.map(|row| story::remarks(&scene, row)).unwrap_or_default(),
+        remarks: focus.map(|row| narrative::remarks(&scene, row)).unwrap_or_default(),
         nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
         chain: focus
             .filter(|_| told.has_cause)
@@ -246,7 +246,7 @@ fn property(signature: &str) -> PropertyDescription {
         _ => known.map(|property| property.about),
     };
     PropertyDescription {
-        name: words::plain(name),
+        name: phrases::plain(name),
         about,
         source: known.map(|property| property.source),
     }
@@ -338,13 +338,13 @@ impl<'t, 'a> Scene<'t, 'a> {
         let id = self.timeline.trace.header.run.as_ref()?.get("bug")?.as_str()?;
         let about = system::all().iter().find_map(|system| Some(system.bug(id).ok()?.about));
         Some(match about {
-            Some(about) => format!("{}: {about}", words::plain(id)),
-            None => words::plain(id),
+            Some(about) => format!("{}: {about}", phrases::plain(id)),
+            None => phrases::plain(id),
         })
     }
 
     /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
-    fn story(&self, told: &story::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
+    fn story(&self, told: &narrative::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
         let mut sentences = self.units.story(&told.units, focus);
         for (root, round) in &told.rounds {
             let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);

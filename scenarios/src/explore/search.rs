@@ -131,11 +131,6 @@ impl<'a> Search<'a> {
         self.seen.len()
     }
 
-    /// Returns the number of runs kept for mutation.
-    pub fn kept(&self) -> usize {
-        self.kept.len()
-    }
-
     /// Draws the next generation of candidates.
     pub fn generation(&mut self) -> Vec<Candidate> {
         (0..GENERATION).map(|_| self.candidate()).collect()

@@ -68,6 +68,9 @@ impl<'a> Step<'a> {
 
     fn write(&self, timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
         let Some(at) = self.at else {
+            if timeline.lanes.is_empty() {
+                return writeln!(out, "    %% {}", plain(&self.told.text));
+            }
             let last = timeline.nodes().saturating_sub(1);
             let over = format!("{},{}", timeline.lanes[0], timeline.lanes[last]);
             return writeln!(out, "    Note over {over}: {}", plain(&self.told.text));

@@ -5,7 +5,7 @@
 
 use super::until::{ActiveFault, end_of};
 use super::{FaultOrigin, Planner};
-use crate::draw::Parameters;
+use crate::parameters::Parameters;
 use crate::run_plan;
 use crate::scenario::{Fault, FaultKind, Scenario, Target, Trigger, When};
 use crate::situations::{Situation, Watcher};

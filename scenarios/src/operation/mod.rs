@@ -138,6 +138,6 @@ pub enum Reply {
     },
     /// The attempt may or may not take effect. Retry with the same sequence number.
     Unknown,
-    /// An operator command was refused.
+    /// The attempt was refused and has no effect. An operator moves on to its next command; a client retries.
     Refused,
 }

@@ -1,7 +1,7 @@
 //! The milestones that a cluster must reach after the faults end. Each has its own deadline, in election timeouts.
 
 use super::clients_are_served;
-use super::left::RemainingWork;
+use super::remaining::RemainingWork;
 use crate::scenario::{Pace, Scenario};
 use crate::system::{Survivors, System};
 use crate::workloads::WorldOf;
@@ -68,11 +68,11 @@ impl Reached {
         self.0[milestone as usize]
     }
 
-    /// Returns all times in thousandths of an election timeout, rounded up. An unreached milestone gives 0.
-    pub fn in_timeouts(&self, scenario: &Scenario) -> [u64; 4] {
+    /// Returns all times in thousandths of an election timeout, rounded up.
+    pub fn in_timeouts(&self, scenario: &Scenario) -> [Option<u64>; 4] {
         let timeout = scenario.cluster.election.max_ns;
         self.0
-            .map(|reached| reached.map_or(0, |after| (after.0.saturating_mul(1_000)).div_ceil(timeout)))
+            .map(|reached| reached.map(|after| (after.0.saturating_mul(1_000)).div_ceil(timeout)))
     }
 }
 

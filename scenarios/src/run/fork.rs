@@ -6,8 +6,8 @@
 use super::judgement::Judgement;
 use super::runner::runner;
 use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
-use crate::draw::Parameters;
 use crate::panics;
+use crate::parameters::Parameters;
 use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
 use crate::system::{PlantedBug, System};

@@ -1,8 +1,8 @@
 //! Sets up a run: the world, the fault plan, and the checks that the scenario asks for.
 
-use super::{LINEARIZABLE, NotForked, Phase, Run, RunInputs, RunOptions, Steering};
-use crate::draw::Parameters;
+use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
 use crate::nemesis::{self, Triggers};
+use crate::parameters::Parameters;
 use crate::scenario::{Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
@@ -80,8 +80,8 @@ pub(super) fn prepared<'a, S: System>(
         effects: EffectIndexes::default(),
         states: steering.states.is_some().then(Vec::new),
         has_changed: false,
-        online: NotForked(online.then(|| Online::new(scenario.workload.model, draw.clients))),
-        probe: NotForked(None),
+        online: online.then(|| Online::new(scenario.workload.model, draw.clients)),
+        probe: None,
         broken_promises: vec![0; draw.all_nodes().into()],
         statuses: vec![None; draw.all_nodes().into()],
         observes: !system.log_properties().is_empty(),

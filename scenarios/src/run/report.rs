@@ -1,7 +1,7 @@
 //! The result of a run, and the header and footer of its trace.
 
 use super::{DigestMark, Run};
-use crate::draw::Parameters;
+use crate::parameters::Parameters;
 use crate::recovery::Reached;
 use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
@@ -37,8 +37,8 @@ pub struct RunReport {
     /// How often each situation was reached.
     pub situations: Situations,
     /// The time from the end of the faults to each [`Milestone`](crate::recovery::Milestone), in thousandths of the
-    /// maximum election timeout, rounded up. An unreached milestone gives 0.
-    pub recovered: [u64; 4],
+    /// maximum election timeout, rounded up. `None` if the run did not reach it.
+    pub recovered: [Option<u64>; 4],
     /// Events handled.
     pub events: u64,
     /// True time at the end.
@@ -126,7 +126,7 @@ impl RunReport {
             exposure: Exposure::default(),
             effective: Vec::new(),
             situations: Situations::default(),
-            recovered: [0; 4],
+            recovered: [None; 4],
             events: 0,
             end: Time(0),
             operations: 0,

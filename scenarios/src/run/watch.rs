@@ -1,7 +1,7 @@
 //! Feeds each step to the checkers and turns violations into failures.
 
 use super::judgement::Judgement;
-use super::told::NodeReport;
+use super::node_report::NodeReport;
 use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
 use crate::situations::Connectivity;
 use crate::system::{Moment, NodeStatus, System};
@@ -79,7 +79,7 @@ impl<S: System> Run<'_, S> {
     }
 
     fn seen_by_checkers(&mut self, step: &Step) -> Checked {
-        if let Some(probe) = &mut self.probe.0 {
+        if let Some(probe) = &mut self.probe {
             (probe.0)(&self.world, step);
         }
         self.watcher.at(step.time.0);
@@ -172,20 +172,20 @@ impl<S: System> Run<'_, S> {
 
     /// Feeds a client's new invocations and responses to the online check.
     fn look_at(&mut self, client: ClientId) {
-        if let (Some(online), Some(kv)) = (&mut self.online.0, self.world.client(client).client()) {
+        if let (Some(online), Some(kv)) = (&mut self.online, self.world.client(client).client()) {
             online.look(client.0, kv);
         }
     }
 
     /// Runs the full linearizability check once the log order no longer explains the replies.
     fn judge_clients(&mut self, step: &Step) -> Checked {
-        let Some(online) = self.online.0.take_if(|online| online.is_broken()) else {
+        let Some(online) = self.online.take_if(|online| online.is_broken()) else {
             return Ok(());
         };
         let seen = self.seen();
         let judgement = Judgement::of(self.scenario.workload.model, &seen);
         match judgement.failure() {
-            None => self.online.0 = online.without_order(),
+            None => self.online = online.without_order(),
             Some(failure) if failure.kind == FailureKind::Safety => {
                 judgement.tell(&mut self.world);
                 let (event, time) = (failure.event.or(Some(step.seq)), failure.time.or(Some(step.time.0)));
@@ -230,7 +230,7 @@ impl<S: System> Run<'_, S> {
             properties: &mut self.properties,
             watcher: &mut self.watcher,
             effects: &mut self.effects,
-            online: self.online.0.as_mut(),
+            online: self.online.as_mut(),
             has_changed: &mut self.has_changed,
         };
         let verdict = self.system.observe(process, &mut told);

@@ -6,7 +6,7 @@
 
 use super::read::{KIB, MIB, MILLISECOND, MINUTE, WHOLE};
 use super::setting::{Setting, SettingValue, Settings};
-use super::{KnownNames, NodeOverrides, Scenario, apart};
+use super::{KnownNames, NodeOverrides, Scenario, node_overrides};
 
 const BOTH: &[SettingValue] = &[SettingValue::Flag(false), SettingValue::Flag(true)];
 
@@ -205,7 +205,7 @@ pub struct LogRules {
 
 impl LogRules {
     pub(super) fn of(known: &KnownNames, settings: &Settings, apart: &[NodeOverrides]) -> Self {
-        let values = |setting| apart::everywhere(setting, (known, settings, apart));
+        let values = |setting| node_overrides::everywhere(setting, (known, settings, apart));
         let is_on = |value| value == SettingValue::Flag(true);
         Self {
             pre_vote: values(&PRE_VOTE).all(is_on),

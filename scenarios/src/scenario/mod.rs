@@ -29,7 +29,6 @@
 //! project, such as properties and fault classes, are passed in as [`KnownNames`].
 
 mod alternatives;
-mod apart;
 mod catalog;
 mod disk_fault;
 mod document;
@@ -37,12 +36,13 @@ mod error;
 mod fault;
 mod feasible;
 mod flips;
-mod idle;
 mod impair;
+mod ineffective;
 mod links;
 pub mod log;
 mod named;
 mod nearest;
+mod node_overrides;
 mod pace;
 mod quantity;
 mod rate;
@@ -61,18 +61,18 @@ mod write;
 mod write_fault;
 
 pub use alternatives::Alternatives;
-pub use apart::NodeOverrides;
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use disk_fault::{DiskKind, RotForm};
 pub use error::{Place, Problem, ScenarioError};
 pub use fault::{Direction, Fault, FaultKind, Fires, Identity, Side, Split, Target, Thaw, Trigger, When};
 pub use flips::{Flip, Flips};
-pub use idle::{Ineffective, idle};
 pub use impair::{Impaired, Impairment};
+pub use ineffective::{Ineffective, idle};
 pub use links::{Links, Shape};
 pub use log::LogRules;
 pub use named::{Groups, NamedLinks};
 pub use nearest::nearest;
+pub use node_overrides::NodeOverrides;
 pub use pace::Pace;
 pub use quantity::QuantityError;
 pub use rate::{Expected, Rate};

@@ -71,8 +71,8 @@ impl Pace {
     /// Returns the longest that a serving client waits for a response before trying another node. This allows for every
     /// entry that may precede its operation in the log.
     pub fn patience_ns(&self, workload: &Workload) -> u64 {
-        const LONGEST: u64 = 60_000_000_000;
-        (workload.timeout_ns / 4).max(self.operation_ns).max(LONGEST)
+        const MINUTE: u64 = 60_000_000_000;
+        (workload.timeout_ns / 4).max(self.operation_ns).max(MINUTE)
     }
 
     /// Returns the minimum time to allow for electing a leader and then serving one operation.

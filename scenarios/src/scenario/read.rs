@@ -15,7 +15,8 @@ use super::spec::{
     Timing, Verdict, Workload,
 };
 use super::{
-    KnownNames, MAX_FAULTS, Result, SCHEMA, apart, feasible, links, read_cluster, read_fault, read_operator, setting,
+    KnownNames, MAX_FAULTS, Result, SCHEMA, feasible, links, node_overrides, read_cluster, read_fault, read_operator,
+    setting,
 };
 
 pub(super) const NANOSECOND: u64 = 1;
@@ -61,7 +62,7 @@ pub fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scenario> {
     let known = &known;
     let of_cluster = top.child("cluster", "cluster.", "[cluster]")?;
     let cluster = read_cluster::cluster(&of_cluster)?;
-    let apart = apart::nodes(&top, &cluster, known)?;
+    let apart = node_overrides::nodes(&top, &cluster, known)?;
     let rules = LogRules::of(known, &settings, &apart);
     read_cluster::lease(&of_cluster, rules)?;
     let network = network(top.child("network", "network.", "[network]")?, known)?;

@@ -6,9 +6,9 @@
 
 use super::KnownNames;
 use super::alternatives::Alternatives;
-use super::apart::NodeOverrides;
 use super::fault::Fault;
 use super::links::Links;
+use super::node_overrides::NodeOverrides;
 use super::rate::Expected;
 use super::setting::Settings;
 

@@ -2,11 +2,11 @@
 //! `tests/`.
 
 mod alternatives;
-mod apart;
 mod cluster;
 mod contradictions;
 mod errors;
 mod faults;
+mod node_overrides;
 mod removals;
 
 use super::*;

@@ -140,7 +140,7 @@ impl<'a> Isolated<'a> {
     /// Runs a job.
     pub fn job(&mut self, index: u64) -> JobOutcome {
         let (seed_index, _) = split(index, self.sweep.scenarios.len());
-        let twice = self.sweep.verify_every > 0 && seed_index.is_multiple_of(self.sweep.verify_every);
+        let twice = self.sweep.runs_twice(seed_index);
         let limit = self.isolation.limits.time * if twice { 2 } else { 1 };
         // A worker that died while idle is not this run's fault.
         let was_idle = self.worker.as_mut().is_some_and(|worker| worker.put(index).is_err());

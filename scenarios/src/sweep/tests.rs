@@ -127,11 +127,11 @@ fn tell(sink: Box<dyn TraceSink>) {
 
 #[test]
 fn two_runs_of_one_seed_part_nowhere_and_others_at_an_event_that_is_named() {
-    assert_eq!(parting::of_runs(tell, tell), None);
+    assert_eq!(divergence::of_runs(tell, tell), None);
     let other = |sink| {
         guarded_with_sink(&calm(), 2, RunOptions::default(), Some(sink));
     };
-    let place = parting::of_runs(tell, other).unwrap();
+    let place = divergence::of_runs(tell, other).unwrap();
     assert!(place.starts_with("after ") && place.lines().count() == 3, "{place}");
 }
 
@@ -145,7 +145,7 @@ fn a_run_parts_from_a_trace_at_the_first_event_that_differs() {
     let against = |trace: &[TraceEvent]| {
         let lines = trace.iter().map(|event| serde_json::to_string(event).unwrap());
         let mut lines = lines.collect::<Vec<_>>().into_iter();
-        parting::of_run(move || lines.next(), tell)
+        divergence::of_run(move || lines.next(), tell)
     };
     assert_eq!(against(&trace), None);
     let mut bent = trace.clone();

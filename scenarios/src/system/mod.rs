@@ -22,8 +22,8 @@ pub use info::{Info, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 
-use crate::draw::Parameters;
 use crate::operation::{Operation, Reply};
+use crate::parameters::Parameters;
 use crate::scenario::{Flips, Model, Scenario, Setting, SettingValue};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::Observation;
@@ -284,6 +284,7 @@ impl Cluster<'_> {
     ///
     /// # Panics
     /// Panics if the system declares no setting with this name and type.
+    #[track_caller]
     pub fn flag(&self, name: &str) -> bool {
         match self.value(name) {
             SettingValue::Flag(flag) => flag,
@@ -295,6 +296,7 @@ impl Cluster<'_> {
     ///
     /// # Panics
     /// Panics if the system declares no setting with this name and type.
+    #[track_caller]
     pub fn number(&self, name: &str) -> u64 {
         match self.value(name) {
             SettingValue::Number(number) => number,
@@ -306,6 +308,7 @@ impl Cluster<'_> {
     ///
     /// # Panics
     /// Panics if the system declares no setting with this name and type.
+    #[track_caller]
     pub fn number_or_off(&self, name: &str) -> Option<u64> {
         match self.value(name) {
             SettingValue::Off => None,
@@ -317,6 +320,7 @@ impl Cluster<'_> {
     ///
     /// # Panics
     /// Panics if the system declares no setting with this name and type.
+    #[track_caller]
     pub fn word(&self, name: &str) -> &'static str {
         match self.value(name) {
             SettingValue::Word(word) => word,
@@ -324,17 +328,19 @@ impl Cluster<'_> {
         }
     }
 
+    #[track_caller]
     fn value(&self, name: &str) -> SettingValue {
         let value = match self.node {
             Some(node) => self.scenario.setting_of(node.0, name),
             None => self.scenario.settings.get(&self.scenario.known, name),
         };
-        value.unwrap_or_else(|| {
+        let Some(value) = value else {
             panic!(
                 "the system `{}` declares no setting `{name}`",
                 self.scenario.known.system
             )
-        })
+        };
+        value
     }
 
     /// Returns whether the planted bug with this ID or name is enabled.

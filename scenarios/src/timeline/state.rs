@@ -14,21 +14,14 @@ use simulator::trace::events::{
 
 /// A node's lifecycle state or, if it reports one, its Raft role.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[repr(u8)]
 pub enum DisplayStatus {
     /// Not started yet.
     #[default]
     Absent,
     /// Running, with no reported role.
     Up,
-    /// Following a leader or waiting for one.
-    Follower,
-    /// Requesting pre-votes.
-    PreCandidate,
-    /// Requesting votes.
-    Candidate,
-    /// Acting as the leader of its term.
-    Leader,
+    /// Running in the role that it last reported.
+    Role(TracedRole),
     /// Killed, or exited on its own.
     Crashed,
 }
@@ -39,22 +32,11 @@ impl DisplayStatus {
         match self {
             Self::Absent => "absent",
             Self::Up => "up",
-            Self::Follower => "follower",
-            Self::PreCandidate => "pre-candidate",
-            Self::Candidate => "candidate",
-            Self::Leader => "leader",
+            Self::Role(TracedRole::Follower) => "follower",
+            Self::Role(TracedRole::PreCandidate) => "pre-candidate",
+            Self::Role(TracedRole::Candidate) => "candidate",
+            Self::Role(TracedRole::Leader) => "leader",
             Self::Crashed => "crashed",
-        }
-    }
-}
-
-impl From<TracedRole> for DisplayStatus {
-    fn from(part: TracedRole) -> Self {
-        match part {
-            TracedRole::Follower => Self::Follower,
-            TracedRole::PreCandidate => Self::PreCandidate,
-            TracedRole::Candidate => Self::Candidate,
-            TracedRole::Leader => Self::Leader,
         }
     }
 }
@@ -147,7 +129,8 @@ impl NodeState {
 
     /// Returns whether the node believes it is the leader.
     pub fn leads(&self) -> bool {
-        self.own.map_or(self.stand == DisplayStatus::Leader, |own| own.primary)
+        self.own
+            .map_or(self.stand == DisplayStatus::Role(TracedRole::Leader), |own| own.primary)
     }
 
     /// Returns whether the node is running.
@@ -290,7 +273,7 @@ impl Node {
         if let Some(recovered) = Recovered::read(event) {
             *now = NodeState {
                 // A node always restarts as a follower.
-                stand: DisplayStatus::Follower,
+                stand: DisplayStatus::Role(TracedRole::Follower),
                 term: recovered.term,
                 vote: recovered.vote,
                 commit: recovered.commit,
@@ -301,7 +284,7 @@ impl Node {
             *log = bounded(recovered.log);
         } else if let Some(RoleChanged { role, term }) = RoleChanged::read(event) {
             now.vote = now.vote.filter(|_| term == now.term);
-            (now.stand, now.term) = (role.into(), term);
+            (now.stand, now.term) = (DisplayStatus::Role(role), term);
         } else if let Some(StatusChanged { word, epoch, primary }) = StatusChanged::read(event) {
             let own = |word: String| CustomRole {
                 word: RoleName::new(&word),
@@ -474,7 +457,8 @@ mod tests {
         let highest = last.iter().map(|(state, _)| state.commit).max();
         assert_eq!(highest, Some(report.committed));
         assert!(
-            last.iter().any(|(state, _)| state.stand == DisplayStatus::Leader),
+            last.iter()
+                .any(|(state, _)| state.stand == DisplayStatus::Role(TracedRole::Leader)),
             "{last:?}"
         );
         for (state, log) in &last {

@@ -88,7 +88,8 @@ fn the_schema_of_traces_describes_all_that_runs_tell() {
     // Only raft-kv emits these, and no tool reads them.
     let own = ["rewrite"];
     let mut seen = std::collections::BTreeSet::new();
-    for (scenario, seed) in [("storm", 3), ("failing-disks", 3)] {
+    let gusts = (0..30).map(|seed| ("gusts", seed));
+    for (scenario, seed) in [("storm", 3), ("failing-disks", 3)].into_iter().chain(gusts) {
         let (trace, _) = traced(scenario, seed, None);
         for event in &trace.events {
             let Some(said) = said(&event.kind) else {

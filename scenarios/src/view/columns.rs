@@ -6,11 +6,13 @@
 
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{self, OperationStatus, Operations, RefusalRole};
+use crate::timeline::state::DisplayStatus;
 use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
 use simulator::TraceEvent;
+use simulator::trace::events::TracedRole;
 use simulator::trace::events::{LogMark, RetainedLog};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -270,7 +272,7 @@ fn packed(life: &NodeLife, rows: &Rows) -> Value {
     let column = |value: &dyn Fn(&NodeState) -> Value| states.values().map(|state| value(state)).collect::<Vec<_>>();
     json!({
         "row": states.keys().collect::<Vec<_>>(),
-        "stand": column(&|state| (state.stand as u8).into()),
+        "stand": column(&|state| status_index(state.stand).into()),
         "word": column(&|state| state.own.as_ref().map(|own| own.word.as_str()).into()),
         "leads": column(&|state| u8::from(state.leads()).into()),
         "epoch": column(&|state| state.epoch().into()),
@@ -320,4 +322,17 @@ fn spans(log: &RetainedLog) -> Vec<(u64, u64)> {
         .chain(start)
         .chain(log.terms.iter().copied())
         .collect()
+}
+
+/// Returns the position of `status` in the page script's `STANDS`.
+fn status_index(status: DisplayStatus) -> u8 {
+    match status {
+        DisplayStatus::Absent => 0,
+        DisplayStatus::Up => 1,
+        DisplayStatus::Role(TracedRole::Follower) => 2,
+        DisplayStatus::Role(TracedRole::PreCandidate) => 3,
+        DisplayStatus::Role(TracedRole::Candidate) => 4,
+        DisplayStatus::Role(TracedRole::Leader) => 5,
+        DisplayStatus::Crashed => 6,
+    }
 }

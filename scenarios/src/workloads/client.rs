@@ -128,18 +128,14 @@ impl Client {
         }
         match answer.reply {
             // A flood of duplicates must not postpone the next attempt forever.
-            Reply::NotLeader { .. }
+            Reply::NotLeader { .. } | Reply::Refused
                 if self
                     .current
                     .as_ref()
                     .is_some_and(|current| current.answers >= ANSWERS_MAX) => {}
-            Reply::NotLeader { leader } => {
-                self.redirected(leader, ctx);
-                let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, 1_000_000, 20_000_000));
-                self.wake(soon, ctx);
-            }
+            Reply::NotLeader { leader } => self.redirected(leader, ctx),
+            Reply::Refused => self.redirected(None, ctx),
             Reply::Unknown => self.attempt(ctx),
-            Reply::Refused => unreachable!("only operator commands are refused"),
             reply => self.returned(reply, answer.applied, ctx),
         }
     }
@@ -412,6 +408,8 @@ impl Client {
                 self.next_node(ctx);
             }
         }
+        let soon = ctx.now() + Duration(ctx.range_about(Topic::RetryPolicy, 1_000_000, 20_000_000));
+        self.wake(soon, ctx);
     }
 
     /// Switches away from an unresponsive node, unless a sticky client stays.

@@ -71,6 +71,26 @@ const WORLD: &[WorldEvent] = &[
         fields: &[FROM, TO],
     },
     WorldEvent {
+        kinds: &["replay"],
+        about: "The network sends an old message again; the cause is the original send.",
+        fields: &[FROM, TO],
+    },
+    WorldEvent {
+        kinds: &["hold"],
+        about: "A link holds a message back; the cause is the send.",
+        fields: &[FROM, TO, SORT, ("id", Number, "The number of the hold.")],
+    },
+    WorldEvent {
+        kinds: &["sync-lies"],
+        about: "A sync reports success without making its writes durable.",
+        fields: &[("writes", Number, "The number of writes that it claims to cover.")],
+    },
+    WorldEvent {
+        kinds: &["misdirected", "rot", "unreadable", "wiped"],
+        about: "Durable data is damaged: overwritten by a stray write, corrupted, made unreadable, or erased.",
+        fields: &[("offset", Number, "The file offset in bytes."), FILE],
+    },
+    WorldEvent {
         kinds: &["drop"],
         about: "A message is dropped; the cause is the send.",
         fields: &[FROM, TO, SORT, MESSAGE, ("reason", Text, "Why it was dropped.")],

@@ -140,8 +140,8 @@ fn a_verdict_stands_without_standard_output() {
         let full = shell(r#""$0" "$@" > /dev/full"#, &args);
         assert_eq!(full.code, Some(code), "{full:?}");
         assert!(full.err.contains("standard output cannot be written"), "{full:?}");
-        let closed = shell(r#"{ trap '' PIPE; "$0" "$@"; echo $? > "$1.code"; } | true"#, &args);
-        assert_eq!(closed.out, "", "{closed:?}");
+        let closed = shell(r#"{ trap '' PIPE; "$0" "$@"; echo "exit $?" >&2; } | true"#, &args);
+        assert!(closed.err.ends_with(&format!("exit {code}\n")), "{closed:?}");
         let gone = shell(r#""$0" "$@" >&- 2>&-"#, &args);
         assert_eq!(gone.code, Some(code), "{gone:?}");
         if code != 0 {

@@ -24,6 +24,7 @@ pub mod storage;
 pub mod store;
 pub mod system;
 mod traced;
+mod tracker;
 
 pub use config::{Codec, NodeConfig};
 pub use node::KvNode;

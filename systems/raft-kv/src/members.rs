@@ -1,5 +1,5 @@
-//! What a leader's dealings with its members let be seen: how long each was left without a message, and what the leader
-//! believes of each. Owns when to tell it; what may be is left to the checkers.
+//! Observes a leader's replication: how long each member went without a message, and the progress that the leader
+//! records for it. This module decides when to report; the checkers decide what is allowed.
 
 use checker::properties::Observation;
 use raft_core::{Body, Message, NodeId, Progress, ProgressState, Raft, RequestStamp, Role, Term};
@@ -11,13 +11,13 @@ pub(super) struct Members {
     known: Vec<Member>,
     /// The group was quiet when the leader acted last.
     quiet: bool,
-    /// Up to where the leader had committed when its accounts were told last.
+    /// The commit index at which the uncommitted bytes were last reported.
     accounted: u64,
     /// The refusal that the leader is dealing with.
     refusal: Option<Refusal>,
 }
 
-/// A member's refusal of what the leader had sent.
+/// A member's rejection of an append.
 #[derive(Clone, Copy, Debug)]
 struct Refusal {
     from: NodeId,
@@ -26,7 +26,7 @@ struct Refusal {
 }
 
 impl Refusal {
-    /// Of `message`, from this member, unless something newer contradicts it.
+    /// Returns the rejection in `message`, unless newer progress of `peer` contradicts it.
     fn of(message: &Message, peer: &Progress) -> Option<Self> {
         let Body::AppendRejected { prev_index, stamp, .. } = message.body else {
             return None;
@@ -47,18 +47,18 @@ impl Refusal {
 #[derive(Clone, Copy, Debug)]
 struct Member {
     id: NodeId,
-    /// When the last message left on the node's clock; at first, when it was met.
+    /// The local time of the last message to the member, or of its addition.
     sent: u64,
-    /// When it answered, if it did since.
+    /// The local time of its answer to that message, if any.
     answered: Option<u64>,
-    /// When it was last heard; at first, when it was met.
+    /// The local time of its last answer, or of its addition.
     heard: u64,
-    told: Option<Belief>,
+    reported: Option<PeerProgress>,
 }
 
-/// What a leader believes of a member.
+/// The fields of a leader's [`Progress`] that the checkers see.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Belief {
+struct PeerProgress {
     acquaintance: u64,
     match_index: u64,
     next_index: u64,
@@ -66,7 +66,7 @@ struct Belief {
     bytes: u64,
 }
 
-impl Belief {
+impl PeerProgress {
     fn of(peer: &Progress) -> Self {
         let (messages, bytes) = peer.in_flight();
         Self {
@@ -78,7 +78,7 @@ impl Belief {
         }
     }
 
-    /// Whether it is told, when `before` was told last. A window that only fills is no news.
+    /// Returns whether the change since `before` is worth reporting. A window that only fills is not.
     fn is_news_after(&self, before: &Self) -> bool {
         (self.acquaintance, self.match_index) != (before.acquaintance, before.match_index)
             || self.next_index < before.next_index
@@ -117,7 +117,7 @@ impl Members {
         }
     }
 
-    /// The node has dealt with an input at `clock`, and all that it said has left.
+    /// Reports on each member after all outputs of an input were executed.
     pub(super) fn acted(&mut self, raft: &Raft, clock: u64, mut tell: impl FnMut(Observation<'static>)) {
         let refusal = self.refusal.take();
         if raft.role() != Role::Leader {
@@ -143,9 +143,13 @@ impl Members {
                     answered: member.answered.map(|at| clock - at),
                 });
             }
-            let belief = Belief::of(peer);
-            // Nobody was asked to answer before.
-            if woke || member.told.is_some_and(|told| told.acquaintance != belief.acquaintance) {
+            let progress = PeerProgress::of(peer);
+            // The member had nothing to answer until now.
+            if woke
+                || member
+                    .reported
+                    .is_some_and(|reported| reported.acquaintance != progress.acquaintance)
+            {
                 member.heard = clock;
             }
             let unheard = clock - member.heard;
@@ -154,20 +158,20 @@ impl Members {
                 tell(Observation::MemberUnheard { member, unheard, clock });
             }
             let refusal =
-                refusal.filter(|refusal| (refusal.from, refusal.acquaintance) == (peer.id, belief.acquaintance));
+                refusal.filter(|refusal| (refusal.from, refusal.acquaintance) == (peer.id, progress.acquaintance));
             if let Some(Refusal { prev_index, .. }) = refusal {
                 tell(Observation::MemberRefused {
                     member: node_index(peer.id),
-                    acquaintance: belief.acquaintance,
+                    acquaintance: progress.acquaintance,
                     prev_index,
-                    match_index: belief.match_index,
-                    next_index: belief.next_index,
+                    match_index: progress.match_index,
+                    next_index: progress.next_index,
                 });
             }
-            if member.told.is_none_or(|told| belief.is_news_after(&told)) {
-                tell(told(peer.id, belief));
+            if member.reported.is_none_or(|reported| progress.is_news_after(&reported)) {
+                tell(observation(peer.id, progress));
             }
-            member.told = Some(belief);
+            member.reported = Some(progress);
         }
         let (commit, last_index) = (raft.commit_index(), raft.log().last_index());
         if commit != self.accounted && commit == last_index && raft.status().applied == commit {
@@ -191,7 +195,7 @@ impl Members {
                 sent: clock,
                 answered: None,
                 heard: clock,
-                told: None,
+                reported: None,
             });
             self.known.len() - 1
         });
@@ -199,14 +203,14 @@ impl Members {
     }
 }
 
-fn told(member: NodeId, belief: Belief) -> Observation<'static> {
-    let Belief {
+fn observation(member: NodeId, progress: PeerProgress) -> Observation<'static> {
+    let PeerProgress {
         acquaintance,
         match_index,
         next_index,
         messages,
         bytes,
-    } = belief;
+    } = progress;
     Observation::MemberProgress {
         member: node_index(member),
         acquaintance,

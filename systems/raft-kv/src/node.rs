@@ -11,7 +11,8 @@ use super::observe::Observer;
 use super::protocol::{RaftMessage, Request, Response};
 use super::storage::Storage;
 use super::store::{Command, Store};
-use super::traced::Traced;
+use super::traced;
+use super::tracker::CoreState;
 use raft_core::{
     Answer, Content, Input, Members, Message, NodeId, Outcome, Output, Raft, Refusal, RequestId, Role, Snapshot, Time,
 };
@@ -42,8 +43,8 @@ pub struct KvNode {
     codec: Codec,
     /// Work that the state machine has not finished yet.
     pub(super) backlog: Backlog,
-    /// The state already reported in the trace.
-    traced: Traced,
+    /// The core's state as last reported to the checkers and the trace.
+    reported: CoreState,
 }
 
 #[derive(Clone, Debug)]
@@ -88,7 +89,8 @@ impl Process for KvNode {
             found(&mut observer, recovered.torn, recovered.rewritten);
         }
         observer.booted(&raft);
-        let traced = Traced::booted(&raft, applied, ctx);
+        traced::booted(&raft, applied, ctx);
+        let reported = CoreState::of(&raft);
         // Keep request ids distinct from those of other nodes and earlier incarnations.
         let next_request = raft.config().seed;
         let node = Self {
@@ -105,7 +107,7 @@ impl Process for KvNode {
             follower_reads: config.follower_reads,
             codec,
             backlog: Backlog::default(),
-            traced,
+            reported,
         };
         node.set_timer(ctx);
         node
@@ -295,8 +297,9 @@ impl KvNode {
         loop {
             let mut outputs = core::mem::take(&mut self.outputs);
             outputs.extend(std::iter::from_fn(|| self.raft.poll_output()));
-            self.observer.handled(&self.raft, &outputs);
-            self.traced.handled(&self.raft, &outputs, ctx);
+            let transition = self.reported.advance(&self.raft);
+            self.observer.handled(&transition, &self.raft, &outputs);
+            traced::handled(&transition, &self.raft, &outputs, ctx);
             let mut applied = None;
             let is_late = !self.backlog.is_empty() || ctx.work_takes_time();
             for output in outputs.drain(..) {

@@ -1,15 +1,15 @@
-//! What a node lets the checkers see: plain observations of its log, its disk, its members, its votes, its reads and
-//! its state, in the order in which they came about within one event.
+//! Turns what a node does into observations for the checkers, in the order in which it happened within one event.
 
 use super::benefits::Benefits;
 use super::heard_from_leader::heard;
 use super::limits;
 use super::members::{Members, node_index};
 use super::store::{Applied, Command, code};
+use super::tracker::Transition;
 use checker::properties::{EntryMark, Observation, Role};
 use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, Message, Output, Persist, Raft, Refusal, RequestId,
-    Term,
+    Snapshot, Term,
 };
 use squall::operation::Operation;
 use squall::situations::{ServiceSignal, Sometimes};
@@ -21,19 +21,18 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 pub struct Observer {
     on: bool,
     pre_vote: bool,
-    seen: Seen,
     notes: Vec<Note>,
-    /// What a node that started again found on its disk; comes first of all.
+    /// Signals about the disk after a restart. They are reported first.
     found: Vec<ServiceSignal>,
     /// Set at a boot; comes before `notes`.
     boot: Option<Boot>,
     /// The leaders' snapshots that were installed and whose writes are not durable yet.
     installed: Vec<EntryId>,
-    /// The node's own clock, which is taken to stand still where it goes back.
+    /// The highest reading of the node's own clock.
     clock: u64,
     members: Members,
     benefits: Benefits,
-    /// The order to hand over that the node has not answered.
+    /// The transfer request that the node has not answered yet.
     transfer: Option<RequestId>,
 }
 
@@ -51,7 +50,7 @@ enum Note {
     },
 }
 
-/// What a node recovered when it booted.
+/// The state that a node recovered at boot.
 #[derive(Clone, Debug)]
 struct Boot {
     term: Term,
@@ -60,21 +59,8 @@ struct Boot {
     entries: Vec<EntryMark>,
 }
 
-/// No entry has this index: whatever configuration is active has to be reported.
-const NOT_TOLD: u64 = u64::MAX;
-
-/// The part of a node's status that was last reported.
-#[derive(Clone, Copy, Debug)]
-struct Seen {
-    term: Term,
-    role: raft_core::Role,
-    commit: u64,
-    configuration: u64,
-    lease_until: Option<u64>,
-}
-
 impl Observer {
-    /// Of a node that boots with `state`. When not `on`, nothing is observed and nothing is spent.
+    /// Creates the observer of a node that boots with `state`. Unless it is `on`, it records nothing.
     pub fn new(on: bool, pre_vote: bool, state: &DurableState) -> Self {
         let snapshot = state.snapshot.as_ref().map_or(0, |snapshot| snapshot.last.index);
         let recovered = || state.entries.iter().filter(|entry| entry.index > snapshot);
@@ -84,17 +70,9 @@ impl Observer {
             snapshot,
             entries: recovered().map(mark).collect(),
         };
-        let seen = Seen {
-            term: state.hard_state.term,
-            role: raft_core::Role::Follower,
-            commit: snapshot,
-            configuration: 0,
-            lease_until: None,
-        };
         let mut observer = Self {
             on,
             pre_vote,
-            seen,
             notes: Vec::new(),
             found: Vec::new(),
             boot: on.then(boot),
@@ -111,25 +89,41 @@ impl Observer {
         observer
     }
 
-    /// A node has started again, not for the first time, and found this on its disk.
+    /// Records what a restarted node found on its disk.
     pub(super) fn found(&mut self, signal: ServiceSignal) {
         if self.on {
             self.found.push(signal);
         }
     }
 
-    /// The core has started from what was recovered.
+    /// Observes the core right after it was restored.
     pub(super) fn booted(&mut self, raft: &Raft) {
-        self.seen.configuration = raft.configuration().0;
         self.benefits.booted(raft);
-        if self.seen.configuration > 0 {
-            self.note(Observation::ConfigurationActive {
-                index: self.seen.configuration,
+        let (index, _) = raft.configuration();
+        if index > 0 {
+            self.note(Observation::ConfigurationActive { index });
+        }
+        // A correct core starts from exactly what the disk holds. The checkers must see it if this one does not.
+        let Some(Boot { term, snapshot, .. }) = self.boot else {
+            return;
+        };
+        if raft.term() != term {
+            self.note(Observation::Term { term: raft.term() });
+        }
+        if raft.role() != raft_core::Role::Follower {
+            self.note(Observation::Role {
+                role: role(raft.role()),
+                term: raft.term(),
+            });
+        }
+        if raft.commit_index() != snapshot {
+            self.note(Observation::Committed {
+                index: raft.commit_index(),
             });
         }
     }
 
-    /// Tells every observation so far, in order, and forgets them. Leases are told in the node's own time.
+    /// Reports all pending observations in order, and clears them. Lease times are on the node's own clock.
     ///
     /// # Errors
     /// The first error of `tell`; the rest is then forgotten too.
@@ -186,7 +180,7 @@ impl Observer {
         }
     }
 
-    /// Something that only who counts situations wants to know.
+    /// Records a signal, which matters to situations but not to properties.
     pub(super) fn signal(&mut self, signal: ServiceSignal) {
         if self.on {
             self.notes.push(Note::ServiceSignal(signal));
@@ -222,12 +216,12 @@ impl Observer {
         }
     }
 
-    /// The node's clock shows `clock`, as the core will be told next.
+    /// Records the time that the core is about to be given.
     pub(super) fn clock(&mut self, clock: u64) {
         self.clock = self.clock.max(clock);
     }
 
-    /// What the node's clock showed last.
+    /// Returns the highest reading of the node's clock.
     pub(super) fn latest_clock(&self) -> u64 {
         self.clock
     }
@@ -244,7 +238,7 @@ impl Observer {
             Body::AppendEntries { .. } | Body::InstallSnapshot { .. } if is_over => {
                 self.signal(ServiceSignal::StaleAppend)
             }
-            Body::InstallSnapshot { last, .. } if last.index > self.seen.commit => {
+            Body::InstallSnapshot { last, .. } if last.index > raft.commit_index() => {
                 self.signal(ServiceSignal::SnapshotChunk { term: message.term });
             }
             _ => {}
@@ -259,22 +253,22 @@ impl Observer {
         }
     }
 
-    /// An operator's order to stand for election is given to the core.
+    /// Observes an operator's command to campaign.
     pub(super) fn campaign_asked(&mut self) {
         self.benefits.campaign_asked();
     }
 
-    /// A leader is given the order `id` to hand over.
+    /// Observes that a leader receives the transfer request `id`.
     pub(super) fn transfer_asked(&mut self, id: RequestId) {
         self.signal(ServiceSignal::TransferStarted);
-        // A second order is refused, and changes nothing.
+        // A second request is refused and changes nothing.
         if self.on && self.transfer.is_none() {
             self.transfer = Some(id);
             self.note(Observation::TransferBegun);
         }
     }
 
-    /// The core has dealt with an input, and all that it said was carried out.
+    /// Observes the core after all outputs of an input were executed.
     pub(super) fn acted(&mut self, raft: &Raft) {
         if self.on {
             let (members, notes) = (&mut self.members, &mut self.notes);
@@ -282,48 +276,59 @@ impl Observer {
         }
     }
 
-    /// The core has handled an input and said `outputs`. Its role and term come first, then what it did to its log,
-    /// then how far it has committed, then what it may answer.
-    pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output]) {
+    /// Observes one input's effects in the algorithm's order: role and term, log, commit index, lease.
+    pub(super) fn handled(&mut self, transition: &Transition, raft: &Raft, outputs: &[Output]) {
         if !self.on {
             return;
         }
+        let Transition { before, after } = transition;
         let notes = &mut self.notes;
         let gained = |sometimes| notes.push(Note::Sometimes(sometimes));
-        self.benefits.handled(raft, outputs, self.seen.role, gained);
-        let (role, term) = (raft.role(), raft.term());
-        let (commit, configuration) = (raft.commit_index(), raft.configuration().0);
-        let role_changed = role != self.seen.role || term != self.seen.term;
-        // A leader that steps down in its own term has acted as one until then: on the timer, after the message.
-        let acted_as_leader = self.seen.role == raft_core::Role::Leader && term == self.seen.term;
+        self.benefits.handled(raft, outputs, before.role, gained);
+        let role_changed = transition.changes_role_or_term();
+        // A leader that steps down within its term does so last, so the other effects are still a leader's.
+        let acted_as_leader = before.role == raft_core::Role::Leader && !transition.changes_term();
         if role_changed && !acted_as_leader {
-            self.role_changed(raft, outputs);
+            self.role_changed(transition, raft, outputs);
         }
         self.transfer_answered(outputs);
-        outputs.iter().for_each(|output| self.log_changed(output));
-        if commit != self.seen.commit {
-            self.note(Observation::Committed { index: commit });
+        let (mut commit, mut configuration_replaced) = (before.commit, false);
+        for output in outputs {
+            match output {
+                Output::Restore(snapshot) => {
+                    self.restored(snapshot);
+                    (commit, configuration_replaced) = (snapshot.last.index, true);
+                }
+                Output::Persist(persist) => {
+                    self.log_changed(persist);
+                    configuration_replaced |= persist.entries.iter().any(|entry| entry.index == before.configuration);
+                }
+                Output::Send(message) if matches!(message.body, Body::TimeoutNow) => {
+                    let (term, member) = (message.term, node_index(message.to));
+                    self.note(Observation::TransferOrdered { term, member });
+                }
+                _ => {}
+            }
         }
-        if configuration != self.seen.configuration {
-            self.note(Observation::ConfigurationActive { index: configuration });
+        if after.commit != commit {
+            self.note(Observation::Committed { index: after.commit });
+        }
+        // A different configuration may have taken the index of the active one.
+        if after.configuration != before.configuration || configuration_replaced {
+            self.note(Observation::ConfigurationActive {
+                index: after.configuration,
+            });
         }
         if role_changed && acted_as_leader {
             let lost = self.members.lost(self.clock, raft.config().election_timeout_max);
             let lost = lost.map(|member| Note::Plain(Observation::MemberLost { member }));
             self.notes.extend(lost);
-            self.role_changed(raft, outputs);
+            self.role_changed(transition, raft, outputs);
         }
-        let lease_until = raft.lease_until().map(|until| until.0);
-        if lease_until != self.seen.lease_until {
-            self.note(lease_until.map_or(Observation::LeaseDropped, |until| Observation::LeaseHeld { until }));
+        if after.lease_until != before.lease_until {
+            let held = after.lease_until.map(|until| Observation::LeaseHeld { until });
+            self.note(held.unwrap_or(Observation::LeaseDropped));
         }
-        self.seen = Seen {
-            term,
-            role,
-            commit,
-            configuration,
-            lease_until,
-        };
     }
 
     fn transfer_answered(&mut self, outputs: &[Output]) {
@@ -335,7 +340,7 @@ impl Observer {
         }
     }
 
-    fn role_changed(&mut self, raft: &Raft, outputs: &[Output]) {
+    fn role_changed(&mut self, transition: &Transition, raft: &Raft, outputs: &[Output]) {
         let term = raft.term();
         // A node whose own pre-vote decides passes from follower to candidate within one event.
         let asks = |output: &Output| {
@@ -350,15 +355,15 @@ impl Observer {
         let alone = raft.configuration().1.voters.len() == 1;
         let passed_pre_vote = self.pre_vote
             && raft.role() == raft_core::Role::Candidate
-            && self.seen.role != raft_core::Role::PreCandidate
+            && transition.before.role != raft_core::Role::PreCandidate
             && (alone || outputs.iter().any(asks));
         if passed_pre_vote {
             self.note(Observation::Role {
                 role: Role::PreCandidate,
-                term: self.seen.term,
+                term: transition.before.hard_state.term,
             });
         }
-        if term != self.seen.term {
+        if transition.changes_term() {
             self.note(Observation::Term { term });
         }
         self.note(Observation::Role {
@@ -367,33 +372,22 @@ impl Observer {
         });
     }
 
-    /// What an output says of the log in memory.
-    fn log_changed(&mut self, output: &Output) {
-        match output {
-            Output::Restore(snapshot) => {
-                let EntryId { term, index } = snapshot.last;
-                self.installed.push(snapshot.last);
-                self.note(Observation::Installed { term, index });
-                self.configuration(index, &snapshot.configuration);
-                self.seen.commit = index;
-                // Even if the entry of the active configuration had the same index.
-                self.seen.configuration = NOT_TOLD;
-            }
-            Output::Persist(persist) => {
-                // What a snapshot has replaced is told as its installation.
-                if let Some(from) = persist.truncate.filter(|_| self.installs(persist).is_none()) {
-                    self.note(Observation::Truncated { from });
-                }
-                for entry in &persist.entries {
-                    self.note(Observation::Appended(mark(entry)));
-                    self.configuration_in(entry);
-                    if entry.index == self.seen.configuration {
-                        // The active configuration was rolled back, and what takes its index may be another.
-                        self.seen.configuration = NOT_TOLD;
-                    }
-                }
-            }
-            _ => {}
+    fn restored(&mut self, snapshot: &Snapshot) {
+        let EntryId { term, index } = snapshot.last;
+        self.installed.push(snapshot.last);
+        self.note(Observation::Installed { term, index });
+        self.configuration(index, &snapshot.configuration);
+    }
+
+    /// Observes the changes to the in-memory log that `persist` is about to make durable.
+    fn log_changed(&mut self, persist: &Persist) {
+        // Entries that a snapshot replaces are covered by `Observation::Installed`.
+        if let Some(from) = persist.truncate.filter(|_| self.installs(persist).is_none()) {
+            self.note(Observation::Truncated { from });
+        }
+        for entry in &persist.entries {
+            self.note(Observation::Appended(mark(entry)));
+            self.configuration_in(entry);
         }
     }
 
@@ -406,7 +400,7 @@ impl Observer {
             .filter(|last| self.installed.contains(last))
     }
 
-    /// A message leaves the node; votes among them count.
+    /// Observes an outgoing message. A vote counts as cast when it leaves the node.
     pub(super) fn sent(&mut self, message: &Message) {
         if let Some(batched) = self.benefits.sent(message) {
             self.sometimes(batched);
@@ -418,10 +412,6 @@ impl Observer {
             Body::PreVoteReply { granted: true } => {
                 let (term, clock) = (message.term, self.clock);
                 return self.note(Observation::PreVoteGranted { term, clock });
-            }
-            Body::TimeoutNow => {
-                let (term, member) = (message.term, node_index(message.to));
-                return self.note(Observation::TransferOrdered { term, member });
             }
             Body::AppendEntries { quiesce: true, .. } => {
                 let (term, member) = (message.term, node_index(message.to));

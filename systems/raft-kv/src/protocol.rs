@@ -1,5 +1,5 @@
-//! What travels: requests and responses between clients and nodes, Raft messages between nodes, and how each is folded
-//! into the digest of a run.
+//! The service's messages, and their encoding in a run's digest. The encoding destructures each message body, so a new
+//! field does not compile until it is hashed.
 
 use super::frame;
 use raft_core::{Body, Configuration, Content, Entry, Message, RequestStamp};
@@ -15,7 +15,7 @@ pub struct Request {
     pub session: u32,
     /// Number of the operation within the session, from 1 on.
     pub sequence: u64,
-    /// What is wanted.
+    /// The operation to execute.
     pub operation: Operation,
 }
 
@@ -24,7 +24,7 @@ pub struct Request {
 pub struct Response {
     /// The operation that it answers.
     pub sequence: u64,
-    /// The answer.
+    /// The operation's result, or a redirect.
     pub reply: Reply,
     /// Index of the last log entry in the state that answered, by which the checker can look for an order.
     pub applied: u64,

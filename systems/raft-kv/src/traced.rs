@@ -1,95 +1,66 @@
-//! What the trace tells of a server: all that its core does to its term, its vote, its log and its members, in the
-//! vocabulary of the tools.
+//! Records in the trace every change that a core makes to its term, vote, log and configuration.
 //!
-//! Told are the changes, as the core makes them; what a node recovered when it started is told in full. So a reader
-//! knows at each event what the node held, and has to guess nothing.
+//! A boot records the recovered state in full, and each input records what it changed. A reader therefore knows the
+//! node's state at every event without guessing.
 
 use super::node::Ctx;
+use super::tracker::Transition;
 use raft_core::{Configuration, EntryId, HardState, Index, Log, Output, Raft, Role};
 use simulator::trace::events::{
     Append, Commit, Compact, Configured, Install, Lease, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot,
     TracedRole, Truncate, Vote, spans,
 };
 
-/// What the trace has said of a core so far.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Traced {
-    role: Role,
-    hard_state: HardState,
-    last_index: Index,
-    start: Index,
-    snapshot: Index,
-    commit: Index,
-    configuration: Index,
-    lease_until: Option<u64>,
+/// Records the state that a core has started with.
+pub(super) fn booted(raft: &Raft, applied: Index, ctx: &mut Ctx<'_>) {
+    let HardState { term, voted_for } = raft.hard_state();
+    ctx.tell(|| Recovered {
+        term,
+        vote: voted_for.map(|candidate| candidate.0),
+        snapshot: snapshot(raft),
+        log: retained(raft.log()),
+        commit: raft.commit_index(),
+        applied,
+    });
+    // Readers assume that a node boots as a follower.
+    if raft.role() != Role::Follower {
+        let role = traced_role(raft.role());
+        ctx.tell(|| RoleChanged { role, term });
+    }
+    configured(raft, ctx);
 }
 
-impl Traced {
-    fn of(raft: &Raft) -> Self {
-        Self {
-            role: raft.role(),
-            hard_state: raft.hard_state(),
-            last_index: raft.log().last_index(),
-            start: raft.log().start().index,
-            snapshot: snapshot(raft).index,
-            commit: raft.commit_index(),
-            configuration: raft.configuration().0,
-            lease_until: raft.lease_until().map(|until| until.0),
-        }
+/// Records the changes of one input, before its `outputs` are executed.
+pub(super) fn handled(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
+    let Transition { before, after } = transition;
+    let HardState { term, voted_for } = after.hard_state;
+    if transition.changes_role_or_term() {
+        let role = traced_role(after.role);
+        ctx.tell(|| RoleChanged { role, term });
     }
-
-    /// Tells what a core has started with.
-    pub(super) fn booted(raft: &Raft, applied: Index, ctx: &mut Ctx<'_>) -> Self {
-        let HardState { term, voted_for } = raft.hard_state();
-        ctx.tell(|| Recovered {
-            term,
-            vote: voted_for.map(|candidate| candidate.0),
-            snapshot: snapshot(raft),
-            log: held(raft.log()),
-            commit: raft.commit_index(),
-            applied,
-        });
-        // A node begins as a follower; that goes without saying, and whatever else it takes itself for does not.
-        if raft.role() != Role::Follower {
-            let role = part(raft.role());
-            ctx.tell(|| RoleChanged { role, term });
-        }
+    let is_entered = transition.changes_term();
+    // Readers assume that a new term clears the vote.
+    if (voted_for != before.hard_state.voted_for || is_entered) && (voted_for.is_some() || !is_entered) {
+        let candidate = voted_for.map(|candidate| candidate.0);
+        ctx.tell(|| Vote { term, candidate });
+    }
+    let rolled_back = log_changed(transition, raft, outputs, ctx);
+    if after.commit != before.commit {
+        let (index, was) = (after.commit, before.commit);
+        ctx.tell(|| Commit { index, was });
+    }
+    if after.configuration != before.configuration || rolled_back.is_some_and(|from| from <= after.configuration) {
         configured(raft, ctx);
-        Self::of(raft)
     }
-
-    /// Tells what the core has changed when it said `outputs`, before those are carried out.
-    pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
-        let after = Self::of(raft);
-        let before = std::mem::replace(self, after);
-        let HardState { term, voted_for } = after.hard_state;
-        if (after.role, term) != (before.role, before.hard_state.term) {
-            let role = part(after.role);
-            ctx.tell(|| RoleChanged { role, term });
-        }
-        let is_entered = term != before.hard_state.term;
-        // That a vote is none in a new term goes without saying.
-        if (voted_for != before.hard_state.voted_for || is_entered) && (voted_for.is_some() || !is_entered) {
-            let candidate = voted_for.map(|candidate| candidate.0);
-            ctx.tell(|| Vote { term, candidate });
-        }
-        let rolled_back = log_changed((before, after), raft, outputs, ctx);
-        if after.commit != before.commit {
-            let (index, was) = (after.commit, before.commit);
-            ctx.tell(|| Commit { index, was });
-        }
-        if after.configuration != before.configuration || rolled_back.is_some_and(|from| from <= after.configuration) {
-            configured(raft, ctx);
-        }
-        if after.lease_until != before.lease_until {
-            let until = after.lease_until;
-            ctx.tell(|| Lease { until });
-        }
+    if after.lease_until != before.lease_until {
+        let until = after.lease_until;
+        ctx.tell(|| Lease { until });
     }
 }
 
-/// Tells what became of the log in memory. Gives the first entry that was replaced, if there is one.
-fn log_changed((before, now): (Traced, Traced), raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) -> Option<Index> {
+/// Records the changes to the in-memory log. Returns the first entry that was replaced, if any.
+fn log_changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) -> Option<Index> {
+    let Transition { before, after } = transition;
     let restored = outputs.iter().rev().find_map(|output| match output {
         Output::Restore(snapshot) => Some(snapshot.last),
         _ => None,
@@ -99,7 +70,7 @@ fn log_changed((before, now): (Traced, Traced), raft: &Raft, outputs: &[Output],
         ctx.tell(|| Install {
             index,
             term,
-            log: held(log),
+            log: retained(log),
         });
         return Some(0);
     }
@@ -120,12 +91,12 @@ fn log_changed((before, now): (Traced, Traced), raft: &Raft, outputs: &[Output],
             });
         }
     }
-    if now.snapshot != before.snapshot {
+    if after.snapshot != before.snapshot {
         let bytes = raft.snapshot().map_or(0, |snapshot| snapshot.data.len() as u64);
         let LogMark { index, term } = snapshot(raft);
         ctx.tell(|| Snapshot { index, term, bytes });
     }
-    if now.start != before.start {
+    if after.start != before.start {
         let EntryId { index, term } = raft.log().start();
         ctx.tell(|| Compact { index, term });
     }
@@ -164,14 +135,14 @@ fn mark(EntryId { term, index }: EntryId) -> LogMark {
     LogMark { index, term }
 }
 
-fn held(log: &Log) -> RetainedLog {
+fn retained(log: &Log) -> RetainedLog {
     RetainedLog::new(
         mark(log.start()),
         log.from(log.start().index + 1).map(|entry| entry.term),
     )
 }
 
-fn part(role: Role) -> TracedRole {
+fn traced_role(role: Role) -> TracedRole {
     match role {
         Role::Follower => TracedRole::Follower,
         Role::PreCandidate => TracedRole::PreCandidate,

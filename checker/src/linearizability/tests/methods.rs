@@ -3,10 +3,10 @@
 use proptest::prelude::*;
 
 use super::super::budget::Budget;
-use super::super::lower::Cells;
+use super::super::lowering::Cells;
 use super::super::portfolio::Decision;
 use super::super::search::{Outcome, search};
-use super::super::{Method, Options, Witness, check, items, settling, zones};
+use super::super::{Method, Options, Witness, check, items, just_in_time, zones};
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
 use crate::models::{CasRegister, Kind, Model};
 
@@ -121,7 +121,7 @@ fn hold(history: &History) -> Result<[bool; 2], TestCaseError> {
     };
     let cells = Cells::new(history, &model, &ids, initial, None).expect("fits");
     let mut budget = Budget::of_steps(10_000_000);
-    let decisions = [zones::decide(&cells), settling::decide(&cells, &mut budget)];
+    let decisions = [zones::decide(&cells), just_in_time::decide(&cells, &mut budget)];
     for (name, decision) in ["zones", "settling"].into_iter().zip(&decisions) {
         match decision {
             Decision::Order(order) => {

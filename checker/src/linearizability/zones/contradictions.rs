@@ -1,7 +1,7 @@
 //! Extracts a small set of contradicting operations when the blocks cannot be ordered.
 
 use super::{Block, Zones};
-use crate::linearizability::lower::{NEVER, NONE, RegisterOp};
+use crate::linearizability::lowering::{NEVER, NONE, RegisterOp};
 use crate::linearizability::portfolio::Contradiction;
 
 impl Zones<'_> {

@@ -7,10 +7,10 @@
 use super::super::error::CliError;
 use super::super::{journal, output};
 use crate::TOOL;
+use crate::atomic_file::{self, AppendFile};
 use crate::bugs::{FinishedTrial, Plan};
 use crate::explore::Strategy;
 use crate::program;
-use crate::whole::{self, AppendFile};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -96,12 +96,14 @@ impl Trials {
     /// # Errors
     /// Fails if the file already exists or cannot be created.
     pub fn begin(path: &Path, plan: &Plan<'_>) -> Result<Self, CliError> {
-        whole::write_new(path, line_of(&TrialsHeader::new(plan)).as_bytes()).map_err(|error| match error.kind() {
-            io::ErrorKind::AlreadyExists => CliError::BadFile {
-                path: path.to_owned(),
-                what: "it already exists: continue it with --resume, or choose a different file".to_owned(),
-            },
-            _ => not_added(path, error),
+        atomic_file::write_new(path, line_of(&TrialsHeader::new(plan)).as_bytes()).map_err(|error| {
+            match error.kind() {
+                io::ErrorKind::AlreadyExists => CliError::BadFile {
+                    path: path.to_owned(),
+                    what: "it already exists: continue it with --resume, or choose a different file".to_owned(),
+                },
+                _ => not_added(path, error),
+            }
         })?;
         Self::open(path)
     }
@@ -120,6 +122,8 @@ impl Trials {
             error,
         };
         let mut reader = BufReader::new(File::open(path).map_err(unreadable)?);
+        // Lock the file first, so that no other process appends after it was read.
+        let trials = Self::open(path)?;
         let (mut known, mut length) = (Vec::new(), 0);
         for number in 1.. {
             let mut line = Vec::new();
@@ -156,7 +160,6 @@ impl Trials {
                 known.push(ended);
             }
         }
-        let trials = Self::open(path)?;
         if let Some(file) = &trials.file {
             // Drop a torn last line before appending.
             file.file().set_len(length).map_err(unreadable)?;

@@ -1,14 +1,14 @@
 //! `squall campaign bisect`: finds the commit that introduced a failure. Git chooses the commits. Each is built in a
 //! separate worktree and replays the failure's capsule, so a seed need not mean the same on every commit.
 
-use super::book::LedgerFile;
+use super::ledger_file::LedgerFile;
 use crate::campaign::{Bisected, Entry, KnownFailure, Ledger};
 use crate::cli::commit::{git, short};
 use crate::cli::error::CliError;
 use crate::cli::output;
 use crate::cli::signals::{self, interruption};
 use crate::cli::subject::quoted;
-use crate::cli::{Done, Global, artefacts, exit};
+use crate::cli::{Done, Global, artifacts, exit};
 use crate::scenario::nearest;
 use crate::verdict::FailureKind;
 use clap::Args;
@@ -50,7 +50,7 @@ pub struct BisectArgs {
 pub fn bisect(args: &BisectArgs, global: &Global) -> Done {
     let ledger = LedgerFile::read(&args.folder)?;
     let known = known(&ledger, &args.signature)?;
-    let name = artefacts::folder_name(&args.signature);
+    let name = artifacts::folder_name(&args.signature);
     let capsule = args.folder.join("failures").join(name).join("capsule.json");
     let capsule = std::path::absolute(&capsule).unwrap_or(capsule);
     if !capsule.is_file() {

@@ -1,23 +1,23 @@
 //! `squall campaign`: sweeps that continue night after night.
 //!
-//! `night` is the command that runs one night, `dark` holds its state, and `again` retries earlier failures. `shown`
-//! displays progress and `told` reports the result. `book` is the ledger file, `page` reports on all nights, and
-//! `bisect` finds the commit that introduced a failure.
+//! `night` is the command that runs one night, `runner` holds its state, and `retry` retries earlier failures.
+//! `display` displays progress and `result` reports the result. `ledger_file` is the ledger file, `page` reports on all
+//! nights, and `bisect` finds the commit that introduced a failure.
 
-mod again;
 mod bisect;
-mod book;
-mod dark;
+mod display;
+mod ledger_file;
 mod night;
 mod outlook;
 mod page;
-mod shown;
-mod told;
+mod result;
+mod retry;
+mod runner;
 
 use super::{Done, Global, exit, output};
-use crate::whole;
-use book::LedgerFile;
+use crate::atomic_file;
 use clap::{Args, Subcommand};
+use ledger_file::LedgerFile;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -84,7 +84,8 @@ fn write_page(global: &Global, folder: &Path, page: &page::CampaignPage) {
     let written = output::catch_panic(|| {
         let write = |name: &str, text: &str| {
             let path = folder.join(name);
-            whole::write(&path, text.as_bytes()).map_err(|error| super::error::CliError::Unwritable { path, error })
+            atomic_file::write(&path, text.as_bytes())
+                .map_err(|error| super::error::CliError::Unwritable { path, error })
         };
         write("badge.svg", &page.badge)?;
         write("campaign.html", &page.html)

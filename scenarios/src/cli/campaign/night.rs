@@ -1,9 +1,9 @@
 //! `squall campaign run`: its arguments, and the assembly of a night's result.
 
-use super::book::LedgerFile;
-use super::dark::NightRunner;
+use super::ledger_file::LedgerFile;
 use super::outlook::Outlook;
-use super::told::{NightResult, RetryResult, Weight, head, weight};
+use super::result::{NightResult, RetryResult, Weight, head, weight};
+use super::runner::NightRunner;
 use super::{page, write_page};
 use crate::campaign::{Entry, FailureStatus, Ledger, Night};
 use crate::cli::ci::{self, Reports};

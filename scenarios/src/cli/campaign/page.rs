@@ -1,12 +1,12 @@
 //! The report of a whole campaign: `campaign.html`, a badge and a short text summary.
 
 use super::outlook::Outlook;
-use super::told::said;
+use super::result::said;
 use crate::campaign::{FailureStatus, KnownFailure, Ledger, NightSummary};
 use crate::cli::commit;
 use crate::cli::output::{BAD, GOOD, Table, counted, grouped, labelled, span};
 use crate::cli::sweep::{STYLE, pair_map};
-use crate::cli::{artefacts, seed};
+use crate::cli::{artifacts, seed};
 use crate::pairs::Pairs;
 use crate::plain;
 use crate::view::{escaped, hash_of};
@@ -240,14 +240,14 @@ impl CampaignReport {
             } else {
                 "bad"
             };
-            let name = artefacts::folder_name(&failed.signature);
+            let name = artifacts::folder_name(&failed.signature);
             let link = |file: &str, about: &str| {
                 let path = Path::new("failures").join(&name).join(file);
                 let is_there = folder.join(&path).is_file();
                 is_there.then(|| format!("<a href=\"{}\">{about}</a>", text(&path.display().to_string())))
             };
             let links = [
-                link(artefacts::PAGE, "view"),
+                link(artifacts::PAGE, "view"),
                 link("capsule.json", "the smallest run"),
                 link("summary.md", "summary"),
             ];

@@ -147,7 +147,7 @@ impl ShardingArgs {
         let arguments = format!(
             "{}--seeds {first}+{count}{}{}",
             names.chain(tags).collect::<String>(),
-            subjects[0].changes_line(),
+            subjects[0].changes_line() + &super::subject::system_option(&subjects[0].scenario),
             limits.map(isolate::options_of).unwrap_or_default()
         );
         let header = Header::new(&subjects, &self.seeds, (VERIFY_DEFAULT, 0), limits);

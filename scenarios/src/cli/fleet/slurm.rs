@@ -4,7 +4,7 @@ use super::{JOB_TIME, ShardingArgs, counted};
 use crate::cli::error::CliError;
 use crate::cli::files::Draft;
 use crate::cli::subject::quoted;
-use crate::cli::{Done, Global, artefacts, exit, output};
+use crate::cli::{Done, Global, artifacts, exit, output};
 use clap::Args;
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -55,7 +55,7 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
         Some(shards) => shards,
         None => args.sharding.shards(&whole, SHARDS_MAX, JOB_TIME)?,
     };
-    artefacts::folder(&args.out.join("log"))?;
+    artifacts::folder(&args.out.join("log"))?;
     let out = std::path::absolute(&args.out).unwrap_or_else(|_| args.out.clone());
     let program = std::env::current_exe().map_err(CliError::NoProcess)?;
     let jobs = Jobs {

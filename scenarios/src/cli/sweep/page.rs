@@ -2,7 +2,7 @@
 //! requests.
 
 use super::document::{FailureGroup, ScenarioRow, SweepResult};
-use crate::cli::artefacts;
+use crate::cli::artifacts;
 use crate::cli::output::{grouped, span};
 use crate::cli::results::Counts;
 use crate::pairs::{Feature, Pairs};
@@ -281,7 +281,7 @@ impl FailureGroup {
             // The page is next to the `failures` directory.
             let linked = folder.strip_prefix(out).unwrap_or(folder);
             let files = [
-                (artefacts::PAGE, "view"),
+                (artifacts::PAGE, "view"),
                 ("capsule.json", "the smallest run"),
                 ("trace.jsonl.zst", "the whole trace"),
                 ("history.jsonl", "what the clients saw"),
@@ -293,7 +293,7 @@ impl FailureGroup {
                 format!("<a href=\"{}\">{about}</a>", text(&path))
             });
             let _ = writeln!(page, "<p>{}</p>", links.collect::<Vec<_>>().join(" · "));
-            if let Some(story) = story(&folder.join(artefacts::STORY)) {
+            if let Some(story) = story(&folder.join(artifacts::STORY)) {
                 let _ = writeln!(
                     page,
                     "<details open><summary>How it happened</summary><pre>{}</pre></details>",
@@ -307,10 +307,10 @@ impl FailureGroup {
 
 /// Reads a story file. Returns `None` if it is missing or not text.
 fn story(path: &Path) -> Option<String> {
-    let mut story = String::new();
+    let mut story = Vec::new();
     let file = std::fs::File::open(path).ok()?;
-    file.take(STORY_MAX).read_to_string(&mut story).ok()?;
-    Some(story)
+    file.take(STORY_MAX).read_to_end(&mut story).ok()?;
+    Some(String::from_utf8_lossy(&story).into_owned())
 }
 
 /// Renders one bar per recovery bound.

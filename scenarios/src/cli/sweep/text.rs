@@ -2,7 +2,7 @@
 
 use super::document::{FailureGroup, ScenarioRow, SweepResult};
 use super::thin;
-use crate::cli::artefacts;
+use crate::cli::artifacts;
 use crate::cli::output::{BAD, DIM, GOOD, Table, compact, counted, grouped, indented, labelled, span};
 use crate::cli::results::{Counts, failed};
 use std::fmt::Write;
@@ -246,7 +246,7 @@ impl FailureGroup {
             line("shrunk:", &shrunk.text());
         }
         if let Some(folder) = &self.artefacts {
-            let files = [("story:", artefacts::STORY), ("page:", artefacts::PAGE)];
+            let files = [("story:", artifacts::STORY), ("page:", artifacts::PAGE)];
             for (label, name) in files {
                 let path = folder.join(name);
                 if path.is_file() {

@@ -159,7 +159,7 @@ function tester(word) {
   }
   if (field === "key") {
     const key = value.replace(/^k/, "");
-    return (row) => detailOf(data, row).includes(`"key":${key}`) && !detailOf(data, row).includes(`"key":${key}0`);
+    return (row) => [",", "}"].some((end) => detailOf(data, row).includes(`"key":${key}${end}`));
   }
   const fits = named(word);
   return (row) => fits(data.kind[row]) || fits(data.sort[row]) || detailOf(data, row).toLowerCase().includes(word);

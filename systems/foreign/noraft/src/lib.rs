@@ -7,7 +7,7 @@ mod members;
 mod message;
 mod mutants;
 mod node;
-mod told;
+mod observer;
 
 pub use info::info;
 pub use log::{Configuration, Entries, Entry};

@@ -5,7 +5,7 @@ use super::log::{Commands, Configuration, Entries, mark, position};
 use super::members;
 use super::message::{Message, Request, Response};
 use super::mutants::Mutant;
-use super::told::Observer;
+use super::observer::Observer;
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, Term};
 use serde::{Deserialize, Serialize};
 use squall::logbook::{LogWrite, digest};

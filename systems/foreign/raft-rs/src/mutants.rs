@@ -11,7 +11,7 @@ squall::planted_bugs! {
         AnsweredBeforeCommit = "answered-before-commit", "a write is answered when it is proposed", breaks "linearizable";
         ReadBeforeApplied = "read-before-applied", "a read is served before its read index is applied", breaks "linearizable";
         SnapshotWithoutSessions = "snapshot-without-sessions", "a snapshot has the values but not the client sessions", breaks "linearizable";
-        SnapshotOfFounders = "snapshot-of-founders", "a snapshot lists the founding members", breaks "configuration-of-log";
+        SnapshotOfFounders = "snapshot-of-founders", "a snapshot lists the founding members", breaks "panic";
         SnapshotNotWritten = "snapshot-not-written", "a leader's snapshot is installed and not written", breaks "committed-immutable";
         ReadOnLeadersWord = "read-on-leaders-word", "a leader serves reads itself, without asking a quorum", breaks "linearizable";
         AnySnapshotSent = "any-snapshot-sent", "the last snapshot is sent to any node that needs one, even if it does not list that node", breaks "recovers";

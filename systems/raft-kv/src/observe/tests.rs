@@ -29,9 +29,10 @@ fn told_active(raft: &mut Raft, observer: &mut Observer, term: Term, voters: &[u
         term,
         body,
     };
+    let mut state = super::super::tracker::CoreState::of(raft);
     raft.handle(Time(term), Input::Message(message));
     let outputs: Vec<Output> = std::iter::from_fn(|| raft.poll_output()).collect();
-    observer.handled(raft, &outputs);
+    observer.handled(&state.advance(raft), raft, &outputs);
     let mut active = Active::default();
     assert_eq!(observer.tell(&mut active), Ok(()));
     active.0

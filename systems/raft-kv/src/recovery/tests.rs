@@ -3,7 +3,7 @@
 use super::super::RaftKv;
 use super::{Elector, can_elect, window};
 use raft_core::{Configuration, EntryId, NodeId};
-use squall::draw::Parameters;
+use squall::parameters::Parameters;
 use squall::scenario::{Flips, parse};
 use squall::system::{Cluster, register};
 

@@ -1,15 +1,15 @@
 //! The bare core as a system for `exhaust` to search. This module defines the bounds and the judge; `node` implements a
-//! node, and `words` describes its steps.
+//! node, and `phrases` describes its steps.
 //!
 //! Nothing is modelled here. The nodes run `raft-core`, the service's observer reports on them, and the properties are
 //! the same as in any run. Time is reduced to which node may act next: a node's clock stands still until its timer
 //! fires.
 
 mod node;
-mod words;
+mod phrases;
 
 pub use node::{Act, Node, Notes};
-pub use words::sentence;
+pub use phrases::sentence;
 
 use super::bugs::{self, Mutation};
 use super::mutant::restore_core;

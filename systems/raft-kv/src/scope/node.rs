@@ -1,6 +1,7 @@
 //! One node: the core, a disk with asynchronous writes, and a state machine that hashes its commands in order.
 
 use super::super::observe::Observer;
+use super::super::tracker::CoreState;
 use super::{CRASHES, ENTRIES, HEARTBEATS, READS, Scope, TRANSFERS};
 use checker::properties::{At, Observation, Properties, Violation};
 use exhaust::{Quota, Step};
@@ -56,6 +57,7 @@ pub struct Node {
     /// The number of reads requested so far, which also provides their ids.
     reads: u64,
     observer: Observer,
+    reported: CoreState,
 }
 
 /// Nodes with equal hashes agree in everything that can affect their behaviour.
@@ -70,6 +72,7 @@ impl Hash for Node {
             reads,
             // It has no pending observations here, and its other state follows from the core.
             observer: _,
+            reported: _,
         } = self;
         let DurableState {
             hard_state,
@@ -123,13 +126,14 @@ impl Node {
         observer.clock(now.0);
         observer.booted(&raft);
         Self {
-            raft,
             now,
             machine: disk.snapshot.as_ref().map_or(0, machine_of),
             disk,
             writes: VecDeque::new(),
             reads: 0,
             observer,
+            reported: CoreState::of(&raft),
+            raft,
         }
     }
 
@@ -262,7 +266,8 @@ impl Node {
         self.raft.handle(self.now, input);
         loop {
             let outputs: Vec<Output> = std::iter::from_fn(|| self.raft.poll_output()).collect();
-            self.observer.handled(&self.raft, &outputs);
+            let transition = self.reported.advance(&self.raft);
+            self.observer.handled(&transition, &self.raft, &outputs);
             let mut next = None;
             for output in outputs {
                 match output {

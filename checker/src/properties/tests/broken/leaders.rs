@@ -273,16 +273,18 @@ fn transfer_holds_writes_command_during_a_transfer() {
     feed.ok(0, Observation::Appended(entry(1, 1)));
     feed.leaves("transfer-holds-writes/command-during-a-transfer");
     // A configuration at a different index does not excuse the entry.
-    let mut feed = led();
-    feed.store(0, entry(1, 1));
-    feed.store(1, entry(1, 1));
-    feed.commit(0, 1);
-    feed.ok(0, Observation::TransferBegun);
-    feed.ok(0, Observation::Appended(entry(2, 1)));
-    feed.also(0, Observation::Appended(entry(3, 1)));
-    feed.also(0, configuration(2, &[0, 1, 2, 3], &[]));
-    feed.also(0, Observation::ConfigurationActive { index: 2 });
-    feed.leaves("transfer-holds-writes/command-during-a-transfer");
+    for index in [2, 3] {
+        let mut feed = led();
+        feed.store(0, entry(1, 1));
+        feed.store(1, entry(1, 1));
+        feed.commit(0, 1);
+        feed.ok(0, Observation::TransferBegun);
+        feed.ok(0, Observation::Appended(entry(2, 1)));
+        feed.also(0, Observation::Appended(entry(3, 1)));
+        feed.also(0, configuration(index, &[0, 1, 2, 3], &[]));
+        feed.also(0, Observation::ConfigurationActive { index });
+        feed.leaves("transfer-holds-writes/command-during-a-transfer");
+    }
 }
 
 fn stand(member: u32) -> Observation<'static> {

@@ -3,6 +3,7 @@
 use super::Database;
 use crate::cli::error::CliError;
 use crate::cli::journal::{self, Header};
+use crate::cli::zstd;
 use crate::sweep::SweepState;
 use crate::sweep::journal::Record;
 use crate::sweep::merge::SweepPart;
@@ -19,19 +20,15 @@ pub fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliEr
 
 /// Writes records as a JSON array, compressed and checksummed.
 pub fn pack(records: &[Record]) -> Vec<u8> {
-    let packed = || {
-        let mut encoder = zstd::Encoder::new(Vec::new(), 0)?;
-        encoder.include_checksum(true)?;
-        io::Write::write_all(&mut encoder, &serde_json::to_vec(records)?)?;
-        encoder.finish()
-    };
-    packed().expect("writing to memory does not fail")
+    zstd::compress(&serde_json::to_vec(records).expect("records are valid JSON"))
 }
 
 /// Decodes and sums the records that [`pack`] wrote for a sweep with this many scenarios.
 pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
     let mut json = Vec::new();
-    zstd::Decoder::new(packed)?.take(UNPACKED_MAX).read_to_end(&mut json)?;
+    zstd::Decompressor::new(packed)
+        .take(UNPACKED_MAX)
+        .read_to_end(&mut json)?;
     let mut part = SweepPart {
         begun: SweepState::new(scenarios),
         took: None,

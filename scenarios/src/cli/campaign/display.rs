@@ -1,6 +1,6 @@
 //! A night's progress output on standard error.
 
-use super::book::LedgerWriter;
+use super::ledger_file::LedgerWriter;
 use crate::campaign::{Entry, Found, KnownFailure, Ledger, RunSpec};
 use crate::cli::output::{self, grouped};
 use crate::cli::subject::Subject;

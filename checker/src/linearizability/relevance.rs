@@ -23,7 +23,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use super::excerpt::{Cut, set_free};
-use super::lower::NEVER;
+use super::lowering::NEVER;
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 use crate::models::{Access, Action, DataType, Kind, accesses};
 

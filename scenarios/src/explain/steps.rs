@@ -1,7 +1,7 @@
 //! Groups events into steps. A step is a trigger and everything the node or client did in response at the same instant.
 //! Causal chains link steps, so a message is one hop rather than a send and an arrival.
 
-use super::words;
+use super::phrases;
 use crate::timeline::{Row, Timeline, place};
 use serde::Serialize;
 use serde_json::Value;
@@ -147,7 +147,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     /// Describes the effects of a step.
     pub fn effects(&self, root: Row) -> Vec<String> {
         self.members(root)
-            .filter_map(|row| Some((row, words::effect(self.timeline.events[row])?)))
+            .filter_map(|row| Some((row, phrases::effect(self.timeline.events[row])?)))
             .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row))
             .collect()
     }
@@ -155,7 +155,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     /// Describes a step in one sentence.
     pub fn sentence(&self, root: Row) -> Sentence {
         let event = self.timeline.events[root];
-        let mut text = words::trigger(self.timeline, event);
+        let mut text = phrases::trigger(self.timeline, event);
         if let Some(more) = self.since(root) {
             text += &more;
         }
@@ -173,7 +173,7 @@ impl<'t, 'a> Steps<'t, 'a> {
         Sentence {
             seq: event.seq,
             t: event.t,
-            place: words::at(event),
+            place: phrases::at(event),
             text,
         }
     }
@@ -182,7 +182,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     fn asks_again(&self, root: Row) -> Option<String> {
         let mut events = self.members(root).map(|row| self.timeline.events[row]);
         let sent = events.find(|event| event.kind == "send")?;
-        let sends = words::trigger(self.timeline, sent);
+        let sends = phrases::trigger(self.timeline, sent);
         self.is_attempt(root)
             .then(|| format!("{sends} (attempt {})", self.attempts(root)))
     }
@@ -256,7 +256,7 @@ impl<'t, 'a> Steps<'t, 'a> {
                 let event = self.timeline.events[root];
                 let later = event.t.saturating_sub(told[place].t);
                 if later > 0 {
-                    told[place].text += &format!("; durable {} later", words::span(later));
+                    told[place].text += &format!("; durable {} later", phrases::span(later));
                 }
                 places.insert(root, place);
             } else {
@@ -278,7 +278,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     fn since(&self, root: Row) -> Option<String> {
         let event = self.timeline.events[root];
         let cause = self.timeline.causes[root]?;
-        let before = words::span(event.t.saturating_sub(self.timeline.events[cause].t));
+        let before = phrases::span(event.t.saturating_sub(self.timeline.events[cause].t));
         match &*event.kind {
             "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
             "timer" if event.node.is_some() => self.silence(root),
@@ -320,10 +320,10 @@ impl<'t, 'a> Steps<'t, 'a> {
             return None;
         }
         let from = heard.fields.get("from").and_then(Value::as_str).unwrap_or("?");
-        let silent = words::span(event.t.saturating_sub(heard.t));
+        let silent = phrases::span(event.t.saturating_sub(heard.t));
         Some(format!(
             ", {silent} after it last heard from a leader ({})",
-            words::plain(from)
+            phrases::plain(from)
         ))
     }
 
@@ -352,7 +352,7 @@ impl<'t, 'a> Steps<'t, 'a> {
         let since = self.timeline.events[..row].iter().rposition(restarts).unwrap_or(0);
         for vote in self.timeline.events[since..row].iter().filter(|event| granted(event)) {
             let from = vote.fields.get("from").and_then(Value::as_str).unwrap_or("?");
-            let from = words::plain(from);
+            let from = phrases::plain(from);
             if !voters.contains(&from) {
                 voters.push(from);
             }

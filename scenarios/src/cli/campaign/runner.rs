@@ -1,15 +1,15 @@
 //! Runs one night of a campaign.
 
-use super::book::LedgerFile;
+use super::display::{BatchDisplay, NightProgress};
+use super::ledger_file::LedgerFile;
 use super::night::NightArgs;
-use super::shown::{BatchDisplay, NightProgress};
-use super::told::Weight;
+use super::result::Weight;
 use crate::campaign::choice::{self, Share};
 use crate::campaign::{Batch, Entry};
 use crate::cli::journal::Header;
 use crate::cli::subject::Subject;
 use crate::cli::sweep::SavedFailure;
-use crate::cli::{Global, artefacts, corpus, isolate, output};
+use crate::cli::{Global, artifacts, corpus, isolate, output};
 use crate::clock::{self, Stopwatch};
 use crate::shrink::Options;
 use crate::sweep::journal::Record;
@@ -214,7 +214,7 @@ impl<'a> NightRunner<'a> {
         let kept = isolate::save_failure(self.global, subject, (group, of), out, how);
         if let Some(entry) = known {
             // Later nights and `campaign bisect` run this copy.
-            if let Err(error) = artefacts::write_capsule(out, signature, &entry.capsule) {
+            if let Err(error) = artifacts::write_capsule(out, signature, &entry.capsule) {
                 output::warn(&error);
             }
             self.in_corpus

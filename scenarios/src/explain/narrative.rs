@@ -5,14 +5,15 @@
 use super::elections::elections;
 use super::evidence::evidence;
 use super::folded::{Round, fold};
-use super::units::{Steps, listed};
-use super::words::{self, span};
+use super::phrases::{self, span};
+use super::steps::{Steps, listed};
 use super::{Row, Scene};
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
 use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
 use crate::timeline::{Timeline, place};
 use serde_json::Value;
+use simulator::trace::events::TracedRole;
 use simulator::trace::events::Violated;
 use simulator::{Endpoint, NodeId, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -198,7 +199,7 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
         _ if now.leads() => ROLE_HOPS,
-        DisplayStatus::Candidate | DisplayStatus::PreCandidate => ROLE_HOPS,
+        DisplayStatus::Role(TracedRole::Candidate) | DisplayStatus::Role(TracedRole::PreCandidate) => ROLE_HOPS,
         _ => 2,
     };
     last_hops(scene, chain, hops)
@@ -335,7 +336,7 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     let now = timeline.events[focus].t;
     for band in faults::bands(timeline) {
         if band.is_in_force(focus) {
-            let label = words::plain(&band.label);
+            let label = phrases::plain(&band.label);
             let node = band.lanes.first().map_or_else(String::new, |lane| name(*lane));
             let label = match &*band.kind {
                 "cut" => format!("cut {label}"),
@@ -379,7 +380,7 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
     }
     let told = of_nodes.into_values().map(|(members, nodes)| {
         let uses = if nodes.len() == 1 { "uses" } else { "use" };
-        format!("{} {uses} {}", listed(&nodes), words::members(members))
+        format!("{} {uses} {}", listed(&nodes), phrases::members(members))
     });
     told.collect()
 }
@@ -399,7 +400,7 @@ fn leases(timeline: &Timeline<'_>, focus: Row, name: &impl Fn(usize) -> String) 
         Some(format!(
             "{}'s lease ends at {} by its own clock",
             name(node),
-            words::clock(until)
+            phrases::clock(until)
         ))
     });
     let held: Vec<String> = held.collect();

@@ -3,11 +3,11 @@
 //!
 //! This module tracks the slots of in-flight operations by value and kind, the supply of operations of unknown outcome,
 //! and the counts of operations not yet called, and it determines which operations can be placed next. The
-//! configurations and the numbered rules are in [`settling`](super::settling).
+//! configurations and the numbered rules are in [`just_in_time`](super::just_in_time).
 
-use super::lower::{CellOp, Cells, NEVER, NONE, RegisterOp};
+use super::just_in_time::RegisterConfig;
+use super::lowering::{CellOp, Cells, NEVER, NONE, RegisterOp};
 use super::paths::SUPPLY;
-use super::settling::RegisterConfig;
 
 /// The maximum number of in-flight operations that eventually return.
 const WIDTH: u32 = u128::BITS;

@@ -17,7 +17,7 @@ use crate::program;
 use crate::run::{RunOptions, guarded_with_sink};
 use crate::sweep::Group;
 use crate::sweep::isolate::PROCESS;
-use crate::{view, whole};
+use crate::{atomic_file, view};
 use anstream::adapter::strip_str;
 use serde::Serialize;
 use simulator::trace::format::Trace;
@@ -40,7 +40,7 @@ pub const PAGE: &str = "view.html";
 
 /// Creates a directory and its parents.
 pub fn folder(path: &Path) -> Result<(), CliError> {
-    whole::create_folder(path).map_err(|error| CliError::NotCreatable {
+    atomic_file::create_folder(path).map_err(|error| CliError::NotCreatable {
         path: path.to_owned(),
         error,
     })
@@ -133,7 +133,7 @@ pub fn write_failure(out: &Path, subject: &Subject, group: &Group, of: u64) -> R
         Some(trace) if is_long => {
             // A story or page left by an earlier sweep describes a different run.
             for name in [STORY, PAGE] {
-                let _ = whole::remove(&written.folder.join(name));
+                let _ = atomic_file::remove(&written.folder.join(name));
             }
             written.long = Some(trace);
         }

@@ -64,10 +64,12 @@ impl Reporter for NodeReport<'_> {
         }
     }
 
+    #[track_caller]
     fn sometimes(&mut self, name: &str) {
         *self.has_changed = true;
-        let situation = Situation::from_name(name);
-        let situation = situation.unwrap_or_else(|| panic!("the system declares no situation `{name}`"));
+        let Some(situation) = Situation::from_name(name) else {
+            panic!("the system declares no situation `{name}`")
+        };
         self.watcher.reached(situation, self.node as usize);
     }
 

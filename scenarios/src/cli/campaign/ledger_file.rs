@@ -1,11 +1,11 @@
 //! The ledger file of a campaign, `campaign.jsonl`. Every night appends to it.
 
 use crate::TOOL;
+use crate::atomic_file::{self, AppendFile};
 use crate::campaign::{Entry, Ledger};
 use crate::cli::error::CliError;
 use crate::cli::journal::{busy, line_of};
-use crate::cli::{artefacts, output};
-use crate::whole::{self, AppendFile};
+use crate::cli::{artifacts, output};
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -67,13 +67,13 @@ impl LedgerFile {
             path: path.clone(),
             error,
         };
-        artefacts::folder(folder)?;
+        artifacts::folder(folder)?;
         if !path.exists() {
             let head = LedgerHeader {
                 schema: SCHEMA.to_owned(),
                 tool: TOOL.to_owned(),
             };
-            whole::write(&path, line_of(&head).as_bytes()).map_err(unwritable)?;
+            atomic_file::write(&path, line_of(&head).as_bytes()).map_err(unwritable)?;
         }
         let file = AppendFile::open(&path).map_err(unwritable)?;
         file.file().try_lock().map_err(|error| busy(&path, error))?;

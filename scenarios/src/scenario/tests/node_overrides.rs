@@ -1,7 +1,7 @@
 //! Per-node overrides of settings.
 
 use super::errors::HEAD;
-use crate::draw::Parameters;
+use crate::parameters::Parameters;
 use crate::raft_kv::{RaftKv, known};
 use crate::scenario::{Scenario, ScenarioError, json_schema, log, parse};
 use crate::system::{Cluster, System};

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use super::lower::{CellOp, Cells, NEVER, RegisterOp};
+use super::lowering::{CellOp, Cells, NEVER, RegisterOp};
 use super::paths::{Placement, SUPPLY};
 
 /// Returns an order of `cells`, up to the last return in `by_return`, whose value changes are `placements`. `supplies`

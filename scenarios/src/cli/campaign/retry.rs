@@ -1,13 +1,13 @@
 //! Retries the failures of earlier nights, using the capsule if there is one and the seed otherwise.
 
-use super::dark::NightRunner;
-use super::told::{RetryResult, said};
+use super::result::{RetryResult, said};
+use super::runner::NightRunner;
 use crate::campaign::{Entry, FailureStatus, KnownFailure, Retried};
 use crate::capsule::{Capsule, Outcome, compare};
 use crate::cli::error::CliError;
 use crate::cli::output::{self, BAD, GOOD};
 use crate::cli::subject::{Changes, Subject, quoted};
-use crate::cli::{OutputFormat, artefacts, files, isolate};
+use crate::cli::{OutputFormat, artifacts, files, isolate};
 use crate::program;
 use crate::run::{RunOptions, guarded};
 use crate::sweep::Group;
@@ -118,7 +118,7 @@ impl NightRunner<'_> {
         self.args
             .folder
             .join("failures")
-            .join(artefacts::folder_name(signature))
+            .join(artifacts::folder_name(signature))
     }
 }
 

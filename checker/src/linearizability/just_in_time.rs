@@ -28,11 +28,11 @@
 //! Lowe (2017, section 5) and of Knossos' `linear`.
 
 use super::budget::Budget;
-use super::flight::{InFlightSet, Slots, WriteCandidate};
-use super::lower::{Cells, NEVER, NONE, RegisterOp};
+use super::in_flight::{InFlightSet, Slots, WriteCandidate};
+use super::lowering::{Cells, NEVER, NONE, RegisterOp};
 use super::paths::{Paths, SUPPLY};
 use super::portfolio::{Contradiction, Decision};
-use super::spare::{CLOSELY, Spare};
+use super::supply::{CLOSELY, Spare};
 
 /// The maximum number of configurations at one time.
 const CONFIGURATIONS_MAX: usize = 1024;
@@ -308,7 +308,7 @@ impl<'a> RegisterSweep<'a> {
             .min_by_key(|configuration| configuration.cost)
             .expect("a sweep keeps the configurations from which it goes on");
         let path = self.paths.of(best.path);
-        super::settle_replay::order(self.flight.cells, by_return, &self.flight.sorts, &path)
+        super::just_in_time_replay::order(self.flight.cells, by_return, &self.flight.sorts, &path)
     }
 
     /// Returns `false` if too many operations are in flight.
