@@ -1,8 +1,7 @@
-//! Checks a body before it is decoded, without allocating. This makes decoding safe and its errors useful: `prost` says
-//! neither where a body is wrong nor how much memory it needs, and two bytes on the wire can become an entry of a
-//! hundred bytes in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Fields
-//! that the schema does not have are skipped, however many there are. Groups, which the third version of Protocol
-//! Buffers has abolished, are refused.
+//! Checks a body before it is decoded, without allocating. This makes decoding safe and its errors useful: `prost`
+//! reports neither where a body is malformed nor how much memory it needs, and two bytes on the wire can become a
+//! hundred-byte entry in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Any
+//! number of unknown fields is skipped. Groups, which proto3 removed, are rejected.
 
 use super::error::WireError;
 
@@ -29,7 +28,8 @@ static NOTHING: Shape = Shape(&[]);
 /// The shape of entry ids and of stamps.
 static PAIR: Shape = Shape(&[(1, Number), (2, Number)]);
 static CONFIGURATION: Shape = Shape(&[(1, Numbers), (2, Numbers), (3, Numbers), (4, Numbers)]);
-static ENTRY_ID_AND_NUMBER: Shape = Shape(&[(1, Message(&PAIR)), (2, Number)]);
+static PRE_VOTE: Shape = Shape(&[(1, Message(&PAIR))]);
+static REQUEST_VOTE: Shape = Shape(&[(1, Message(&PAIR)), (2, Number)]);
 static FLAG: Shape = Shape(&[(1, Number)]);
 static APPEND_ENTRIES: Shape = Shape(&[
     (1, Message(&PAIR)),
@@ -38,7 +38,7 @@ static APPEND_ENTRIES: Shape = Shape(&[
     (4, Number),
     (5, Message(&PAIR)),
 ]);
-static APPEND_ACCEPTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR))]);
+static APPEND_ACCEPTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number)]);
 static APPEND_REJECTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number), (4, Message(&PAIR))]);
 static INSTALL_SNAPSHOT: Shape = Shape(&[
     (1, Message(&PAIR)),
@@ -54,9 +54,9 @@ pub static MESSAGE: Shape = Shape(&[
     (1, Number),
     (2, Number),
     (3, Number),
-    (4, Message(&ENTRY_ID_AND_NUMBER)),
+    (4, Message(&PRE_VOTE)),
     (5, Message(&FLAG)),
-    (6, Message(&ENTRY_ID_AND_NUMBER)),
+    (6, Message(&REQUEST_VOTE)),
     (7, Message(&FLAG)),
     (8, Message(&APPEND_ENTRIES)),
     (9, Message(&APPEND_ACCEPTED)),
@@ -196,4 +196,29 @@ impl Scan<'_> {
 
 fn malformed(body_at: usize, reason: &'static str) -> WireError {
     WireError::Malformed { body_at, reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::schema;
+    use prost::Message as _;
+
+    /// Fails when the schema gains a field and its shape does not.
+    #[test]
+    fn the_shapes_have_exactly_the_fields_of_the_schema() {
+        const VARINT: u8 = 0;
+        const BYTES: u8 = 2;
+        for (kind, field) in (1..16).flat_map(|kind| (1..16).map(move |field| (kind, field))) {
+            for wire_type in [VARINT, BYTES] {
+                let body = [kind << 3 | BYTES, 2, field << 3 | wire_type, 0];
+                let decodes = schema::Message::decode(&body[..]).is_ok();
+                assert_eq!(
+                    check(&body, &MESSAGE, 8).is_ok(),
+                    decodes,
+                    "field {field} of kind {kind}"
+                );
+            }
+        }
+    }
 }

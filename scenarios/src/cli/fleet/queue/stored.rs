@@ -1,14 +1,15 @@
-//! What the engine keeps in the queue: a sweep's plan is the header of its journal, and a shard's result is the rest.
+//! The engine's data in the queue. A sweep's plan is its journal header, and a shard's result is its journal records.
 
 use super::Database;
 use crate::cli::error::CliError;
 use crate::cli::journal::{self, Header};
-use crate::sweep::Begun;
+use crate::cli::zstd;
+use crate::sweep::SweepState;
 use crate::sweep::journal::Record;
-use crate::sweep::merge::Part;
+use crate::sweep::merge::SweepPart;
 use std::io::{self, Read};
 
-/// The most bytes that the records of one shard may unpack to.
+/// The maximum decompressed size of one shard's records, in bytes.
 const UNPACKED_MAX: u64 = 1 << 30;
 
 /// Reads the plan of the sweep `id`.
@@ -19,21 +20,17 @@ pub fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliEr
 
 /// Writes records as a JSON array, compressed and checksummed.
 pub fn pack(records: &[Record]) -> Vec<u8> {
-    let packed = || {
-        let mut encoder = zstd::Encoder::new(Vec::new(), 0)?;
-        encoder.include_checksum(true)?;
-        io::Write::write_all(&mut encoder, &serde_json::to_vec(records)?)?;
-        encoder.finish()
-    };
-    packed().expect("writing to memory does not fail")
+    zstd::compress(&serde_json::to_vec(records).expect("records are valid JSON"))
 }
 
-/// Adds up what [`pack`] wrote for a sweep of this many scenarios.
-pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<Part> {
+/// Decodes and sums the records that [`pack`] wrote for a sweep with this many scenarios.
+pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
     let mut json = Vec::new();
-    zstd::Decoder::new(packed)?.take(UNPACKED_MAX).read_to_end(&mut json)?;
-    let mut part = Part {
-        begun: Begun::new(scenarios),
+    zstd::Decompressor::new(packed)
+        .take(UNPACKED_MAX)
+        .read_to_end(&mut json)?;
+    let mut part = SweepPart {
+        begun: SweepState::new(scenarios),
         took: None,
     };
     for record in serde_json::from_slice::<Vec<Record>>(&json)? {

@@ -1,0 +1,208 @@
+//! The coverage goals of a sweep and their rates: everything that `[expect]` lists or that the scenario enables.
+
+use super::Rate;
+use crate::scenario::{Fault, FaultKind, Fires, Scenario, When};
+use crate::situations::Situation;
+use simulator::FaultClass;
+
+/// A coverage goal with its expected rate.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RatedGoal {
+    /// The event that must occur.
+    pub what: Goal,
+    /// The minimum fraction of runs in which it is expected.
+    pub rate: Rate,
+}
+
+/// An event that must occur in a sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Goal {
+    /// A fault of this class fires.
+    Class(FaultClass),
+    /// This situation is reached.
+    Situation(Situation),
+    /// The `[[fault]]` at this index has an effect.
+    Fault(usize),
+}
+
+impl Goal {
+    /// Returns the name of the class or situation, or `fault.N` for a fault.
+    pub fn name(self) -> String {
+        match self {
+            Self::Class(class) => class.name().to_owned(),
+            Self::Situation(situation) => situation.name().to_owned(),
+            Self::Fault(number) => format!("fault.{number}"),
+        }
+    }
+}
+
+/// The rate of a fault that fires on a timer.
+pub const BY_CLOCK: Rate = Rate::one_in(2);
+/// The rate of any other fault, such as one that waits for a situation, a disk operation or a kind of message.
+pub const OTHERWISE: Rate = Rate::one_in(10);
+/// The divisor for the rate of faults on unsynced writes, which need a crash while such writes exist.
+const OF_UNSYNCED: u32 = 20;
+/// Upper bounds on the time between two messages and between two syncs while clients are active.
+const BETWEEN_MESSAGES_NS: u64 = 100_000_000;
+const BETWEEN_SYNCS_NS: u64 = 500_000_000;
+
+/// Returns all coverage goals of a scenario. With `[swarm]`, each seed draws its own faults, so only the goals listed
+/// in `[expect]` apply.
+pub fn due(scenario: &Scenario) -> Vec<RatedGoal> {
+    let mut all: Vec<RatedGoal> = Vec::new();
+    let expect = &scenario.expect;
+    for expected in expect.fired.iter().flatten() {
+        if let Some(class) = FaultClass::from_name(&expected.name) {
+            let rate = expected.rate.unwrap_or(Rate::NAMED);
+            let what = Goal::Class(class);
+            all.push(RatedGoal { what, rate });
+        }
+    }
+    for expected in &expect.reach {
+        if let Some(situation) = Situation::from_name(&expected.name) {
+            let rate = expected.rate.unwrap_or(Rate::NAMED);
+            let what = Goal::Situation(situation);
+            all.push(RatedGoal { what, rate });
+        }
+    }
+    if scenario.swarm.is_some() {
+        return all;
+    }
+    for (class, rate) in switched_on(scenario) {
+        let what = Goal::Class(class);
+        if all.iter().all(|due| due.what != what) {
+            all.push(RatedGoal { what, rate });
+        }
+    }
+    for (number, fault) in scenario.faults.iter().enumerate() {
+        let what = Goal::Fault(number);
+        let rate = match fault.fires {
+            Fires::Off => continue,
+            Fires::At(rate) => rate,
+            Fires::Derived => rate_of(fault, scenario.time.chaos_ns),
+        };
+        all.push(RatedGoal { what, rate });
+    }
+    all
+}
+
+/// Estimates the fraction of runs in which a fault has an effect, for faults that specify no rate.
+fn rate_of(fault: &Fault, chaos_ns: u64) -> Rate {
+    let is_brief = fault.kind.lasts().is_some_and(|lasts| lasts.max_ns < 10_000_000);
+    // These kinds only take effect when some other event occurs.
+    let waits = matches!(
+        fault.kind,
+        FaultKind::Disk(_)
+            | FaultKind::Wipe { .. }
+            | FaultKind::Hold { .. }
+            | FaultKind::CrashAtDisk { .. }
+            | FaultKind::ReplayOld { .. }
+    );
+    let usual = match fault.when {
+        When::Every(pause) if pause.max_ns.saturating_mul(4) <= chaos_ns && !is_brief && !waits => BY_CLOCK,
+        When::At { .. } | When::Every(_) | When::Reached(_) => OTHERWISE,
+    };
+    let usual = match fault.when {
+        When::Reached(trigger) if trigger.probability_ppm < 1_000_000 => rarer(usual, each(trigger.probability_ppm, 1)),
+        _ => usual,
+    };
+    match fault.kind {
+        // A link that is only lossy may happen to drop nothing while the fault lasts.
+        FaultKind::Impair { by, lasts, .. } if by.latency.max_ns == 0 && by.bandwidth.is_none() => {
+            rarer(usual, each(by.loss_ppm, lasts.min_ns / BETWEEN_MESSAGES_NS))
+        }
+        _ => usual,
+    }
+}
+
+fn rarer(one: Rate, other: Rate) -> Rate {
+    let is_rarer = u64::from(one.of) * u64::from(other.runs) < u64::from(other.of) * u64::from(one.runs);
+    if is_rarer { one } else { other }
+}
+
+/// Converts millionths to a rate, clamped between one in a million and one half.
+fn share(millionths: u64) -> Rate {
+    let of = millionths.clamp(1, 500_000) as u32;
+    if of == 500_000 {
+        return BY_CLOCK;
+    }
+    Rate { of, runs: 1_000_000 }
+}
+
+/// Returns the rate of a fault that hits each of `count` events with probability `ppm`: one half if a run can expect at
+/// least one hit, and proportionally less otherwise.
+fn each(ppm: u32, count: u64) -> Rate {
+    share(u64::from(ppm).saturating_mul(count) / 2)
+}
+
+/// Returns the fault classes enabled by sections other than `[[fault]]`, with their rates.
+fn switched_on(scenario: &Scenario) -> Vec<(FaultClass, Rate)> {
+    let Scenario {
+        network,
+        disk,
+        clock,
+        cluster,
+        ..
+    } = scenario;
+    let links = &network.links;
+    let pause = scenario.workload.think.max_ns;
+    let messages = scenario.time.chaos_ns / (BETWEEN_MESSAGES_NS + pause);
+    let syncs = scenario.time.chaos_ns / (BETWEEN_SYNCS_NS + pause);
+    let unsynced = |ppm: u32| share(u64::from(ppm) / u64::from(OF_UNSYNCED));
+    let ratios = [
+        (FaultClass::Loss, network.loss_ppm, each(network.loss_ppm, messages)),
+        (
+            FaultClass::Duplicate,
+            network.duplicate_ppm,
+            each(network.duplicate_ppm, messages),
+        ),
+        (
+            FaultClass::Reorder,
+            network.reorder_ppm,
+            each(network.reorder_ppm, messages / 4),
+        ),
+        (
+            FaultClass::DelayTail,
+            network.tail_ppm,
+            each(network.tail_ppm, messages),
+        ),
+        (
+            FaultClass::SlowLink,
+            links.slow_ppm,
+            share(u64::from(links.slow_ppm) / 2),
+        ),
+        (FaultClass::HugeDelay, links.huge_ppm, each(links.huge_ppm, messages)),
+        (
+            FaultClass::Corrupt,
+            links.corrupt_ppm,
+            each(links.corrupt_ppm, messages),
+        ),
+        (FaultClass::SlowSync, disk.slow_ppm, each(disk.slow_ppm, syncs)),
+        (FaultClass::SyncError, disk.error_ppm, each(disk.error_ppm, syncs)),
+        (FaultClass::TornWrite, disk.torn_ppm, unsynced(disk.torn_ppm)),
+        (
+            FaultClass::ReorderedWrite,
+            disk.reorder_ppm,
+            unsynced(disk.reorder_ppm / 4),
+        ),
+        (FaultClass::ClockDrift, clock.drift_max_ppm, BY_CLOCK),
+    ];
+    let mut all: Vec<(FaultClass, Rate)> = ratios
+        .into_iter()
+        .filter(|(_, ppm, _)| *ppm > 0)
+        .map(|(class, _, rate)| (class, rate))
+        .collect();
+    let others = [
+        (FaultClass::FarLatency, links.shape != crate::scenario::Shape::Uniform),
+        (FaultClass::Bandwidth, links.bandwidth.is_some()),
+        (FaultClass::ClockOffset, clock.offset_max_ns > 0),
+        (FaultClass::SlowApply, cluster.apply.max_ns > 0),
+    ];
+    all.extend(
+        others
+            .into_iter()
+            .filter(|(_, is_on)| *is_on)
+            .map(|(class, _)| (class, Rate::NAMED)),
+    );
+    all
+}

@@ -1,0 +1,145 @@
+//! A run as data: the fault schedule, each client's requests and the random decisions. A run plan spells out everything
+//! a seed determines, so it can be saved, edited in one place and run without the seed.
+
+use crate::budget::Damageable;
+use crate::scenario::Flips;
+use crate::system::System;
+use crate::workloads::WorldOf;
+use crate::workloads::client::Client;
+use crate::workloads::tasks::Tasks;
+use serde::{Deserialize, Serialize};
+use simulator::{Decisions, FaultAction, PlannedFault, Target, Time};
+use std::sync::Arc;
+
+/// The maximum number of faults in a run plan.
+pub const FAULTS_MAX: usize = 100_000;
+
+/// The inputs of a run. Everything else that happens follows from them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RunPlan {
+    /// The faults, sorted by time. Faults at the same instant fire in this order.
+    pub faults: Vec<ScheduledFault>,
+    /// Failures that persist after the fault phase: nodes that never come back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<FaultAction>,
+    /// The tasks of each client, indexed by client ID. A client that is not listed does nothing.
+    pub clients: Vec<Tasks>,
+    /// The operator's commands, if the scenario has an operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub orders: Option<Tasks>,
+    /// The nodes whose disks may be damaged.
+    #[serde(default)]
+    pub damageable: Damageable,
+    /// The settings that upgrades flip.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flips: Option<Flips>,
+    /// The random decisions that differ from their neutral default.
+    #[serde(default)]
+    pub decisions: Arc<Decisions>,
+}
+
+/// A fault and the time at which it fires.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ScheduledFault {
+    /// True time in nanoseconds.
+    pub at: Time,
+    /// The number of events at the same instant that run first. If there are fewer, the fault fires after the last one.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub after: u64,
+    /// The action and its target.
+    pub action: FaultAction,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for a reference")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+impl RunPlan {
+    /// Extracts the run plan from a recording world. `struck` is the number of faults applied by the end of the fault
+    /// phase, or `None` if that phase has not ended.
+    ///
+    /// `damageable` and `flips` keep their defaults: they are fixed before the run, and the world does not know them.
+    pub fn of<S: System>(world: &WorldOf<S>, struck: Option<usize>) -> Self {
+        let is_fault = |action: &FaultAction| *action != FaultAction::Heal;
+        let applied = world.applied();
+        let (faults, losses) = applied.split_at(struck.unwrap_or(applied.len()));
+        // If a node panics during healing, the run is still in its first phase.
+        let faults = faults.iter().filter(|applied| is_fault(&applied.fault.action));
+        let strike = |applied: &simulator::Applied| ScheduledFault {
+            at: applied.fault.at,
+            after: applied.after,
+            action: applied.fault.action.clone(),
+        };
+        let actors = || world.clients().map(|client| world.client(client));
+        let losses = losses.iter().map(|applied| applied.fault.action.clone());
+        // Scripted commands are already in the scenario.
+        let orders = actors().find_map(|actor| actor.operator().map(crate::workloads::operator::RandomOperator::tasks));
+        let mut decisions = world.decisions();
+        // The clients' tasks already capture the workload decisions.
+        decisions.retain(|subject, _, _| subject.topic != simulator::Topic::Work);
+        Self {
+            faults: faults.map(strike).collect(),
+            losses: losses.filter(is_fault).collect(),
+            clients: actors().filter_map(|actor| actor.client()).map(Client::tasks).collect(),
+            orders,
+            decisions: Arc::new(decisions),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the faults that fire before any other event at their instant.
+    pub fn planned(&self) -> impl Iterator<Item = PlannedFault> + '_ {
+        let first = self.faults.iter().filter(|strike| strike.after == 0);
+        first.map(|strike| PlannedFault {
+            at: strike.at,
+            action: strike.action.clone(),
+        })
+    }
+
+    /// Returns the faults that fire after other events at their instant.
+    pub fn afterwards(&self) -> impl Iterator<Item = &ScheduledFault> + '_ {
+        self.faults.iter().filter(|strike| strike.after > 0)
+    }
+
+    /// Returns the tasks of `client`.
+    pub fn tasks_of(&self, client: u16) -> Tasks {
+        self.clients.get(usize::from(client)).cloned().unwrap_or_default()
+    }
+
+    /// Returns whether any fault redelivers old messages.
+    pub fn replays_old(&self) -> bool {
+        let replays = |strike: &ScheduledFault| matches!(strike.action, FaultAction::Replay { .. });
+        self.faults.iter().any(replays)
+    }
+
+    /// Counts the faults and permanent losses, excluding actions that only end a fault.
+    pub fn strikes(&self) -> usize {
+        let strikes = self.faults.iter().filter(|strike| !ends_a_fault(&strike.action));
+        strikes.count() + self.losses.len()
+    }
+
+    /// Counts the client operations and operator commands.
+    pub fn operations(&self) -> usize {
+        let all = self.clients.iter().chain(&self.orders);
+        all.map(|tasks| tasks.tasks.len()).sum()
+    }
+}
+
+/// Returns whether `action` only ends an earlier fault.
+pub fn ends_a_fault(action: &FaultAction) -> bool {
+    match action {
+        FaultAction::Mend { .. }
+        | FaultAction::Release { .. }
+        | FaultAction::Restore { .. }
+        | FaultAction::Restart { .. }
+        | FaultAction::Resume { .. }
+        | FaultAction::ClockThaw { .. }
+        | FaultAction::MendDisk { .. }
+        | FaultAction::Heal => true,
+        FaultAction::ClockDrift { ppm: 0, target } => matches!(target, Target::Node(_)),
+        _ => false,
+    }
+}
