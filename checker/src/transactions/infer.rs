@@ -57,8 +57,8 @@ pub(super) struct Inferred {
 
 impl Inferred {
     /// Returns whether any register's write order still has to be determined.
-    pub(super) fn has_registers(&self, database: &Database<'_>) -> bool {
-        let reads_start = |view: &View| view.writer == START && !database.is_list[view.key as usize];
+    pub(super) fn has_registers(&self) -> bool {
+        let reads_start = |view: &View| view.writer == START && !self.writers[view.key as usize].is_empty();
         self.writers.iter().any(|writers| writers.len() > 1) || self.views.iter().any(reads_start)
     }
 

@@ -17,7 +17,8 @@
 //! use checker::history::History;
 //! use checker::transactions::{Level, IsolationVerdict, check};
 //!
-//! let skew = br#"{"client":1,"op":"txn","key":null,"value":[["r","x"],["append","y",1]],"output":[[]],"call":1,"return":8}
+//! let skew =
+//! br#"{"client":1,"op":"txn","key":null,"value":[["r","x"],["append","y",1]],"output":[[]],"call":1,"return":8}
 //! {"client":2,"op":"txn","key":null,"value":[["r","y"],["append","x",2]],"output":[[]],"call":2,"return":9}
 //! "#;
 //! let history = History::read(&skew[..])?;
@@ -182,7 +183,7 @@ fn decide(database: &Database<'_>, level: Level, budget: &mut Budget<'_>) -> Res
         return Resolution::Impossible(direct);
     }
     let nodes = Nodes::of(level);
-    let has_registers = level.has_anti_dependencies() && inferred.has_registers(database);
+    let has_registers = level.has_anti_dependencies() && inferred.has_registers();
     if !has_registers && let Some(mut graph) = level::graph::<UnlabeledGraph>(database, &inferred, level) {
         if nodes.is_snapshot {
             guess_unread(database, &inferred, &mut graph, nodes);
