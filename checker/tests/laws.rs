@@ -235,6 +235,29 @@ fn the_first_impossible_return_may_lie_before_the_one_at_which_a_sweep_got_stuck
     assert_eq!((seen.refused, seen.first), (5, 4));
 }
 
+/// Pops that are in flight can leave a prefix undecided although the whole history is refuted.
+#[test]
+fn a_refutation_stands_when_its_first_impossible_return_cannot_be_found() {
+    let shape = Shape {
+        model: "stack",
+        clients: 20,
+        keys: 1,
+        values: Values::Distinct,
+        unknown: 0,
+        operations: 10_000,
+        is_broken: true,
+    };
+    let options = Options {
+        steps_max: 50_000,
+        ..Options::default()
+    };
+    let report = check_history(&long::history(shape, 3).history, "stack", &options).unwrap();
+    let Verdict::NotLinearizable(refusal) = &report.verdict else {
+        panic!("{report}")
+    };
+    assert!(!refusal.is_first && !refusal.core.is_empty(), "{report}");
+}
+
 /// With almost no budget, nothing can be searched. A history that a fast method proves impossible is still refused,
 /// without a core.
 #[test]

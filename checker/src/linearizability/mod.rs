@@ -351,7 +351,34 @@ impl<'a> Check<'a> {
                 Ok(())
             }
             Some((method, Decided::Impossible(impossible))) => self.refuse_by(ids, method, impossible),
+            Some((method, Decided::Unlocated(impossible))) => self.refuse_unlocated(ids, method, &impossible),
         }
+    }
+
+    /// Refuses `ids`, which `method` refuted without finding the first impossible return. The search may find it. If
+    /// the search gives up, the verdict still stands.
+    fn refuse_unlocated(
+        &mut self,
+        ids: &'a [OperationId],
+        method: Method,
+        impossible: &portfolio::Impossible,
+    ) -> Result<(), ModelMismatch> {
+        let (history, model) = (self.history, self.model);
+        let of_other_keys = self.unfinished.take();
+        self.search(ids)?;
+        if std::mem::replace(&mut self.unfinished, of_other_keys).is_none() {
+            return Ok(());
+        }
+        let refusal =
+            match refusal::explain_unlocated(history, model, ids, impossible, self.options, &self.shared_budget)? {
+                Explained::Refusal(refusal) => refusal,
+                Explained::Later | Explained::Unknown => {
+                    refusal::unexplained(history, model, ids, method, impossible.stuck, None)
+                }
+            };
+        self.decided[method as usize] += 1;
+        self.refuse_for(refusal);
+        Ok(())
     }
 
     /// Refuses `ids`, which `method` found impossible, with as much evidence as the search can provide.

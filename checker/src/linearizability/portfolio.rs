@@ -183,6 +183,8 @@ impl Contradiction {
 pub(super) enum Decided {
     Order(Vec<OperationId>),
     Impossible(Impossible),
+    /// The method refuted the partition, but could not decide the prefixes that would show its first impossible return.
+    Unlocated(Impossible),
 }
 
 /// The earliest moment at which a partition became impossible, according to a fast method. A refusal backs this up with
@@ -222,7 +224,7 @@ pub(super) fn decide_later(
 ) -> Option<Impossible> {
     match decide_from(history, model, ids, Question::After(impossible), budget)? {
         (_, Decided::Impossible(impossible)) => Some(impossible),
-        (_, Decided::Order(_)) => None,
+        (_, Decided::Order(_) | Decided::Unlocated(_)) => None,
     }
 }
 
@@ -346,6 +348,7 @@ fn ask<L: Lowered>(
         is_proven: false,
     };
     let moments = || known.moments();
+    let mut is_located = true;
     if at.is_some() {
         earliest.is_proven = true;
     } else if let Question::After(from) = question {
@@ -364,13 +367,18 @@ fn ask<L: Lowered>(
         // Usually everything earlier can be explained.
         match method(&lower(Some(before))?) {
             (_, Decision::Order(prefix)) => earliest.prefix = prefix,
-            (_, Decision::Undecided) => return None,
+            (_, Decision::Undecided) => is_located = false,
             (by, Decision::Impossible(contradiction)) => {
                 let moments = moments();
                 let rank = |last: Moment| moments.partition_point(|&moment| moment <= last);
                 let (impossible, hint) = (rank(before), rank(contradiction.latest()));
                 (earliest.by, earliest.contradiction) = (by, contradiction);
-                earliest.approach(&moments, (0, impossible), hint, &lower, &mut method)?;
+                if earliest
+                    .approach(&moments, (0, impossible), hint, &lower, &mut method)
+                    .is_none()
+                {
+                    (earliest.stuck, is_located) = (earliest.contradiction.latest(), false);
+                }
             }
         }
     }
@@ -393,7 +401,12 @@ fn ask<L: Lowered>(
         prefix: prefix.into_iter().map(id).collect(),
         is_proven,
     };
-    Some((by, Decided::Impossible(impossible)))
+    let decided = if is_located {
+        Decided::Impossible
+    } else {
+        Decided::Unlocated
+    };
+    Some((by, decided(impossible)))
 }
 
 /// The last return before `moment`.

@@ -175,18 +175,48 @@ pub(super) fn explain(
     if !explains_before(history, model, ids, &known.prefix, cut) {
         return Ok(Explained::Unknown);
     }
-    let evidence = || CutEvidence {
+    let evidence = CutEvidence {
         cut,
         is_first: true,
         orders: vec![known.prefix.clone()],
     };
+    find_core(history, model, ids, known, evidence, options, shared_budget)
+}
+
+/// Like [`explain`], but does not claim that the return which the method names is the first impossible one.
+pub(super) fn explain_unlocated(
+    history: &History,
+    model: &dyn AnyModel,
+    ids: &[OperationId],
+    known: &Impossible,
+    options: &Options,
+    shared_budget: &SharedBudget<'_>,
+) -> Result<Explained, ModelMismatch> {
+    let evidence = CutEvidence {
+        cut: Cut::at(history, known.stuck),
+        is_first: false,
+        orders: Vec::new(),
+    };
+    find_core(history, model, ids, known, evidence, options, shared_budget)
+}
+
+/// Searches for a core at the return that a method names, starting from the method's contradiction.
+fn find_core(
+    history: &History,
+    model: &dyn AnyModel,
+    ids: &[OperationId],
+    known: &Impossible,
+    evidence: CutEvidence,
+    options: &Options,
+    shared_budget: &SharedBudget<'_>,
+) -> Result<Explained, ModelMismatch> {
     if !is_searched(history, model, ids) {
         let moment = portfolio::moment(history, ids, known.stuck).expect("what is stuck has returned");
         let ledger = Ledger::new(history, model, ids, Some(moment));
         let core =
             ledger.and_then(|ledger| ledger_core::find(&ledger, ids, moment.1, options.core_steps_max, shared_budget));
         return Ok(core.map_or(Explained::Unknown, |core| {
-            Explained::Refusal(Box::new(refusal(history, model, known.stuck, core, evidence())))
+            Explained::Refusal(Box::new(refusal(history, model, known.stuck, core, evidence)))
         }));
     }
     let shrink_steps = if known.contradiction.len() > NAMED_MAX {
@@ -199,7 +229,7 @@ pub(super) fn explain(
         history,
         model,
         ids,
-        cut,
+        cut: evidence.cut,
         hint: &known.contradiction,
         is_proven: false,
         trusts_hint: !known.is_proven,
@@ -217,7 +247,7 @@ pub(super) fn explain(
             model,
             known.stuck,
             core,
-            evidence(),
+            evidence,
         )))),
         CoreOutcome::Possible => Ok(Explained::Later),
         CoreOutcome::Core(_) | CoreOutcome::Unknown => Ok(Explained::Unknown),
