@@ -6,13 +6,13 @@ use super::when::{self, ForkBudget, ForkSource};
 use super::{Done, Global, exit, failure_path, replay, run, seed, sweep};
 use crate::cli::error::CliError;
 use crate::explain::{self, Columns, Explanation, NoSuchEvent, NodeSummary, Question, Sentence};
-use crate::timeline::state::ReportedState;
 use crate::timeline::{Timeline, seconds};
 use anstream::adapter::strip_str;
 use clap::Args;
 use serde::Serialize;
 use simulator::trace::format::Trace;
 use std::fmt::Write as _;
+use std::iter::once;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -29,6 +29,8 @@ Examples:
 
 /// The default number of recent events shown per node.
 const LAST: usize = 6;
+/// The least width at which an event's description is shown beside the nodes' columns.
+const DESCRIPTION_LEAST: usize = 24;
 
 /// Arguments of `squall explain`.
 #[derive(Args, Debug)]
@@ -165,8 +167,8 @@ fn text(explanation: &Explanation) -> String {
             seconds(moment.t),
             moment.seq
         );
-        text += &nodes(&explanation.nodes, explanation.tells);
-        text += &indented(&explanation.remarks.join("\n"), 2);
+        text += &nodes(explanation);
+        text += &indented(&hanging(&explanation.remarks.join("\n"), width() - 2), 2);
     }
     let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
     if explanation.story_left_out > 0 {
@@ -191,7 +193,9 @@ fn head(explanation: &Explanation) -> String {
         };
         return format!("{mark} {run}\n{cut_short}");
     };
-    let _ = writeln!(text, "{BAD}FAIL{BAD:#} {run}  {BAD}{}{BAD:#}", explanation.verdict);
+    let fits = "FAIL ".len() + run.len() + 2 + explanation.verdict.len() <= width();
+    let gap = if fits { "  " } else { "\n     " };
+    let _ = writeln!(text, "{BAD}FAIL{BAD:#} {run}{gap}{BAD}{}{BAD:#}", explanation.verdict);
     text += &cut_short;
     if let Some(message) = &explanation.message {
         text += &indented(&paragraphs(message, width() - 5), 5);
@@ -209,7 +213,7 @@ fn head(explanation: &Explanation) -> String {
     }
     if let Some(operations) = &explanation.operations {
         text.push('\n');
-        text += &indented(operations, 2);
+        text += &indented(&hanging(operations, width() - 2), 2);
     }
     text
 }
@@ -220,8 +224,38 @@ fn paragraphs(text: &str, width: usize) -> String {
     lines.join("\n")
 }
 
-/// Renders one row per node, with the state that the nodes in this trace report.
-fn nodes(nodes: &[NodeSummary], tells: ReportedState) -> String {
+/// Wraps the lines that are too long, indenting their continuations.
+fn hanging(text: &str, width: usize) -> String {
+    let fit = |line: &str| {
+        if line.chars().count() <= width {
+            return line.to_owned();
+        }
+        let indent = &line[..line.len() - line.trim_start().len()];
+        let lines = wrapped(line, width.saturating_sub(indent.len() + 2));
+        format!("{indent}{}", lines.join(&format!("\n{indent}  ")))
+    };
+    text.lines().map(fit).collect::<Vec<_>>().join("\n")
+}
+
+/// Renders columns, each a heading followed by its cells. The first `left` are aligned left. Columns that do not fit
+/// continue in another table, which repeats the first.
+fn tables(columns: &[Vec<String>], left: usize, width: usize) -> String {
+    let widest = |column: &Vec<String>| column.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
+    let fits = |count: &usize| columns[..*count].iter().map(|column| widest(column) + 2).sum::<usize>() <= width + 2;
+    let count = (2..=columns.len()).rfind(fits).unwrap_or(2);
+    let (shown, rest) = columns.split_at(count);
+    let row = |number: usize| shown.iter().map(move |column| column[number].as_str());
+    let mut table = output::Table::new(left, row(0));
+    (1..shown[0].len()).for_each(|number| table.row(row(number)));
+    match rest {
+        [] => table.text(),
+        _ => table.text() + "\n" + &tables(&[&shown[..1], rest].concat(), 1, width),
+    }
+}
+
+/// Renders one row per node, with the state that the nodes in this trace report and the property's ingredients.
+fn nodes(explanation: &Explanation) -> String {
+    let tells = explanation.tells;
     let log = |node: &NodeSummary| {
         let spans = node.log.iter().flat_map(|log| &log.spans).map(|(term, first, last)| {
             let term = if *term == 0 { "?".to_owned() } else { format!("T{term}") };
@@ -232,8 +266,10 @@ fn nodes(nodes: &[NodeSummary], tells: ReportedState) -> String {
             }
         });
         let spans: Vec<String> = spans.collect();
-        let first = node.log.iter().flat_map(|log| log.spans.first()).next();
-        let cut = first.is_some_and(|(_, first, _)| *first > 1);
+        let cut = node
+            .log
+            .as_ref()
+            .is_some_and(|log| log.spans.first().map_or(log.last > 0, |(_, first, _)| *first > 1));
         format!("{}{}", if cut { "… " } else { "" }, spans.join(" "))
     };
     let dash = || "–".to_owned();
@@ -262,12 +298,19 @@ fn nodes(nodes: &[NodeSummary], tells: ReportedState) -> String {
         ("applied", tells.log, Box::new(|node| of_log(node, &|log| log.applied))),
         ("last", tells.log, Box::new(|node| of_log(node, &|log| log.last))),
     ];
-    let told: Vec<&(&str, bool, Cell<'_>)> = all.iter().filter(|(_, told, _)| *told).collect();
-    let mut table = output::Table::new(if tells.log { 3 } else { 2 }, told.iter().map(|(name, ..)| *name));
-    for node in nodes {
-        table.row(told.iter().map(|(.., cell)| cell(node)));
+    let mut columns: Vec<Vec<String>> = Vec::new();
+    for (name, _, cell) in all.iter().filter(|(_, told, _)| *told) {
+        columns.push(
+            once((*name).to_owned())
+                .chain(explanation.nodes.iter().map(cell))
+                .collect(),
+        );
     }
-    table.text()
+    for column in &explanation.ingredients {
+        let cells = column.cells.iter().map(|cell| cell.clone().unwrap_or_else(dash));
+        columns.push(once(column.name.clone()).chain(cells).collect());
+    }
+    tables(&columns, if tells.log { 3 } else { 2 }, width())
 }
 
 /// Truncates `text` to at most `most` characters at a word boundary.
@@ -305,7 +348,7 @@ pub fn sentences(sentences: &[Sentence]) -> String {
 fn columns(columns: &Columns, legend: bool) -> String {
     let mut text = String::new();
     if legend {
-        text += &indented(&columns.legend.join("\n"), 2);
+        text += &indented(&hanging(&columns.legend.join("\n"), width() - 2), 2);
     }
     let cells = columns.lines.iter().map(|line| line.cell.chars().count());
     let cell = cells.chain(columns.nodes.iter().map(String::len)).max().unwrap_or(1);
@@ -326,9 +369,12 @@ fn columns(columns: &Columns, legend: bool) -> String {
     let names: Vec<String> = columns.nodes.iter().map(|node| format!("{node:<cell$}")).collect();
     let indent = times + seqs + 5;
     let _ = writeln!(text, "{DIM}{:indent$}  {}{DIM:#}", "", names.join("  ").trim_end());
-    let room = width()
-        .saturating_sub(indent + (cell + 2) * columns.nodes.len() + 2)
-        .max(30);
+    let room = width().saturating_sub(indent + (cell + 2) * columns.nodes.len() + 2);
+    // With many nodes, the description gets a line of its own.
+    let (gap, room) = match room {
+        ..DESCRIPTION_LEAST => ("\n      ", width() - 6),
+        _ => ("  ", room),
+    };
     for line in &columns.lines {
         let shown = |node: usize| {
             if node == line.node {
@@ -338,14 +384,33 @@ fn columns(columns: &Columns, legend: bool) -> String {
             }
         };
         let cells: Vec<String> = (0..columns.nodes.len()).map(shown).collect();
+        let cells = cells.join("  ");
         let _ = writeln!(
             text,
-            "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {}  {}",
+            "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {}{gap}{}",
             seconds(line.t),
             line.seq,
-            cells.join("  "),
+            if gap.starts_with('\n') {
+                cells.trim_end()
+            } else {
+                &cells
+            },
             cut(&line.text, room)
         );
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_does_not_fit_continues_below() {
+        let columns = [["node", "n0"], ["role", "up"], ["lease", "1 s"]].map(|cells| cells.map(String::from).to_vec());
+        let at = |width| strip_str(&tables(&columns, 2, width)).to_string();
+        assert_eq!(at(17), "node  role  lease\nn0    up      1 s\n");
+        assert_eq!(at(16), "node  role\nn0    up\n\nnode  lease\nn0      1 s\n");
+        assert_eq!(hanging("a  b\n one two three", 10), "a  b\n one two\n   three");
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::phrases::span;
 use super::steps::listed;
+use super::table::membership;
 use super::{Row, Scene};
 use crate::timeline::state::{DisplayStatus, term_at};
 use simulator::TraceEvent;
@@ -17,10 +18,7 @@ pub fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     let since = healed.map_or("in the whole run", |_| "since the faults ended");
     let of = |node: usize| {
         let state = scene.state(node, focus);
-        let is_voter = scene.lives[node].members_at(focus).is_none_or(|members| {
-            let mut voters = members.voters.iter().chain(&members.outgoing).peekable();
-            voters.peek().is_none() || voters.any(|voter| *voter == node as u64)
-        });
+        let is_voter = matches!(membership(scene.past(focus), node), "voter" | "outgoing voter");
         let stands =
             is_voter && !state.paused && !matches!(state.stand, DisplayStatus::Crashed | DisplayStatus::Absent);
         stands.then(|| of_node(scene, node, (healed.unwrap_or(0), focus), since))
@@ -77,14 +75,20 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
     let said: Vec<String> = said
         .map(|(names, did, why)| format!("{} {did}{why}", listed(&names)))
         .collect();
+    let gaps = || rounds.iter().zip(rounds.iter().skip(1)).map(|(one, next)| next - one);
+    let pace = match (gaps().min().map(span), gaps().max().map(span)) {
+        (Some(least), Some(most)) if least != most => format!(", {least} to {most} apart"),
+        (Some(gap), _) if rounds.len() > 2 => format!(", always {gap} apart"),
+        _ => String::new(),
+    };
     format!(
-        "{name} has campaigned {times} {since}; most recently, {}",
+        "{name} has campaigned {times} {since}{pace}; most recently, {}",
         said.join("; ")
     )
 }
 
 /// Returns the term and index of a node's last entry, which voters use to compare logs.
-fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
+pub fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
     let index = scene.state(node, focus).last;
     let term = scene.lives[node].log_at(focus).and_then(|log| term_at(log, index));
     (term.unwrap_or(0), index)
@@ -101,11 +105,17 @@ fn silence(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row)) -> Str
     if arrivals.is_empty() {
         return "no message has reached it".to_owned();
     }
+    let count = arrivals.len();
     let (begun, end) = (scene.timeline.events[from].t, scene.timeline.events[focus].t);
     let moments: Vec<u64> = std::iter::once(begun).chain(arrivals).chain([end]).collect();
     let longest = moments.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).max();
+    let requests = events
+        .iter()
+        .filter(reaches)
+        .filter(|event| event.kind == "request")
+        .count();
     format!(
-        "it never went without a message for more than {}",
+        "it never went without a message for more than {} ({requests} of {count} came from clients)",
         span(longest.unwrap_or(0))
     )
 }

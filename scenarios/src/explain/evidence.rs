@@ -1,16 +1,135 @@
 //! Evidence for a verdict outside the causal chain. A decisive event need not have caused anything: the leader's
 //! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
 
-use super::Scene;
+use super::ingredients::Ingredient;
+use super::past::Past;
+use super::phrases::{MATCH_INDEX, is_message};
 use super::steps::is_from_leader;
+use super::{Scene, progress, reads};
 use crate::timeline::Row;
 use simulator::TraceEvent;
+use std::collections::BTreeSet;
 
 /// The maximum number of votes reported.
 const VOTES_MAX: usize = 8;
+/// The number of recent messages reported between two nodes.
+const EXCHANGE_MAX: usize = 6;
 
-/// Returns the events that decide the verdict, or none if the causal chain is enough for this property.
-pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
+/// Events that the story must include, and remarks that sum them up.
+#[derive(Debug, Default)]
+pub struct Evidence {
+    /// The events, in any order.
+    pub events: Vec<Row>,
+    /// The remarks, in the order they are shown.
+    pub remarks: Vec<String>,
+}
+
+impl Evidence {
+    pub fn new(events: impl IntoIterator<Item = Row>, remark: Option<String>) -> Self {
+        Self {
+            events: events.into_iter().collect(),
+            remarks: remark.into_iter().collect(),
+        }
+    }
+
+    fn add(&mut self, more: impl IntoIterator<Item = Self>) {
+        for one in more {
+            self.events.extend(one.events);
+            self.remarks.extend(one.remarks);
+        }
+    }
+}
+
+/// Collects the evidence for each ingredient of a violation. `named` holds the nodes that the violation names.
+pub fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence {
+    let mut found = Evidence::new(decisive(past.scene, past.focus), None);
+    let Some(node) = past.node_of(past.focus) else {
+        return found;
+    };
+    let peer = named.iter().copied().find(|other| *other != node);
+    let involved = || std::iter::once(node).chain(peer);
+    for ingredient in past.scene.units.ingredients {
+        match ingredient {
+            Ingredient::Acks if past.leader() == Some(node) => {
+                let is_relevant = |other: &usize| peer.is_none() || named.contains(other);
+                let peers = past.nodes().filter(is_relevant);
+                let acks = peers.filter_map(|peer| past.highest_ack(node, peer, MATCH_INDEX));
+                found.events.extend(acks.map(|(_, row)| row));
+            }
+            Ingredient::Applies => found.events.extend(past.since_start(node, &["apply"]).next()),
+            Ingredient::Disks => found.events.extend(disk_damage(past)),
+            Ingredient::Exchange => {
+                let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
+                found.events.extend(messages.take(EXCHANGE_MAX));
+            }
+            Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
+            Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
+            Ingredient::Reads => {
+                found.add(reads::confirmation(past, node));
+                found.add(past.nodes().filter_map(|peer| reads::premature_reply(past, node, peer)));
+            }
+            Ingredient::Votes => {
+                found.events.extend(past.latest(node, &["vote"]).take(2));
+                found.events.extend(past.latest(node, &["role"]).take(2));
+            }
+            Ingredient::Acks | Ingredient::Logs | Ingredient::Silence => {}
+        }
+    }
+    found
+}
+
+/// Collects the evidence of where a recovery is stuck. `members` holds the nodes that should have recovered.
+pub fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence {
+    let mut found = Evidence::new(disk_damage(past), None);
+    if !past.scene.tells.roles {
+        return found;
+    }
+    match past.leader() {
+        Some(_) if past.scene.timeline.trace.footer.verdict.ends_with("request-unanswered") => {
+            found.add(progress::unanswered(past, members));
+        }
+        Some(leader) => {
+            found.events.extend(past.latest(leader, &["commit"]).next());
+            // If the leader's last entry is not committed, show when its own disk had it.
+            if let Some(appended) = past.latest(leader, &["append"]).next()
+                && past.state(leader).commit < past.state(leader).last
+            {
+                let synced = past.latest(leader, &["sync"]).take_while(|row| *row > appended);
+                found.events.extend(synced.last().into_iter().chain([appended]));
+            }
+            found.add(progress::laggard(past, leader, members));
+        }
+        None => {
+            found.add(progress::campaign(past));
+            found.add(members.iter().filter_map(|node| progress::stale_redirect(past, *node)));
+        }
+    }
+    found
+}
+
+/// Returns each disk's last failed write, and the last damage to what it had reported as durable.
+fn disk_damage(past: Past<'_>) -> impl Iterator<Item = Row> {
+    past.nodes().flat_map(move |node| {
+        let failed = past.latest(node, &["torn", "lost"]).take(1);
+        failed.chain(
+            past.latest(node, &["sync-lies", "rot", "misdirected", "unreadable", "wiped"])
+                .take(1),
+        )
+    })
+}
+
+/// Returns the events at which a node's members changed, latest first.
+fn reconfigurations(past: Past<'_>, node: usize) -> impl Iterator<Item = Row> {
+    past.scene.lives[node].members.windows(2).rev().filter_map(move |pair| {
+        let ((_, old), (row, new)) = (&pair[0], &pair[1]);
+        let differs = (&old.voters, &old.outgoing, &old.learners) != (&new.voters, &new.outgoing, &new.learners);
+        let is_restart = past.event(past.scene.units.root(*row)).kind == "restart";
+        (*row <= past.focus && differs && !is_restart).then_some(*row)
+    })
+}
+
+/// Returns the events that decide the verdict of one particular property.
+fn decisive(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
     let events = &scene.timeline.events[..focus];
     let Some(violated) = &scene.violated else {
         return Vec::new();
@@ -21,6 +140,12 @@ pub fn evidence(scene: &Scene<'_, '_>, focus: Row) -> Vec<Row> {
         "no-disruption" => last(&|event| event.node == node && is_from_leader(event))
             .into_iter()
             .collect(),
+        "transfer-holds-writes" | "transfer-when-caught-up" => {
+            let is_order = |event: &TraceEvent| event.kind == "request" && is_message(event, &["transfer"]);
+            last(&|event| event.node == node && is_order(event))
+                .into_iter()
+                .collect()
+        }
         "heartbeat-pause" => {
             let others = violated
                 .nodes

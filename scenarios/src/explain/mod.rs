@@ -3,27 +3,34 @@
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
 //! groups, `phrases` describes single events, `narrative` selects context beyond the causal chain, and `columns` shows
 //! each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
-//! the exports.
+//! the exports. `ingredients` says what each property adds to its explanation.
 
 mod columns;
 mod elections;
 mod evidence;
 mod folded;
+mod ingredients;
 mod narrative;
+mod past;
 mod phrases;
+mod progress;
+mod reads;
 mod steps;
+mod table;
 #[cfg(test)]
 mod tests;
 
 pub use columns::{Columns, Line};
 pub use phrases::span;
 pub use steps::Sentence;
+pub use table::IngredientColumn;
 
 use crate::system;
 use crate::timeline::operations::{self, Operations, RefusalRole};
 use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
 use crate::timeline::{Row, Timeline, place, seconds};
 use checker::properties::PROPERTIES;
+use past::Past;
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::Violated;
@@ -84,6 +91,8 @@ pub struct Explanation {
     pub remarks: Vec<String>,
     /// The state of every node at that moment.
     pub nodes: Vec<NodeSummary>,
+    /// The state of every node that matters to the violated property, in the order of `nodes`.
+    pub ingredients: Vec<IngredientColumn>,
     /// How it happened: the first cause, its consequences, and earlier state changes of the nodes involved.
     pub story: Vec<Sentence>,
     /// The number of earlier events omitted from `story`.
@@ -186,7 +195,10 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
         bug: scene.bug(),
         moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
         tells: scene.tells,
-        remarks: focus.map(|row| narrative::remarks(&scene, row)).unwrap_or_default(),
+        remarks: focus
+            .map(|row| narrative::remarks(&scene, row, &told))
+            .unwrap_or_default(),
+        ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
         nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
         chain: focus
             .filter(|_| told.has_cause)
@@ -346,6 +358,14 @@ impl<'t, 'a> Scene<'t, 'a> {
     /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
     fn story(&self, told: &narrative::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
         let mut sentences = self.units.story(&told.units, focus);
+        for &root in &told.units {
+            let seq = self.timeline.events[root].seq;
+            if let Some(note) = progress::step_down(self.past(focus), root)
+                && let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq)
+            {
+                sentence.text += &format!("; {note}");
+            }
+        }
         for (root, round) in &told.rounds {
             let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
             if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
@@ -364,6 +384,10 @@ impl<'t, 'a> Scene<'t, 'a> {
             last.text += ", and panics";
         }
         sentences
+    }
+
+    fn past(&self, focus: Row) -> Past<'_> {
+        Past { scene: self, focus }
     }
 
     /// Returns a node's state just after an event.

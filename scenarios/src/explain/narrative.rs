@@ -3,8 +3,9 @@
 //! removed, and which faults were active.
 
 use super::elections::elections;
-use super::evidence::evidence;
+use super::evidence;
 use super::folded::{Round, fold};
+use super::ingredients::Ingredient;
 use super::phrases::{self, span};
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
@@ -12,7 +13,6 @@ use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
 use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
 use crate::timeline::{Timeline, place};
-use serde_json::Value;
 use simulator::trace::events::TracedRole;
 use simulator::trace::events::Violated;
 use simulator::{Endpoint, NodeId, TraceEvent};
@@ -55,6 +55,8 @@ pub struct Narrative {
     pub has_cause: bool,
     /// The repeated rounds, keyed by their last reported step.
     pub rounds: BTreeMap<Row, Round>,
+    /// Remarks that sum up the evidence among the steps.
+    pub remarks: Vec<String>,
 }
 
 /// Selects the story of a failed recovery: when the faults ended, and how the nodes changed before and after.
@@ -74,9 +76,13 @@ pub fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let all: Vec<Row> = all.into_iter().collect();
     let (told, rounds) = fold(scene.timeline, &scene.units, &all);
     let left_out = told.len().saturating_sub(STORY_STEPS_MAX);
+    let evidence = evidence::of_recovery(scene.past(focus), &members);
+    let mut units: BTreeSet<Row> = evidence.events.iter().map(|row| scene.units.root(*row)).collect();
+    units.extend(&told[left_out..]);
     Narrative {
-        units: told[left_out..].to_vec(),
-        left_out,
+        left_out: told.iter().filter(|root| !units.contains(root)).count(),
+        units: units.into_iter().collect(),
+        remarks: evidence.remarks,
         has_cause: false,
         rounds,
     }
@@ -106,7 +112,6 @@ pub fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let cast = cast(scene, focus);
     for &node in &cast {
         told.extend(became(scene, node, focus));
-        told.extend(foundations(scene, node, focus));
     }
     let is_order = |event: &&TraceEvent| event.kind == "order";
     let ordered = scene.timeline.events[..=focus].iter().rposition(is_order);
@@ -115,10 +120,13 @@ pub fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
         told.extend(fate_of(scene, entry, &cast, focus));
     }
     told.extend(operations(scene, focus));
-    let decisive: Vec<Row> = evidence(scene, focus).into_iter().map(|row| units.root(row)).collect();
+    let evidence = evidence::of_violation(scene.past(focus), &named(scene).nodes);
+    let decisive: Vec<Row> = evidence.events.iter().map(|row| units.root(*row)).collect();
     told.extend(&decisive);
     let from = told.first().map_or(0, |row| scene.timeline.events[*row].t);
     told.extend(relevant_faults(scene, from, focus, &cast));
+    // These may lie far back, so they must not widen the span in which faults count.
+    told.extend(cast.iter().flat_map(|node| foundations(scene, *node, focus)));
     told.retain(|row| *row <= focus);
     let mut units: Vec<Row> = told.into_iter().collect();
     // Keep the chain and the decisive events. Drop the others, oldest first.
@@ -136,6 +144,7 @@ pub fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
         left_out,
         has_cause: true,
         rounds: BTreeMap::new(),
+        remarks: evidence.remarks,
     }
 }
 
@@ -186,11 +195,11 @@ fn named(scene: &Scene<'_, '_>) -> Involved {
 fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let states = &scene.lives[node].states;
     let now = scene.state(node, focus);
-    let since = states
+    let known = &states[..states.partition_point(|(row, _)| *row <= focus)];
+    let other = known
         .iter()
-        .take_while(|(row, _)| *row <= focus)
-        .filter(|(_, state)| (state.stand, state.own, state.term) != (now.stand, now.own, now.term))
-        .count();
+        .rposition(|(_, state)| (state.stand, state.own, state.term) != (now.stand, now.own, now.term));
+    let since = other.map_or(0, |other| other + 1);
     let Some((row, _)) = states.get(since).filter(|(row, _)| *row <= focus) else {
         return Vec::new();
     };
@@ -216,7 +225,8 @@ fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let restart = last("restart", focus);
     let moments = restart.into_iter().chain([focus]);
     let snapshots = moments.flat_map(|until| [last("snapshot", until), last("install", until)]);
-    let rows = snapshots.flatten().chain(restart);
+    let stopped = restart.and_then(|row| timeline.causes[row]);
+    let rows = snapshots.flatten().chain(restart).chain(stopped);
     rows.map(|row| scene.units.root(row)).collect()
 }
 
@@ -251,7 +261,9 @@ fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row
                 rows.extend(last_hops(scene, chain, ROLE_HOPS));
             }
             "append" if cast.contains(&node) && spans(number("was"), number("last")) => appended[node] = Some(row),
-            "truncate" if cast.contains(&node) && spans(number("last"), number("was")) => rows.push(row),
+            "truncate" if cast.contains(&node) && spans(number("last"), number("was")) => {
+                rows.extend(appended[node].into_iter().chain([row]))
+            }
             _ => {}
         }
     }
@@ -304,14 +316,21 @@ fn relevant_faults(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet
     let bands = faults::bands(scene.timeline);
     let touches = |band: &&Band| band.lanes.iter().any(|lane| cast.contains(lane));
     let inside = |band: &&Band| band.row <= focus && band.from <= until && band.to >= from;
-    let last = bands.iter().rev().filter(inside).filter(touches).take(FAULTS_MAX);
+    let changes_something = |band: &&Band| {
+        let before = scene.past(band.row.saturating_sub(1));
+        let ppm = before.event(band.row).fields.value("ppm").and_then(|ppm| ppm.as_i64());
+        ppm.zip(before.node_of(band.row))
+            .is_none_or(|(ppm, node)| ppm != before.drift(node))
+    };
+    let relevant = bands.iter().rev().filter(inside).filter(touches);
+    let last = relevant.filter(changes_something).take(FAULTS_MAX);
     let with_end = |band: &Band| [Some(band.row), band.end.filter(|end| *end <= focus)];
     let rows = last.flat_map(with_end).flatten();
     rows.map(|row| scene.units.root(row)).collect()
 }
 
 /// Returns notable facts about the cluster at an event.
-pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
+pub fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
     let mut remarks = Vec::new();
@@ -348,22 +367,23 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
         }
     }
     remarks.extend(configurations(scene, focus, &name));
-    remarks.extend(leases(timeline, focus, &name));
+    remarks.extend(told.remarks.iter().cloned());
     remarks.extend(differing(scene, focus, &name));
-    if let Some(answer) = served(timeline, &scene.units, focus) {
+    if let Some(answer) = served(timeline, &scene.units, focus).filter(|_| told.has_cause) {
         remarks.push(answer);
     }
     remarks
 }
 
-/// Describes the nodes' configurations if they differ, since the nodes then disagree about who votes.
+/// Describes the nodes' configurations if they differ, or if the failure is about members and not every node simply
+/// votes.
 fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
     let sorted = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable();
         nodes
     };
-    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<String>)> = BTreeMap::new();
+    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
     for (node, life) in scene.lives.iter().enumerate() {
         let is_up = !matches!(
             scene.state(node, focus).stand,
@@ -372,59 +392,26 @@ fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> St
         if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
             let named = [&members.voters, &members.outgoing, &members.learners].map(|nodes| sorted(nodes));
             let (_, nodes) = of_nodes.entry(named).or_insert_with(|| (members, Vec::new()));
-            nodes.push(name(node));
+            nodes.push(node);
         }
     }
-    if of_nodes.len() < 2 {
+    let is_plain = |[voters, outgoing, _]: &[Vec<u64>; 3]| voters.len() == scene.lives.len() && outgoing.is_empty();
+    let matters = scene.past(focus).is_about(Ingredient::Members) && !of_nodes.keys().all(is_plain);
+    if of_nodes.len() < 2 && !matters {
         return Vec::new();
     }
     let told = of_nodes.into_values().map(|(members, nodes)| {
         let uses = if nodes.len() == 1 { "uses" } else { "use" };
-        format!("{} {uses} {}", listed(&nodes), phrases::members(members))
+        // Nodes may have the same members from different entries or snapshots.
+        let index = |node: &usize| scene.lives[*node].members_at(focus).map(|members| members.index);
+        let origin = match nodes.iter().all(|node| index(node) == Some(members.index)) {
+            true => format!("the configuration of entry {}", members.index),
+            false => "the same members".to_owned(),
+        };
+        let names: Vec<String> = nodes.into_iter().map(name).collect();
+        format!("{} {uses} {origin}: {}", listed(&names), phrases::members(members))
     });
     told.collect()
-}
-
-/// Describes each lease in terms of its holder's clock, and the clock rates. Returns nothing if no node holds a lease.
-fn leases(timeline: &Timeline<'_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
-    let nodes = 0..timeline.nodes();
-    let last = |node: usize, fits: &dyn Fn(&TraceEvent) -> bool| {
-        let mut before = timeline.events[..=focus].iter().rev();
-        before
-            .find(|event| timeline.lane_of(event) == Some(node) && fits(event))
-            .copied()
-    };
-    let held = nodes.clone().filter_map(|node| {
-        let lease = last(node, &|event| matches!(&*event.kind, "lease" | "crash"))?;
-        let until = Timeline::number(lease, "until")?;
-        Some(format!(
-            "{}'s lease ends at {} by its own clock",
-            name(node),
-            phrases::clock(until)
-        ))
-    });
-    let held: Vec<String> = held.collect();
-    if held.is_empty() {
-        return held;
-    }
-    let clocks = nodes.filter_map(|node| {
-        let drift = last(node, &|event| {
-            event.fields.text("action").as_deref() == Some("clock-drift")
-        })?;
-        let ppm = drift
-            .fields
-            .get("ppm")
-            .and_then(Value::as_i64)
-            .filter(|ppm| *ppm != 0)?;
-        let percent = format!(
-            "{}.{:02} %",
-            ppm.unsigned_abs() / 10_000,
-            ppm.unsigned_abs() % 10_000 / 100
-        );
-        let way = if ppm > 0 { "fast" } else { "slow" };
-        Some(format!("{}'s clock runs {percent} {way}", name(node)))
-    });
-    held.into_iter().chain(clocks).collect()
 }
 
 /// Returns the system's own name for a leader, if it has one.

@@ -2,6 +2,7 @@
 //!
 //! Traces are untrusted: missing data is omitted and control characters are removed.
 
+use super::ingredients::Ingredient;
 use crate::timeline::state::ActiveMembers;
 use crate::timeline::{Timeline, faults, operations, place};
 use serde_json::Value;
@@ -10,6 +11,21 @@ use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Tru
 
 /// The maximum length of an event's description, in characters.
 const TEXT_MAX: usize = 160;
+
+/// Where a message carries its heartbeat round.
+pub const ROUND: &str = "/body/stamp/round";
+/// Where an acknowledgement carries the last entry that it covers.
+pub const MATCH_INDEX: &str = "/body/match_index";
+
+/// Returns the number at a JSON pointer in an event's message, without keeping the parsed message in memory.
+pub fn carried(event: &TraceEvent, pointer: &str) -> Option<u64> {
+    event.fields.value("message")?.pointer(pointer)?.as_u64()
+}
+
+/// Returns whether an event's message has one of these types.
+pub fn is_message(event: &TraceEvent, types: &[&str]) -> bool {
+    event.fields.text("type").is_some_and(|name| types.contains(&&*name))
+}
 
 /// Makes text a single line of bounded length without control characters.
 pub fn plain(text: &str) -> String {
@@ -45,7 +61,7 @@ fn number(value: Option<&Value>) -> String {
 }
 
 /// Describes an event's effect, or returns `None` if it adds nothing to the description of its trigger.
-pub fn effect(event: &TraceEvent) -> Option<String> {
+pub fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String> {
     let field = |name: &str| number(event.fields.get(name));
     let words = match &*event.kind {
         "role" => {
@@ -81,7 +97,7 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
             "discards its entries up to {}, which its snapshot covers",
             field("index")
         ),
-        "recovered" => recovers(&Recovered::read(event)?)?,
+        "recovered" => recovers(&Recovered::read(event)?, about)?,
         "configuration" => acts_under(Configured::read(event)?)?,
         "commit" => match (Timeline::number(event, "was"), Timeline::number(event, "index")) {
             (Some(was), Some(index)) if was > index => {
@@ -108,7 +124,13 @@ pub fn effect(event: &TraceEvent) -> Option<String> {
             field("survived"),
             field("len")
         ),
+        "kept" if about.contains(&Ingredient::Disks) => format!("keeps an unsynced write of {} bytes", field("len")),
         "lost" => format!("loses an unsynced write of {} bytes", field("len")),
+        "sync-fails" => format!("fails to sync its disk ({})", text(event, "error")),
+        "sync-lies" => "has a sync falsely reported as durable".to_owned(),
+        "rot" => format!("has corrupt data at byte {}", field("offset")),
+        "misdirected" => format!("has a write land in the wrong place, at byte {}", field("offset")),
+        "wiped" => "loses everything on its disk".to_owned(),
         "send" if text(event, "to").starts_with('c') && event.node.is_some() => {
             format!("answers {}: {}", text(event, "to"), answer(event))
         }
@@ -139,7 +161,7 @@ pub fn clock(nanoseconds: u64) -> String {
 }
 
 /// Describes the event that starts a step.
-pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
+pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent, about: &[Ingredient]) -> String {
     let from = || text(event, "from");
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
@@ -152,19 +174,26 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
         "pause" => "is paused".to_owned(),
         "resume" => "resumes".to_owned(),
         "timer" => "its timer expires".to_owned(),
-        "deliver" => format!("receives {} from {}", describe_message(event), from()),
-        "request" => format!("receives a request from {}: {}", from(), describe_message(event)),
+        "deliver" if event.fields.get("copy") == Some(&Value::Bool(true)) => {
+            format!(
+                "receives a network duplicate of {} from {}",
+                describe_message(event, about),
+                from()
+            )
+        }
+        "deliver" => format!("receives {} from {}", describe_message(event, about), from()),
+        "request" => format!("receives a request from {}: {}", from(), describe_message(event, about)),
         "response" => format!("receives a response from {}: {}", from(), answer(event)),
         "drop" => format!(
             "never receives {} from {}: lost ({})",
-            describe_message(event),
+            describe_message(event, about),
             from(),
             text(event, "reason")
         ),
-        "send" => format!("sends {} to {}", describe_message(event), text(event, "to")),
+        "send" => format!("sends {} to {}", describe_message(event, about), text(event, "to")),
         "duplicate" => "the network duplicates its message".to_owned(),
         "sync" => "its disk completes a sync".to_owned(),
-        "sync-fails" | "sync-failed" => "its disk has failed to write".to_owned(),
+        "sync-failed" => "learns that its disk has failed to write".to_owned(),
         "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
         "discard" => "discards the oldest part of its file".to_owned(),
         "sync-start" => "starts a disk sync".to_owned(),
@@ -185,6 +214,7 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
             Some(cut) => format!("the cut {} ends", faults::label(timeline, cut)),
             None => "a cut of the network ends".to_owned(),
         },
+        "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
         "disk" => disk_fault(event.fields.get("fault")),
         "worked" => "finishes a piece of background work".to_owned(),
         "restore" => "impaired links are restored".to_owned(),
@@ -194,8 +224,9 @@ pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent) -> String {
             Some(hold) => format!("{} no longer", faults::label(timeline, hold)),
             None => "held messages are released".to_owned(),
         },
-        "clock" | "impair-links" | "hold-links" => faults::label(timeline, event),
-        _ => effect(event).unwrap_or_else(|| other(event)),
+        "clock" => clock_fault(event),
+        "impair-links" | "hold-links" => faults::label(timeline, event),
+        _ => effect(event, about).unwrap_or_else(|| other(event)),
     };
     plain(&words)
 }
@@ -216,6 +247,30 @@ fn skipped(reason: &str) -> &'static str {
         "already-so" => "a planned fault changes nothing",
         "nothing-settled" => "a planned fault finds nothing on the disk that may decay",
         _ => "a planned fault does nothing",
+    }
+}
+
+/// Describes the rate of a clock that drifts by so many parts per million.
+pub fn rate(ppm: i64) -> String {
+    let way = if ppm > 0 { "fast" } else { "slow" };
+    match ppm.unsigned_abs() {
+        0 => "exact".to_owned(),
+        size @ ..1_000 => format!("{size} ppm {way}"),
+        size => format!("{}.{:02} % {way}", size / 10_000, size % 10_000 / 100),
+    }
+}
+
+/// Describes a clock fault.
+fn clock_fault(event: &TraceEvent) -> String {
+    let signed = |field| event.fields.get(field).and_then(Value::as_i64);
+    match (text(event, "action"), signed("by"), signed("ppm")) {
+        (_, Some(by @ ..0), _) => format!("its clock jumps back by {}", span(by.unsigned_abs())),
+        (_, Some(by), _) => format!("its clock jumps ahead by {}", span(by.unsigned_abs())),
+        (_, _, Some(0)) => "its clock runs at the true rate".to_owned(),
+        (_, _, Some(ppm)) => format!("its clock starts to run {}", rate(ppm)),
+        ("clock-freeze", ..) => "its clock freezes".to_owned(),
+        ("clock-thaw", ..) => "its clock runs again".to_owned(),
+        _ => "its clock changes".to_owned(),
     }
 }
 
@@ -261,10 +316,15 @@ fn appends(Append { last, was, terms }: &Append) -> String {
     }
 }
 
-/// Describes the state a node recovered from disk, unless it was empty.
-fn recovers(recovered: &Recovered) -> Option<String> {
+/// Describes the state a node recovered from disk, unless it was empty and disks do not matter.
+fn recovers(recovered: &Recovered, about: &[Ingredient]) -> Option<String> {
     let (term, last, snapshot) = (recovered.term, recovered.log.last(), recovered.snapshot.index);
-    (term > 0 || last > 0).then_some(())?;
+    (term > 0 || last > 0 || about.contains(&Ingredient::Disks)).then_some(())?;
+    let vote = match recovered.vote {
+        _ if !about.contains(&Ingredient::Votes) => String::new(),
+        Some(vote) => format!(", its vote for n{vote}"),
+        None => ", no vote".to_owned(),
+    };
     let log = match last {
         0 => "an empty log".to_owned(),
         _ => format!("a log up to entry {last}"),
@@ -273,26 +333,30 @@ fn recovers(recovered: &Recovered) -> Option<String> {
         0 => String::new(),
         _ => format!(" (a snapshot up to {snapshot})"),
     };
-    Some(format!("recovers term {term} and {log}{snapshot}"))
+    Some(format!("recovers term {term}{vote} and {log}{snapshot}"))
 }
 
 /// Describes a node's new configuration, unless it is the initial one.
 fn acts_under(configured: Configured) -> Option<String> {
     let members = ActiveMembers::from(configured);
-    (members.index > 0).then(|| format!("adopts {}", self::members(&members)))
+    (members.index > 0).then(|| {
+        format!(
+            "adopts the configuration of entry {}: {}",
+            members.index,
+            self::members(&members)
+        )
+    })
 }
 
-/// Describes a configuration by its log index and its members.
+/// Lists the members of a configuration.
 pub fn members(members: &ActiveMembers) -> String {
     let names = |nodes: &[u64]| {
+        let mut nodes = nodes.to_vec();
+        nodes.sort_unstable();
         let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
         names.join(" ")
     };
-    let mut words = format!(
-        "the configuration of entry {}: voters {}",
-        members.index,
-        names(&members.voters)
-    );
+    let mut words = format!("voters {}", names(&members.voters));
     for (what, nodes) in [("outgoing", &members.outgoing), ("learners", &members.learners)] {
         if !nodes.is_empty() {
             words += &format!(", {what} {}", names(nodes));
@@ -425,7 +489,7 @@ fn said(value: &Value) -> String {
 }
 
 /// Describes a message briefly.
-pub fn describe_message(event: &TraceEvent) -> String {
+pub fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     let message = event.fields.get("message");
     if let Some(asked) = message.and_then(|message| message.get("operation")) {
         return plain(&operations::asked(asked));
@@ -445,29 +509,61 @@ pub fn describe_message(event: &TraceEvent) -> String {
     );
     let index = |mark: &str| number(field(mark).and_then(|mark| mark.get("index")));
     let words = match sort {
-        "append-entries" => format!("append-entries of term {term} ({})", entries(field("entries"))),
-        // The entry that the receiver must already have. If it does, the logs match up to there.
-        "heartbeat" => match field("prev").and_then(|prev| prev.get("index")?.as_u64()) {
-            Some(previous @ 1..) => format!("a heartbeat of term {term} (after entry {previous})"),
-            _ => format!("a heartbeat of term {term}"),
-        },
+        "heartbeat" => format!("a heartbeat of term {term}"),
         "append-accepted" => format!(
             "append-accepted of term {term} up to entry {}",
             number(field("match_index"))
         ),
-        "append-rejected" => format!(
-            "append-rejected of term {term} (for entries after {})",
-            number(field("prev_index"))
-        ),
-        "request-vote" | "pre-vote" => format!("{sort} of term {term} (log up to entry {})", index("last")),
         "vote-reply" | "pre-vote-reply" => match field("granted").and_then(Value::as_bool) {
             Some(true) => format!("a granted {sort} of term {term}"),
             _ => format!("a refused {sort} of term {term}"),
         },
-        "install-snapshot" => format!("install-snapshot up to entry {} of term {term}", index("last")),
+        "install-snapshot" => format!("install-snapshot of term {term} up to entry {}", index("last")),
         _ => format!("{sort} of term {term}"),
     };
-    plain(&words)
+    match details(sort, body.unwrap_or(&Value::Null), about).join(", ") {
+        details if details.is_empty() => plain(&words),
+        details => plain(&format!("{words} ({details})")),
+    }
+}
+
+/// Lists the fields of a Raft message that matter to the failure.
+fn details(sort: &str, body: &Value, about: &[Ingredient]) -> Vec<String> {
+    let entry = |name: &str| match (body[name]["index"].as_u64()?, body[name]["term"].as_u64()) {
+        (0, _) => Some("entry 0".to_owned()),
+        (index, Some(term)) => Some(format!("T{term}:{index}")),
+        (index, None) => Some(format!("entry {index}")),
+    };
+    let labelled = |label: &str, value: &Value| Some(format!("{label} {}", value.as_u64()?));
+    let flag = |name: &str, words: &str| (body[name] == true).then(|| words.to_owned());
+    let has_logs = about.contains(&Ingredient::Logs);
+    let mut details = match sort {
+        "append-entries" | "heartbeat" => vec![
+            (sort != "heartbeat").then(|| entries(body.get("entries"))),
+            entry("prev").filter(|_| has_logs).map(|prev| format!("after {prev}")),
+            labelled("commit", &body["commit"]).filter(|_| has_logs),
+            flag("quiesce", "going quiet"),
+        ],
+        "append-accepted" => vec![flag("amnesia", "not to be counted")],
+        "append-rejected" => vec![
+            labelled("for entries after", &body["prev_index"]),
+            entry("hint").map(|hint| format!("hinting at {hint}")),
+            flag("lost", "reporting lost entries"),
+        ],
+        "request-vote" | "pre-vote" => vec![
+            match body["last"]["index"] == 0 {
+                true => Some("empty log".to_owned()),
+                false => entry("last").map(|last| format!("log up to {last}")),
+            },
+            flag("transfer", "for a transfer"),
+        ],
+        "read-index-reply" => vec![labelled("read index", &body["index"])],
+        _ => Vec::new(),
+    };
+    if about.contains(&Ingredient::Leases) {
+        details.push(labelled("round", &body["stamp"]["round"]));
+    }
+    details.into_iter().flatten().collect()
 }
 
 fn entries(entries: Option<&Value>) -> String {
@@ -477,6 +573,11 @@ fn entries(entries: Option<&Value>) -> String {
         .flatten()
         .filter_map(|entry| entry.get("index")?.as_u64())
         .collect();
+    indices(&marks)
+}
+
+/// Describes log entries by their indices, with consecutive ones as ranges.
+pub fn indices(marks: &[u64]) -> String {
     let runs = marks.chunk_by(|one, next| one.checked_add(1) == Some(*next));
     let runs: Vec<String> = runs
         .map(|run| match run {

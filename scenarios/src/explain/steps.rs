@@ -1,7 +1,8 @@
 //! Groups events into steps. A step is a trigger and everything the node or client did in response at the same instant.
 //! Causal chains link steps, so a message is one hop rather than a send and an arrival.
 
-use super::phrases;
+use super::ingredients::{self, Ingredient};
+use super::phrases::{self, MATCH_INDEX, carried};
 use crate::timeline::{Row, Timeline, place};
 use serde::Serialize;
 use serde_json::Value;
@@ -32,6 +33,8 @@ pub struct Steps<'t, 'a> {
     roots: Vec<Row>,
     /// For each event, the next event of its step, or itself if it is the last.
     next: Vec<Row>,
+    /// What the failure is about, which decides how much detail sentences have.
+    pub ingredients: &'static [Ingredient],
 }
 
 impl<'t, 'a> Steps<'t, 'a> {
@@ -60,7 +63,12 @@ impl<'t, 'a> Steps<'t, 'a> {
             }
             roots.push(root);
         }
-        Self { timeline, roots, next }
+        Self {
+            timeline,
+            roots,
+            next,
+            ingredients: ingredients::of_failure(timeline),
+        }
     }
 
     /// Returns the first event of this event's step.
@@ -147,7 +155,10 @@ impl<'t, 'a> Steps<'t, 'a> {
     /// Describes the effects of a step.
     pub fn effects(&self, root: Row) -> Vec<String> {
         self.members(root)
-            .filter_map(|row| Some((row, phrases::effect(self.timeline.events[row])?)))
+            .filter_map(|row| match &*self.timeline.events[row].kind {
+                "apply" => Some((row, self.applied(row)?)),
+                _ => Some((row, phrases::effect(self.timeline.events[row], self.ingredients)?)),
+            })
             .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row))
             .collect()
     }
@@ -155,11 +166,15 @@ impl<'t, 'a> Steps<'t, 'a> {
     /// Describes a step in one sentence.
     pub fn sentence(&self, root: Row) -> Sentence {
         let event = self.timeline.events[root];
-        let mut text = phrases::trigger(self.timeline, event);
+        let mut text = phrases::trigger(self.timeline, event, self.ingredients);
         if let Some(more) = self.since(root) {
             text += &more;
         }
-        let effects = self.effects(root);
+        let mut effects = self.effects(root);
+        let is_verdict = |row: &Row| self.timeline.events[*row].kind == "violation";
+        let verdict = self.members(root).find(is_verdict).and_then(|_| effects.pop());
+        let sent = self.sent(root, effects.is_empty() || verdict.is_some());
+        effects.extend(sent.into_iter().chain(verdict));
         if effects.is_empty() && event.client.is_some() {
             text = self.asks_again(root).unwrap_or(text);
         }
@@ -178,11 +193,48 @@ impl<'t, 'a> Steps<'t, 'a> {
         }
     }
 
+    /// Describes all the entries that a step applies, if that matters and this event is the first of them.
+    fn applied(&self, row: Row) -> Option<String> {
+        let events = &self.timeline.events;
+        let mut applies = self.members(self.roots[row]).filter(|row| events[*row].kind == "apply");
+        (self.ingredients.contains(&Ingredient::Applies) && applies.next() == Some(row)).then_some(())?;
+        let indices = std::iter::once(row).chain(applies);
+        let indices: Vec<u64> = indices.filter_map(|row| events[row].fields.number("index")).collect();
+        Some(format!("applies {}", phrases::indices(&indices)))
+    }
+
+    /// Describes a step's acknowledgements if they matter, or `all` of its Raft messages that are not among its
+    /// effects.
+    fn sent(&self, root: Row, all: bool) -> Vec<String> {
+        let has_acks = all || self.ingredients.contains(&Ingredient::Acks);
+        let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for event in self.members(root).map(|row| self.timeline.events[row]) {
+            if event.kind != "send" || carried(event, "/term").is_none() || phrases::effect(event, &[]).is_some() {
+                continue;
+            }
+            let text = |field| phrases::plain(&event.fields.text(field).unwrap_or_default());
+            let what = match carried(event, MATCH_INDEX) {
+                Some(index) if has_acks => format!("acknowledges entry {index}"),
+                _ if !all => continue,
+                _ if text("type") == "heartbeat" => "sends a heartbeat".to_owned(),
+                _ => format!("sends {}", text("type")),
+            };
+            let names = receivers.entry(what).or_default();
+            if !names.contains(&text("to")) {
+                names.push(text("to"));
+            }
+        }
+        receivers
+            .iter()
+            .map(|(what, names)| format!("{what} to {}", names.join(" ")))
+            .collect()
+    }
+
     /// Describes a client's retry: a send on a timer that starts no operation.
     fn asks_again(&self, root: Row) -> Option<String> {
         let mut events = self.members(root).map(|row| self.timeline.events[row]);
         let sent = events.find(|event| event.kind == "send")?;
-        let sends = phrases::trigger(self.timeline, sent);
+        let sends = phrases::trigger(self.timeline, sent, self.ingredients);
         self.is_attempt(root)
             .then(|| format!("{sends} (attempt {})", self.attempts(root)))
     }
@@ -255,8 +307,16 @@ impl<'t, 'a> Steps<'t, 'a> {
             if let Some(&place) = written {
                 let event = self.timeline.events[root];
                 let later = event.t.saturating_sub(told[place].t);
-                if later > 0 {
+                let lies = |row: Row| {
+                    self.timeline.events[row].kind == "sync-lies"
+                        && self.timeline.causes[row] == self.timeline.causes[root]
+                };
+                if (self.timeline.causes[root].unwrap_or(root)..root).any(lies) {
+                    told[place].text += "; its disk falsely reports that as durable";
+                } else if later > 0 {
                     told[place].text += &format!("; durable {} later", phrases::span(later));
+                } else if self.ingredients.contains(&Ingredient::Disks) {
+                    told[place].text += "; synced at once";
                 }
                 places.insert(root, place);
             } else {
@@ -282,7 +342,8 @@ impl<'t, 'a> Steps<'t, 'a> {
         match &*event.kind {
             "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
             "timer" if event.node.is_some() => self.silence(root),
-            "sync" => Some(format!(", requested {before} earlier")),
+            "drop" if self.timeline.events[cause].t < event.t => Some(format!(", sent {before} earlier")),
+            "sync" if self.timeline.events[cause].t < event.t => Some(format!(", requested {before} earlier")),
             "restart" if self.timeline.events[cause].kind == "crash" => Some(format!(", {before} after its crash")),
             "restart" => Some(format!(", {before} after it stopped")),
             _ => None,

@@ -310,3 +310,108 @@ fn in_what_two_states_differ_is_told() {
     let differs = |message: &&String| message.contains(" They differ: k") && message.contains(" on node ");
     assert!(told.iter().any(|message| differs(&message)), "{told:?}");
 }
+
+/// Returns the cells of an ingredient's column.
+fn column<'e>(told: &'e Explanation, name: &str) -> Vec<&'e str> {
+    let found = told.ingredients.iter().find(|column| column.name == name);
+    let cells = &found.unwrap_or_else(|| panic!("{name}: {:?}", told.ingredients)).cells;
+    cells.iter().map(|cell| cell.as_deref().unwrap_or("")).collect()
+}
+
+#[test]
+fn every_property_has_ingredients() {
+    for property in PROPERTIES.iter() {
+        assert!(!ingredients::of_property(property.name).is_empty(), "{}", property.name);
+    }
+}
+
+#[test]
+fn the_decisive_fact_is_in_the_remarks_or_the_story() {
+    for (scenario, bug, property, fact) in [
+        ("old-messages", "E13", "read-freshness", " had not sent in term "),
+        ("gusts", "L2", "read-freshness", "it sent no heartbeat"),
+        (
+            "lease-wide-drift",
+            "L7",
+            "lease-disjointness",
+            "ends 150.0 ms after the send",
+        ),
+        ("transfer-cut", "E2", "one-durable-vote", ", its vote for n"),
+        ("failing-disks", "N3", "log-matching", "has a torn write"),
+        ("leader-isolation", "R15", "bounded-catch-up", ", hinting at T"),
+        ("snapshot-catch-up", "S13", "recovers", "install-snapshot × "),
+        ("gusts", "E12", "recovers", "receives a granted pre-vote-reply"),
+        ("gusts", "E16", "recovers", "was the leader, which it was not"),
+        ("gusts", "L13", "recovers", "sends read-index to "),
+    ] {
+        let told = first_failure(scenario, bug, property);
+        let text = told.remarks.join("\n") + &story(&told);
+        assert!(text.contains(fact), "{bug}: {fact}\n{text}");
+    }
+}
+
+#[test]
+fn a_clock_drifts_until_the_faults_end() {
+    let lines = [
+        r#"{"seq":1,"t":0,"node":0,"kind":"role","role":"leader","term":1}"#,
+        r#"{"seq":2,"t":0,"node":0,"kind":"clock","action":"clock-drift","ppm":100000}"#,
+        r#"{"seq":3,"t":0,"node":0,"kind":"timer","local":5000000000}"#,
+        r#"{"seq":4,"t":1000000000,"node":0,"kind":"lease","until":7000000000}"#,
+        r#"{"seq":5,"t":1000000001,"kind":"heal"}"#,
+    ];
+    let drifting = explained(&written(&lines[..4], "lease-disjointness/two-leases"));
+    assert_eq!(column(&drifting, "lease until"), ["7.000 s", ""]);
+    assert_eq!(column(&drifting, "own clock"), ["6.100 s", ""]);
+    assert_eq!(column(&drifting, "clock rate"), ["10.00 % fast", "exact"]);
+    let healed = explained(&written(&lines, "lease-disjointness/two-leases"));
+    assert_eq!(column(&healed, "clock rate"), ["exact", "exact"]);
+}
+
+#[test]
+fn a_write_awaits_its_own_sync_and_a_lie_does_not_make_it_durable() {
+    let lines = [
+        r#"{"seq":1,"t":1,"node":0,"kind":"timer"}"#,
+        r#"{"seq":2,"t":1,"node":0,"kind":"vote","cause":1,"candidate":0,"term":1}"#,
+        r#"{"seq":3,"t":1,"node":0,"kind":"sync-start","cause":1}"#,
+        r#"{"seq":4,"t":2,"node":0,"kind":"timer"}"#,
+        r#"{"seq":5,"t":2,"node":0,"kind":"append","cause":4,"was":0,"last":2,"terms":[[1,2]]}"#,
+        r#"{"seq":6,"t":2,"node":0,"kind":"sync-start","cause":4}"#,
+        r#"{"seq":7,"t":3,"node":0,"kind":"sync-lies","cause":3}"#,
+        r#"{"seq":8,"t":3,"node":0,"kind":"sync","cause":3}"#,
+    ];
+    let after = |count: usize| explained(&written(&lines[..count], "committed-durable/too-few-copies"));
+    assert_eq!(column(&after(6), "awaiting sync"), ["vote, entries 1–2", ""]);
+    assert_eq!(column(&after(8), "awaiting sync"), ["entries 1–2", ""]);
+    assert!(story(&after(8)).contains("; its disk falsely reports that as durable"));
+}
+
+#[test]
+fn equal_members_from_different_entries_are_not_given_one_origin() {
+    let lines = [
+        r#"{"seq":1,"t":1,"node":0,"kind":"role","role":"follower","term":1}"#,
+        r#"{"seq":2,"t":1,"node":1,"kind":"role","role":"follower","term":1}"#,
+        r#"{"seq":3,"t":2,"node":0,"kind":"configuration","index":3,"voters":[0],"outgoing":[],"learners":[1]}"#,
+        r#"{"seq":4,"t":2,"node":1,"kind":"configuration","index":4,"voters":[0],"outgoing":[],"learners":[1]}"#,
+    ];
+    let told = explained(&written(&lines, "configuration-of-log/snapshot-differs"));
+    assert_eq!(
+        told.remarks[1],
+        "n0 and n1 use the same members: voters n0, learners n1"
+    );
+    assert_eq!(column(&told, "sees itself as"), ["voter", "learner"]);
+}
+
+#[test]
+fn a_leader_that_steps_down_in_its_own_term_is_told_with_the_silence_before() {
+    let lines = [
+        r#"{"seq":1,"t":1,"node":0,"kind":"role","role":"leader","term":1}"#,
+        r#"{"seq":2,"t":10,"node":0,"kind":"deliver","from":"n1","to":"n0","type":"append-accepted"}"#,
+        r#"{"seq":3,"t":90,"node":0,"kind":"timer"}"#,
+        r#"{"seq":4,"t":90,"node":0,"kind":"role","cause":3,"role":"follower","term":1}"#,
+    ];
+    let story = story(&explained(&written(&lines, "pass")));
+    assert!(
+        story.contains("it steps down, not having heard from n1 for 80 ns"),
+        "{story}"
+    );
+}

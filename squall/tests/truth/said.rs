@@ -309,6 +309,7 @@ impl Told<'_> {
                     .map(|what| format!("explain at {until}, n{node}: {what}")),
             );
         }
+        wrong.extend(wrong_ingredients(told, &held));
         let leaders: BTreeSet<String> = (0..held.len())
             .filter(|node| {
                 held[*node]
@@ -565,6 +566,32 @@ impl ReportedNode {
         }
         wrong
     }
+}
+
+/// Returns the cells of a property's own columns that contradict the observed nodes.
+fn wrong_ingredients(told: &Explanation, held: &[Option<&ObservedNode>]) -> Vec<String> {
+    let mut wrong = Vec::new();
+    for column in &told.ingredients {
+        for ((node, cell), held) in (0_u64..).zip(&column.cells).zip(held) {
+            let Some((said, core)) = cell.as_ref().zip(held.and_then(|held| held.core.as_ref())) else {
+                continue;
+            };
+            let (_, voters, outgoing, all) = &core.members;
+            let snapshot = format!("up to {}", core.snapshot);
+            let is = match &*column.name {
+                "snapshot" => snapshot.as_str(),
+                "sees itself as" if voters.contains(&node) => "voter",
+                "sees itself as" if outgoing.contains(&node) => "outgoing voter",
+                "sees itself as" if all.contains(&node) => "learner",
+                "sees itself as" => "non-member",
+                _ => continue,
+            };
+            if said != is {
+                wrong.push(format!("n{node}: {} {said} is {is}", column.name));
+            }
+        }
+    }
+    wrong
 }
 
 /// Parses a cut's label into the links between nodes that it cuts.

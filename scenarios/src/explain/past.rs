@@ -1,0 +1,157 @@
+//! Queries about the events up to the explained moment. Nodes are identified by their lanes.
+
+use super::Scene;
+use super::ingredients::Ingredient;
+use super::phrases::{carried, is_message, span};
+use crate::timeline::Row;
+use crate::timeline::state::NodeState;
+use simulator::TraceEvent;
+use std::ops::Range;
+
+/// A trace up to and including one event.
+#[derive(Clone, Copy, Debug)]
+pub struct Past<'s> {
+    /// The whole trace.
+    pub scene: &'s Scene<'s, 's>,
+    /// The last event that counts.
+    pub focus: Row,
+}
+
+impl<'s> Past<'s> {
+    /// Returns the past of another event.
+    pub fn until(self, focus: Row) -> Self {
+        Self { focus, ..self }
+    }
+
+    /// Returns whether the failure has this ingredient.
+    pub fn is_about(self, ingredient: Ingredient) -> bool {
+        self.scene.units.ingredients.contains(&ingredient)
+    }
+
+    pub fn event(self, row: Row) -> &'s TraceEvent {
+        self.scene.timeline.events[row]
+    }
+
+    pub fn nodes(self) -> Range<usize> {
+        0..self.scene.lives.len()
+    }
+
+    pub fn name(self, lane: usize) -> String {
+        self.scene.timeline.lanes[lane].to_string()
+    }
+
+    pub fn state(self, node: usize) -> NodeState {
+        self.scene.state(node, self.focus)
+    }
+
+    /// Returns the node where an event happened.
+    pub fn node_of(self, row: Row) -> Option<usize> {
+        let lane = self.scene.timeline.lane_of(self.event(row));
+        lane.filter(|lane| self.nodes().contains(lane))
+    }
+
+    /// Returns the lane at the other end of a message.
+    pub fn peer_of(self, row: Row) -> Option<usize> {
+        self.scene.timeline.peer_of(self.event(row))
+    }
+
+    /// Formats the time since an event.
+    pub fn age(self, row: Row) -> String {
+        span(self.event(self.focus).t.saturating_sub(self.event(row).t))
+    }
+
+    /// Says how long ago an event happened.
+    pub fn ago(self, row: Row) -> String {
+        match self.event(row).t == self.event(self.focus).t {
+            true => "just now".to_owned(),
+            false => format!("{} ago", self.age(row)),
+        }
+    }
+
+    /// Returns a node's events of these kinds, latest first.
+    pub fn latest(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
+        let fits = move |row: &Row| kinds.contains(&&*self.event(*row).kind) && self.node_of(*row) == Some(node);
+        (0..=self.focus).rev().filter(fits)
+    }
+
+    /// Like [`latest`](Self::latest), but only since the node last stopped.
+    pub fn since_start(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
+        let stopped = self.latest(node, &["crash", "exit"]).next();
+        self.latest(node, kinds).take_while(move |row| Some(*row) > stopped)
+    }
+
+    /// Returns the arrivals of a peer's messages at a node, latest first.
+    pub fn received(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
+        let arrivals = self.since_start(node, &["deliver"]);
+        arrivals.filter(move |row| self.peer_of(*row) == Some(peer))
+    }
+
+    /// Returns the arrivals of a peer's acknowledgements in a node's current term, latest first.
+    pub fn acks(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
+        let term = Some(self.state(node).term);
+        self.received(node, peer).filter(move |row| {
+            is_message(self.event(*row), &["append-accepted"]) && carried(self.event(*row), "/term") == term
+        })
+    }
+
+    /// Returns the highest number at `pointer` in those acknowledgements, and the first arrival that carried it.
+    pub fn highest_ack(self, node: usize, peer: usize, pointer: &str) -> Option<(u64, Row)> {
+        let numbered = |row| Some((carried(self.event(row), pointer)?, row));
+        let acks = self.acks(node, peer).filter_map(numbered);
+        acks.max_by_key(|(number, _)| *number)
+    }
+
+    /// Returns the arrivals and losses of messages between two nodes, latest first.
+    pub fn exchange(self, one: usize, other: usize) -> impl Iterator<Item = Row> {
+        (0..=self.focus).rev().filter(move |row| {
+            matches!(&*self.event(*row).kind, "deliver" | "drop")
+                && [Some((one, other)), Some((other, one))].contains(&self.node_of(*row).zip(self.peer_of(*row)))
+        })
+    }
+
+    /// Returns the arrivals and losses of the messages that a step sent.
+    pub fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
+        (root..=self.focus).filter(move |row| {
+            matches!(&*self.event(*row).kind, "deliver" | "drop")
+                && self.scene.timeline.causes[*row].is_some_and(|sent| self.scene.units.root(sent) == root)
+        })
+    }
+
+    /// Returns the node of the explained step if it led when the step began, else the leader with the highest term.
+    pub fn leader(self) -> Option<usize> {
+        let before = self.until(self.scene.units.root(self.focus));
+        let own = self.node_of(self.focus).filter(|node| before.state(*node).leads());
+        let leaders = self.nodes().filter(|node| self.state(*node).leads());
+        own.or_else(|| leaders.max_by_key(|node| self.state(*node).term))
+    }
+
+    /// Returns the drift of a node's clock in parts per million. Drift ends when all faults end.
+    pub fn drift(self, node: usize) -> i64 {
+        let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");
+        let mut changes = self.latest(node, &["clock"]).take_while(|row| Some(*row) > healed);
+        let ppm = changes.find_map(|row| self.event(row).fields.value("ppm")?.as_i64());
+        ppm.unwrap_or(0)
+    }
+
+    /// Returns whether a node's clock is frozen.
+    pub fn is_frozen(self, node: usize) -> bool {
+        let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");
+        let changes = self.latest(node, &["clock"]).take_while(|row| Some(*row) > healed);
+        let mut actions = changes.filter_map(|row| self.event(row).fields.text("action"));
+        let last = actions.find(|action| action == "clock-freeze" || action == "clock-thaw");
+        last.as_deref() == Some("clock-freeze")
+    }
+
+    /// Returns the reading of a node's clock, extrapolated from its last timer, unless a fault may have changed the
+    /// clock since.
+    pub fn local_time(self, node: usize) -> Option<u64> {
+        let timer = self.since_start(node, &["timer", "clock"]).next()?;
+        let local = self.event(timer).fields.number("local")?;
+        let is_healed_since = (timer..=self.focus).any(|row| self.event(row).kind == "heal");
+        if is_healed_since || self.is_frozen(node) {
+            return None;
+        }
+        let elapsed = i128::from(self.event(self.focus).t.saturating_sub(self.event(timer).t));
+        u64::try_from(i128::from(local) + elapsed + elapsed * i128::from(self.drift(node)) / 1_000_000).ok()
+    }
+}

@@ -1,0 +1,107 @@
+//! What a read or a lease rested on. A leader numbers its heartbeat rounds, and each reply echoes that number.
+
+use super::evidence::Evidence;
+use super::past::Past;
+use super::phrases::{ROUND, carried, is_message, span};
+use super::steps::listed;
+use crate::timeline::Row;
+
+/// Returns the event that reported a node's current lease, and the lease's end by the node's own clock.
+pub fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {
+    let row = past.since_start(node, &["lease"]).next()?;
+    Some((row, past.event(row).fields.number("until")?))
+}
+
+/// Returns a node's first message of a round in its current term.
+fn round_start(past: Past<'_>, node: usize, round: u64) -> Option<Row> {
+    let term = past.state(node).term;
+    let sends = past.since_start(node, &["send"]);
+    let sends = sends.take_while(|row| past.until(*row).state(node).term == term);
+    let requests = sends.filter(|row| is_request(past, *row));
+    requests
+        .filter(|row| carried(past.event(*row), ROUND) == Some(round))
+        .last()
+}
+
+fn is_request(past: Past<'_>, row: Row) -> bool {
+    is_message(past.event(row), &["heartbeat", "append-entries", "install-snapshot"])
+}
+
+/// Finds the reply on which a node got its lease, and the start of the round that the reply echoes.
+pub fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
+    let (row, until) = lease(past, node)?;
+    let reply = past.scene.units.root(row);
+    let round = carried(past.event(reply), ROUND)?;
+    let start = round_start(past.until(reply), node, round)?;
+    let mut remark = format!(
+        "{} got its lease when {}'s reply to round {round} arrived, {} after it first sent that round",
+        past.name(node),
+        past.name(past.peer_of(reply)?),
+        past.until(reply).age(start)
+    );
+    let left = |row| until.checked_sub(past.until(row).local_time(node)?).map(span);
+    if let (Some(from_start), Some(from_reply)) = (left(start), left(reply)) {
+        remark +=
+            &format!("; by its clock the lease ends {from_start} after the send and {from_reply} after the reply");
+    }
+    let events = [start, reply].into_iter().chain(past.scene.timeline.causes[reply]);
+    Some(Evidence::new(events, Some(remark)))
+}
+
+/// Describes what a node sent and received between a read's arrival and its answer in the explained step.
+pub fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
+    let units = &past.scene.units;
+    let is_answer = |row: &Row| past.event(*row).kind == "send" && is_message(past.event(*row), &["value"]);
+    let answer = units.members(units.root(past.focus)).find(is_answer)?;
+    let id = |row| (past.peer_of(row), carried(past.event(row), "/sequence"));
+    let asked = past
+        .since_start(node, &["request"])
+        .find(|row| id(*row) == id(answer))?;
+    let sends = past.latest(node, &["send"]).take_while(|row| *row > asked);
+    let requests = sends.filter(|row| is_request(past, *row));
+    let sent = match requests.filter_map(|row| carried(past.event(row), ROUND)).max() {
+        Some(round) => format!("heartbeat round {round}"),
+        None => "no heartbeat".to_owned(),
+    };
+    let heard = past
+        .nodes()
+        .filter(|peer| past.received(node, *peer).next() > Some(asked));
+    let heard: Vec<String> = heard.map(|peer| past.name(peer)).collect();
+    let heard = if heard.is_empty() {
+        "no other node".to_owned()
+    } else {
+        listed(&heard)
+    };
+    let when = match units.root(answer) == asked {
+        true => "as soon as".to_owned(),
+        false => format!("{} after", past.age(asked)),
+    };
+    let remark = format!(
+        "{} answered {}'s read {when} it arrived; in between it sent {sent} and heard from {heard}",
+        past.name(node),
+        past.name(past.peer_of(answer)?)
+    );
+    Some(Evidence::new([asked], Some(remark)))
+}
+
+/// Checks whether the highest round that a peer has echoed in this term is one that the node had not sent by then.
+pub fn premature_reply(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
+    let term = past.state(node).term;
+    let replies = past.received(node, peer).filter(|row| {
+        let event = past.event(*row);
+        is_message(event, &["append-accepted", "append-rejected"]) && carried(event, "/term") == Some(term)
+    });
+    let rounds = replies.filter_map(|row| Some((carried(past.event(row), ROUND)?, row)));
+    let (round, reply) = rounds.max_by_key(|(round, _)| *round)?;
+    if round == 0 || round_start(past.until(reply), node, round).is_some() {
+        return None;
+    }
+    let remark = format!(
+        "{}'s reply #{} echoes round {round}, which {} had not sent in term {term}",
+        past.name(peer),
+        past.event(reply).seq,
+        past.name(node)
+    );
+    let events = past.scene.timeline.causes[reply].into_iter().chain([reply]);
+    Some(Evidence::new(events, Some(remark)))
+}

@@ -1,0 +1,122 @@
+//! The columns that a property's ingredients add to the node table.
+
+use super::ingredients::Ingredient;
+use super::past::Past;
+use super::phrases::{self, MATCH_INDEX, ROUND};
+use super::reads;
+use super::steps::is_from_leader;
+use serde::Serialize;
+
+/// A column of the node table that is specific to the violated property.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct IngredientColumn {
+    /// The heading.
+    pub name: String,
+    /// One cell per node, or null where there is nothing to report.
+    pub cells: Vec<Option<String>>,
+}
+
+/// Returns the columns for the failure's ingredients, except those that would be empty.
+pub fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
+    let mut columns = Vec::new();
+    let mut add = |ingredient, name: &str, cell: &dyn Fn(usize) -> Option<String>| {
+        let cells: Vec<_> = past.nodes().filter(|_| past.is_about(ingredient)).map(cell).collect();
+        if cells.iter().any(Option::is_some) {
+            let name = name.to_owned();
+            columns.push(IngredientColumn { name, cells });
+        }
+    };
+    add(Ingredient::Logs, "snapshot", &|node| {
+        let index = past.state(node).snapshot;
+        (index > 0).then(|| format!("up to {index}"))
+    });
+    if past.nodes().any(|node| membership(past, node) != "voter") {
+        add(Ingredient::Members, "sees itself as", &|node| {
+            past.state(node).is_up().then(|| membership(past, node).to_owned())
+        });
+    }
+    add(Ingredient::Disks, "awaiting sync", &|node| awaiting_sync(past, node));
+    if let Some(leader) = past.leader() {
+        let name = format!("highest ack to {}", past.name(leader));
+        let acks = [
+            (Ingredient::Acks, "entry", MATCH_INDEX),
+            (Ingredient::Reads, "round", ROUND),
+        ];
+        for (ingredient, unit, pointer) in acks {
+            add(ingredient, &name, &|node| {
+                let (number, row) = past.highest_ack(leader, node, pointer)?;
+                Some(format!("{unit} {number} (#{})", past.event(row).seq))
+            });
+        }
+        add(Ingredient::Acks, &format!("heard by {}", past.name(leader)), &|node| {
+            Some(past.ago(past.received(leader, node).next()?))
+        });
+    }
+    add(Ingredient::Silence, "heard from a leader", &|node| {
+        let mut arrivals = past.since_start(node, &["deliver"]);
+        let row = arrivals.find(|row| is_from_leader(past.event(*row)))?;
+        Some(format!("{} ({})", past.ago(row), past.name(past.peer_of(row)?)))
+    });
+    if past.nodes().any(|node| reads::lease(past, node).is_some()) {
+        add(Ingredient::Leases, "lease until", &|node| {
+            reads::lease(past, node).map(|(_, until)| phrases::clock(until))
+        });
+        add(Ingredient::Leases, "own clock", &|node| {
+            past.local_time(node).map(phrases::clock)
+        });
+        add(Ingredient::Leases, "clock rate", &|node| match past.is_frozen(node) {
+            true => Some("frozen".to_owned()),
+            false => Some(phrases::rate(past.drift(node))),
+        });
+    }
+    columns
+}
+
+/// Returns what a node is in its own configuration.
+pub fn membership(past: Past<'_>, node: usize) -> &'static str {
+    let id = past.scene.timeline.lanes[node].node().map(|id| u64::from(id.0));
+    let has = |nodes: &[u64]| id.is_some_and(|id| nodes.contains(&id));
+    let is_reported = past.scene.lives.iter().any(|life| !life.members.is_empty());
+    match past.scene.lives[node].members_at(past.focus) {
+        None if !is_reported => "voter",
+        Some(members) if has(&members.voters) => "voter",
+        Some(members) if has(&members.outgoing) => "outgoing voter",
+        Some(members) if has(&members.learners) => "learner",
+        _ => "non-member",
+    }
+}
+
+/// Lists the changes that a node made in the steps whose syncs it has not yet seen complete.
+fn awaiting_sync(past: Past<'_>, node: usize) -> Option<String> {
+    const SHOWN_MAX: usize = 3;
+    let (timeline, units) = (past.scene.timeline, &past.scene.units);
+    let ended = past.since_start(node, &["sync", "sync-fails"]).next();
+    let settled = ended.and_then(|row| timeline.causes[row]);
+    let starts = past.since_start(node, &["sync-start"]);
+    let starts = starts.take_while(|row| Some(*row) > settled);
+    let mut roots: Vec<_> = starts.map(|row| units.root(row)).collect();
+    roots.dedup();
+    let rows = roots.iter().rev().flat_map(|root| units.members(*root));
+    let mut changes: Vec<String> = rows
+        .filter(|row| *row <= past.focus)
+        .filter_map(|row| {
+            let number = |field| past.event(row).fields.number(field);
+            Some(match &*past.event(row).kind {
+                "append" => match (number("was")?.saturating_add(1), number("last")?) {
+                    (first, last) if first == last => format!("entry {last}"),
+                    (first, last) => format!("entries {first}–{last}"),
+                },
+                "vote" => "vote".to_owned(),
+                "snapshot" | "install" => format!("snapshot {}", number("index")?),
+                _ => return None,
+            })
+        })
+        .collect();
+    if changes.len() > SHOWN_MAX {
+        changes.splice(1..changes.len() - 1, ["…".to_owned()]);
+    }
+    match changes.is_empty() {
+        true => (!roots.is_empty()).then(|| "a write".to_owned()),
+        false => Some(changes.join(", ")),
+    }
+}
