@@ -73,14 +73,14 @@ impl<'a> Contents<'a> {
         let is_told = |event: &&TraceEvent| !matches!(&*event.kind, "verdict" | "history" | "violation");
         let last = || self.timeline.events.iter().rposition(is_told);
         let failed = || (!self.timeline.passed()).then(last).flatten();
-        // Prefer the violation event itself if it directly follows the violating step.
-        let judged = self
-            .timeline
-            .failing()
-            .map(|row| match self.timeline.events.get(row + 1) {
-                Some(next) if next.kind == "violation" => row + 1,
-                _ => row,
-            });
+        // Prefer a node's violation event if it directly follows the violating step or has the same time.
+        let judged = self.timeline.failing().map(|row| {
+            let events = &self.timeline.events;
+            (row..events.len())
+                .take_while(|next| *next == row + 1 || events[*next].t == events[row].t)
+                .find(|next| events[*next].kind == "violation" && events[*next].node.is_some())
+                .unwrap_or(row)
+        });
         judged.or_else(stuck).or_else(failed)
     }
 

@@ -4,7 +4,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { createWriteStream } from "node:fs";
+import { createWriteStream, writeFileSync } from "node:fs";
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -44,6 +44,18 @@ async function writeTrace(path, messages, text = "calm") {
   await once(out, "finish");
   return { violation: seq + 2, cause: seq + 1 };
 }
+
+/** Writes a trace of the given events, numbered from 1, and its page. Returns their path without the extension. */
+function writePage(name, events, { verdict = "pass", nodes = 2, options = [] } = {}) {
+  const path = `${folder}/${name}`;
+  const header = { schema: "squall-trace/2", tool: "t", scenario: name, seed: "0x0000000000000001", nodes, clients: 0, clock: "ns", rng: "r" };
+  const footer = { verdict, digest: "00", events: events.length, end: events.at(-1).t, counts: {} };
+  const lines = [header, ...events.map((event, index) => ({ seq: index + 1, ...event })), footer];
+  writeFileSync(`${path}.jsonl`, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+  execFileSync(squall, ["view", `${path}.jsonl`, "-o", `${path}.html`, ...options]);
+  return path;
+}
+const boots = (nodes) => Array.from({ length: nodes }, (_, node) => ({ t: 0, node, kind: "boot" }));
 
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM || "/usr/bin/chromium", args: ["--no-sandbox", "--disable-gpu"] });
 const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
@@ -250,7 +262,7 @@ await test("a run that passed opens where something happened, and tells what; cl
   execFileSync(squall, ["view", `${calm}.jsonl`]);
   await open(`${calm}.html`);
   const told = await page.locator("#story button").allTextContents();
-  assert.deepEqual(told.map((text) => text.replace(/^[\d.]+ s/, "")), ["worldthe network is cut: c0 c1 c2 ∥ n1, until the end", "n0becomes leader (term 2) for 898 ms", "n0crashes, until the end"]);
+  assert.deepEqual(told.map((text) => text.replace(/^[\d.]+ s/, "")), ["world: the network is cut: c0 c1 c2 ∥ n1, until the end", "n0: becomes leader (term 2) for 898 ms", "n0: crashes, until the end"]);
   assert.notEqual(await heading(), "No event selected");
   await page.waitForFunction(() => Number(/w=-?\d+-(\d+)/.exec(location.hash)[1]) > 5e9);
 });
@@ -334,6 +346,63 @@ await test("two traces stand beside each other from where they diverge on", asyn
   assert.match(await page.locator('[data-family="append"]').getAttribute("title"), /^250 messages/, "those of both, under one name");
   assert.equal(await page.evaluate(() => window.hurt), undefined);
   await page.screenshot({ path: `${folder}/compared.png` });
+});
+await test("a search for a key does not find keys that begin with its digits", async () => {
+  const messages = [{ key: 1 }, { key: 1, op: "read" }, { key: 10 }, { key: 12 }, { both: [{ key: 10 }, { key: 1 }] }];
+  const keys = writePage("keys", messages.map((message, t) => ({ t, node: 0, kind: "send", from: "n0", to: "n1", type: "ask", message })));
+  for (const [key, count] of [["k1", 3], ["1", 3], ["k10", 2], ["k12", 1]]) {
+    await open(`${keys}.html`, `#w=0-1000&q=key:${key}`);
+    assert.equal(await page.locator("#matches").textContent(), `${count} found`, key);
+  }
+});
+await test("a chain of causes stops at a timer and folds its retries", async () => {
+  const events = boots(2);
+  const add = (event) => events.push({ t: events.length * 1e6, cause: events.length, ...event });
+  add({ node: 1, kind: "timer", local: 1 });
+  for (let round = 0; round < 39; round++) {
+    for (const [from, to, type] of [[1, 0, "ask"], [0, 1, "refuse"]]) {
+      for (const [node, kind] of [[from, "send"], [to, "deliver"]]) add({ node, kind, from: `n${from}`, to: `n${to}`, type, message: { round } });
+    }
+  }
+  await open(`${writePage("retries", events)}.html`, `#e=${events.length}`);
+  const lines = page.locator(".chain .what"), fold = page.locator(".chain summary");
+  assert.equal(await fold.textContent(), "× 38 more like the 4 events above");
+  assert.equal(await lines.count(), 5);
+  await fold.press("Enter");
+  assert.equal(await lines.count(), 39 * 4 + 1);
+  await page.getByText("earlier causes").click();
+  assert.equal(await lines.last().textContent(), "boot");
+});
+await test("a comparison opens at the divergence, and each trace has its own tracks up to its own end", async () => {
+  const clock = (t, action, ppm) => ({ t, node: 0, kind: "clock", action, ppm, target: "n0" });
+  const second = writePage("slow", [...boots(1), clock(1e6, "clock-drift", -20_000), clock(5e9, "clock-freeze"), clock(7e9, "clock-thaw"), { t: 8.5e9, kind: "heal" }, { t: 10e9, node: 0, kind: "timer", local: 1 }], { nodes: 1 });
+  const violation = { t: 4e9, node: 0, kind: "violation", cause: 3, property: "p", rule: "r", message: "a wrong clock", event: 3, at: 4e9, nodes: [0], entries: [], operations: [] };
+  const events = [...boots(1), clock(1e6, "clock-drift", 10_000), { t: 4e9, node: 0, kind: "role", role: "leader", term: 1 }, { t: 4e9, node: 0, kind: "timer", local: 1 }, violation];
+  const both = writePage("fast", events, { nodes: 1, verdict: "p/r", options: ["--compare", `${second}.jsonl`] });
+  const canvas = page.locator("#diagram-canvas");
+  await open(`${writePage("alone", events, { nodes: 1, verdict: "p/r" })}.html`);
+  assert.equal(await heading(), "violation", "alone, the first trace opens at its violation");
+  await open(`${both}.html`);
+  assert.ok(parseInt(await canvas.getAttribute("data-selected")) > 88, "the divergence is in sight");
+  assert.equal(await page.locator("#event .refusal").count(), 0, "and is not called the failure");
+  for (const [event, share, text] of [["2", 0.3, "n0 clock|+1.00 %"], ["2", 0.9, "n0 clock"], ["2′", 0.6, "n0′ clock|frozen"], ["2′", 0.8, "n0′ clock|−2.00 %"], ["2′", 0.95, "n0′ clock"]]) {
+    await open(`${both}.html`, `#e=${event}&w=0-10000000000`);
+    const [box, y] = [await canvas.boundingBox(), Number((await canvas.getAttribute("data-selected")).split(" ")[1])];
+    await page.mouse.move(box.x + box.width * share, box.y + y + 30);
+    assert.equal((await page.locator("#tip div").allTextContents()).slice(0, -1).join("|"), text);
+  }
+});
+await test("twelve lanes fit at 1024 × 768, and on a phone the story comes first", async () => {
+  const appends = boots(12).map(({ node }) => ({ t: 1e6, node, kind: "append", last: 1, was: 0, terms: [[1, 1]] }));
+  const many = writePage("many", [...boots(12), ...appends, { t: 2e6, node: 0, kind: "role", role: "leader", term: 1 }], { nodes: 12 });
+  await page.setViewportSize({ width: 1024, height: 768 });
+  await open(`${many}.html`);
+  assert.equal(await page.locator("#diagram").evaluate((box) => box.scrollHeight - box.clientHeight), 0);
+  await page.setViewportSize({ width: 390, height: 844 });
+  await open(`${many}.html`);
+  assert.ok((await page.locator("#story").boundingBox()).y < (await page.locator("#diagram").boundingBox()).y);
+  assert.equal(await page.evaluate(() => scrollY), 0);
+  await page.setViewportSize({ width: 1440, height: 900 });
 });
 await test("prints on one sheet, in light colours", async () => {
   await page.emulateMedia({ colorScheme: "dark" });

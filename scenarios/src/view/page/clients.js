@@ -28,7 +28,7 @@ const leadsTo = (operation, hovered) => hovered && operation.key === hovered.key
 
 function drawOperation(pen, operation, hovered) {
   const { y } = diagram.lanes[operation.lane];
-  const x = xOf(operation.x0), end = xOf(operation.x1), width = Math.max(end - x, 2);
+  const x = xOf(operation.x0), end = xOf(operation.x1), width = Math.max(end - x - 1, 2);
   const half = CLIENT_LANE / 2 - 4;
   const isBad = operation.part === PART.stuck, isCore = operation.part === PART.core;
   pen.fillStyle = isBad ? colours.fail : operation.outcome === 0 ? colours.families[FAMILY.client] : colours.hatch;
@@ -72,6 +72,6 @@ function operationAt(x, y) {
   return operationsInSight().find((operation) => {
     const place = diagram.lanes[operation.lane];
     const from = xOf(operation.x0);
-    return Math.abs(place.y - y) <= CLIENT_LANE / 2 - 2 && x >= from - 2 && x <= Math.max(xOf(operation.x1), from + 3);
+    return Math.abs(place.y - y) <= place.height / 2 - 1 && x >= from - 2 && x <= Math.max(xOf(operation.x1), from + 3);
   });
 }

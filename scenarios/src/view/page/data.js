@@ -129,6 +129,12 @@ function uniteNames(data) {
   data.names = data.names.map((name, index) => (place[index] === index ? name : ""));
 }
 
+/** Returns 1 for an event of the second trace of a comparison, and otherwise 0. */
+const traceOf = (data, row) => data.compared?.side[row] ?? 0;
+
+/** Returns the time at which an event's trace ends. In a comparison, one trace may end before the other. */
+const traceEnd = (data, row) => data.compared?.ends[traceOf(data, row)] ?? data.end;
+
 /** Returns an event's number for display and links. Events of the second trace get a prime. */
 const numberOf = (data, row) => `${data.seq[row]}${data.compared?.side[row] ? "′" : ""}`;
 
@@ -180,7 +186,7 @@ function messages(data) {
     list.family[index] = familyOf(data, row, families);
     list.reply[index] = data.sort[row] >= 0 && replies[data.sort[row]] ? 1 : 0;
     list.from[index] = data.t[row];
-    list.to[index] = end >= 0 ? data.t[end] : data.end;
+    list.to[index] = end >= 0 ? data.t[end] : traceEnd(data, row);
     list.tally[list.family[index]]++;
   });
   return list;
@@ -214,7 +220,7 @@ function leaders(data) {
     life.row.forEach((row, index) => {
       if (!life.leads[index]) return;
       const from = data.t[row];
-      const to = index + 1 < life.row.length ? data.t[life.row[index + 1]] : data.end;
+      const to = index + 1 < life.row.length ? data.t[life.row[index + 1]] : traceEnd(data, row);
       const endRow = index + 1 < life.row.length ? life.row[index + 1] : -1;
       const last = spans[spans.length - 1];
       if (last && last.node === node && last.epoch === life.epoch[index] && last.to === from) { last.to = to; last.endRow = endRow; }
@@ -275,6 +281,30 @@ function reasonOf(data, row, most = 1000) {
   const chain = chainOf(data, row, most);
   const first = chain.findIndex((one, index) => index > 0 && kindIs(data, one, "timer", "invoke", "boot", "restart", "order"));
   return first < 0 ? chain : chain.slice(0, first + 1);
+}
+
+/** The most events in one round of a repetition, and the fewest events that are worth folding. */
+const ROUND_MAX = 16, FOLD_LEAST = 3;
+
+/**
+ * Splits a chain into parts, each with `rows` to show and the `repeats` that follow them: further rounds of the same
+ * kinds of events between the same lanes, such as retries.
+ */
+function foldedChain(data, chain) {
+  const isAlike = (a, b) => [data.kind, data.sort, data.lane, data.peer].every((column) => column[a] === column[b]);
+  const parts = [];
+  for (let at = 0; at < chain.length;) {
+    let [round, folded] = [1, 0];
+    for (let size = 1; size <= ROUND_MAX; size++) {
+      let alike = 0;
+      while (at + size + alike < chain.length && isAlike(chain[at + alike], chain[at + size + alike])) alike++;
+      alike -= alike % size;
+      if (alike >= FOLD_LEAST && alike > folded) [round, folded] = [size, alike];
+    }
+    parts.push({ rows: chain.slice(at, at + round), repeats: chain.slice(at + round, at + round + folded) });
+    at += round + folded;
+  }
+  return parts;
 }
 
 /** Returns an event's happened-before set: its causes, and earlier events on the same lanes. */

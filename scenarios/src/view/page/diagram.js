@@ -4,7 +4,8 @@
 // lanes. The canvas transposes the result, text is rotated along the axis or set upright, and mouse coordinates are
 // transposed back.
 
-const CLIENT_LANE = 24;
+/** The usual and the least height of a client's lane, and the least height of a node's bar. */
+const CLIENT_LANE = 24, CLIENT_LEAST = 18, BAR_LEAST = 32;
 const diagram = { height: 0, width: 0, gutter: GUTTER, axis: 22, lanes: [], shownNodes: [], tracks: [], isDense: false };
 
 const xOf = (place) => diagram.gutter + ((place - view.from) / (view.to - view.from)) * (diagram.width - diagram.gutter);
@@ -25,18 +26,21 @@ function layOut(pen, width, room) {
   const top = diagram.axis + diagram.bands.reduce((most, band) => Math.max(most, band.track + 1), 0) * FAULT_ROW + 6;
   const tracks = diagram.tracks.length * TRACK_ROW + (diagram.tracks.length ? 3 : 0);
   diagram.gap = 0;
-  const left = room - top - clients.length * CLIENT_LANE - (data.compared ? 24 : 14);
-  const bar = Math.min(Math.max(left / Math.max(diagram.shownNodes.length, 1) - tracks, data.compared ? 34 : 42), view.down ? 240 : 120);
+  const perNode = (client) => (room - top - clients.length * client - (data.compared ? 34 : 24)) / Math.max(diagram.shownNodes.length, 1) - tracks;
+  const client = perNode(CLIENT_LANE) < 42 ? CLIENT_LEAST : CLIENT_LANE;
+  const share = Math.min(Math.max(perNode(client), BAR_LEAST), view.down ? 240 : 120);
+  // Tracks stay close to their own node, and the spare room goes between the nodes.
+  const bar = tracks ? Math.min(share, 48) : share;
   diagram.lanes = [];
   let y = top;
   for (const lane of diagram.shownNodes) {
     // Leave a gap between two traces.
     if (data.compared && lane === data.compared.nodes && lane !== diagram.shownNodes[0]) { diagram.gap = y + 5; y += 10; }
-    diagram.lanes[lane] = { top: y, y: y + bar / 2, bar, height: bar + tracks };
-    y += bar + tracks;
+    diagram.lanes[lane] = { top: y + (share - bar) / 2, y: y + share / 2, bar, height: bar + tracks };
+    y += share + tracks;
   }
   y += clients.length ? 8 : 0;
-  for (const lane of clients) { diagram.lanes[lane] = { top: y, y: y + CLIENT_LANE / 2, bar: CLIENT_LANE, height: CLIENT_LANE }; y += CLIENT_LANE; }
+  for (const lane of clients) { diagram.lanes[lane] = { top: y, y: y + client / 2, bar: client, height: client }; y += client; }
   diagram.top = top;
   diagram.height = Math.max(y + 4, room);
 }
@@ -68,6 +72,8 @@ function drawDiagram() {
   drawChain(pen);
   drawOperations(pen);
   drawStandLabels(pen);
+  drawTrackLabels(pen);
+  for (const [x, y] of diagram.violations) drawViolation(pen, x, y);
   drawRange(pen);
   drawMarks(pen);
   drawCursor(pen);
@@ -109,11 +115,13 @@ function drawTicks(pen) {
   const { data } = view;
   const inSight = rowAtPlace(view.to) - rowAtPlace(view.from);
   const found = [];
+  // Violations are drawn later, so that no label covers them.
+  diagram.violations = [];
   eachEvent((row) => {
     const kind = data.names[data.kind[row]], x = xOf(axis.places[row]), y = yOf(data.lane[row]);
     if (view.isMatch?.[row]) found.push([x, y]);
     if (data.lane[row] >= data.nodes) return;
-    if (kind === "violation") drawViolation(pen, x, y);
+    if (kind === "violation") diagram.violations.push([x, y]);
     else if (inSight < 4000 && !diagram.isDense) drawSign(pen, kind, x, y);
   });
   pen.strokeStyle = colours.accent;
@@ -122,7 +130,7 @@ function drawTicks(pen) {
 }
 
 function drawSign(pen, kind, x, y) {
-  pen.fillStyle = colours.ink;
+  pen.fillStyle = pen.strokeStyle = colours.ink;
   if (kind === "vote") { pen.beginPath(); pen.moveTo(x, y - 5); pen.lineTo(x + 4, y); pen.lineTo(x, y + 5); pen.lineTo(x - 4, y); pen.fill(); }
   else if (kind === "commit") { pen.beginPath(); pen.moveTo(x, y + 3); pen.lineTo(x + 3.5, y + 9); pen.lineTo(x - 3.5, y + 9); pen.fill(); }
   else if (kind === "append") pen.fillRect(x - 1, y - 9, 2, 5);
@@ -224,7 +232,7 @@ function drawGutter(pen) {
     pen.fillStyle = colours.ink;
     name(data.lanes[lane], place.y, life ? -6 : 0);
     if (!life) return;
-    const at = lifeAt(life, rowAtCursor());
+    const at = timeAt(view.cursor) > traceEnd(data, life.row[0]) ? -1 : lifeAt(life, rowAtCursor());
     pen.font = `10px ${colours.sans}`;
     pen.fillStyle = colours.dim;
     name(fitted(pen, standName(life, at), view.down ? place.bar - 4 : diagram.gutter - 14), place.y, 8);

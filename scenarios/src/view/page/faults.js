@@ -38,7 +38,7 @@ function endOf(data, band) {
   for (let row = first; row < data.count && data.t[row] === band.to; row++) {
     if (row > band.row && kindIs(data, row, ...enders) && (!isOfNode || band.lanes.includes(data.lane[row]))) return row;
   }
-  return band.to < data.end && first < data.count ? first : -1;
+  return band.to < traceEnd(data, band.row) && first < data.count ? first : -1;
 }
 
 /** Returns the text shown next to a fault's bar. */
@@ -102,7 +102,7 @@ function drawHeal(pen) {
     const x = Math.round(xOf(axis.places[row]));
     if (x < diagram.gutter || x > diagram.width) continue;
     pen.fillStyle = colour;
-    pen.fillRect(x, diagram.axis - 6, 1.5, diagram.height);
+    pen.fillRect(x, diagram.axis - 6, 1.5, diagram.height - diagram.axis - 7);
     const width = pen.measureText(label).width;
     along(pen, label, x + 5 + width > diagram.width ? x - 5 - width : x + 5, diagram.height - 18);
   }

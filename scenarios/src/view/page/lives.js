@@ -19,7 +19,7 @@ function drawLives(pen) {
       let next = index + 1;
       const same = (at) => ["stand", "epoch", "word", "leads", "paused"].every((column) => life[column][at] === life[column][index]);
       while (next < life.row.length && same(next)) next++;
-      const from = axis.places[life.row[index]], to = next < life.row.length ? axis.places[life.row[next]] : axis.end;
+      const from = axis.places[life.row[index]], to = next < life.row.length ? axis.places[life.row[next]] : endPlace(traceEnd(data, life.row[index]));
       if (from > view.to) break;
       if (xOf(to) - xOf(from) < SLIVER) slivers.push([from, to, index]);
       else { end(); drawStand(pen, place.y, from, to, life, index); }

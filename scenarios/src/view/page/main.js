@@ -55,6 +55,16 @@ function toggleLogs() {
   changed();
 }
 
+/** Folds the logs if lanes are out of sight. A comparison also closes tracks, unless the link names them. */
+function fitLanes() {
+  const box = byId("diagram");
+  if (box.scrollHeight <= box.clientHeight) return;
+  view.logs = false;
+  drawAll();
+  if (!view.data.compared || /[#&]t=/.test(location.hash)) return;
+  while (box.scrollHeight > box.clientHeight && view.tracks.delete([...view.tracks].pop())) drawAll();
+}
+
 /** Always prints with the light theme. */
 function watchSurroundings() {
   const themed = () => { readColours(); byId("matrix-key").replaceChildren(); fillMatrixKey(); drawAll(); };
@@ -76,7 +86,8 @@ async function main() {
   const example = view.data.tells.roles ? "kind:role node:n1 term:4 key:k0" : view.data.tells.epochs ? "kind:stand node:n1 epoch:4 key:k0" : "kind:send node:n1 key:k0";
   byId("search").placeholder = `search: text, ${example}  ( / )`;
   if (view.data.focus < 0) byId("to-failure").hidden = true;
-  listeners.push(drawOverview, drawDiagram, drawToolbar, drawStory, drawInspector, drawMatrix);
+  // The diagram comes last, because it takes the room that the others leave.
+  listeners.push(drawOverview, drawToolbar, drawStory, drawInspector, drawMatrix, drawDiagram);
   // The lanes of two traces already fill the screen.
   view.logs = !view.data.compared;
   loadLink();
@@ -88,6 +99,7 @@ async function main() {
   watchMarks();
   watchSurroundings();
   drawAll();
+  fitLanes();
   // Expose the load time to tests and benchmarks, in milliseconds.
   document.documentElement.dataset.ready = performance.now().toFixed(0);
 }

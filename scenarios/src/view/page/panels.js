@@ -13,6 +13,7 @@ function fillHead() {
   byId("facts").title = `${head.tool}\ndigest ${head.digest}`;
   byId("message").textContent = head.message || view.data.linearizability || "";
   byId("replay").textContent = head.replay ? `$ ${head.replay}` : "";
+  byId("replay").title = head.replay ?? "";
   byId("copy-replay").hidden = !head.replay;
   if (head.compared) fillComparison();
   const notice = byId("notice");
@@ -27,6 +28,7 @@ function fillHead() {
 function fillComparison() {
   const { a, b, equal, differs, open, t, seq } = head.compared;
   byId("badge").textContent = differs ? "DIFFERENT" : open ? "INCONCLUSIVE" : "SAME";
+  if (differs) Object.assign(byId("to-failure"), { textContent: "divergence", title: "Go to the divergence (f)" });
   byId("signature").textContent = `${a}   ↔   ${b} ′`;
   byId("message").textContent = differs
     ? `${equal.toLocaleString("en")} equal events, then the traces diverge at ${seconds(t, 1e6)} with event #${seq}. Lanes with a prime (′) belong to the second trace.`
@@ -84,8 +86,8 @@ function fillStory() {
   const panel = byId("story");
   panel.hidden = !steps.length;
   if (!steps.length) return;
-  const end = steps[steps.length - 1].t;
-  const widest = steps.reduce((most, step) => Math.max(most, step.place.length), 0);
+  // Times count down to the failure, which may come long after the last step. Without one in focus, they are absolute.
+  const end = isStory && !data.compared && data.focus >= 0 ? Math.max(steps.at(-1).t, data.t[data.focus]) : null;
   const left = Math.max(steps.length - (isStory ? Infinity : MOMENTS_MAX), 0);
   steps = steps.slice(0, steps.length - left);
   const lines = steps.map((step) => {
@@ -93,7 +95,7 @@ function fillStory() {
     line.type = "button";
     line.disabled = step.row < 0;
     const before = end - step.t;
-    line.append(element("span", "when", !isStory ? seconds(step.t, 1e10) : before === 0 ? "·" : `−${rounded(before)}`), element("span", "place", step.place), element("span", "", step.text));
+    line.append(element("span", "when", end === null ? seconds(step.t, 1e10) : before === 0 ? "·" : `−${rounded(before)}`), element("span", "", null, element("span", "place", step.place), `: ${step.text}`));
     line.title = `#${step.seq} at ${seconds(step.t, 1)}`;
     line.addEventListener("click", () => select(step.row));
     // Hovering over a step circles it in the diagram.
@@ -102,8 +104,7 @@ function fillStory() {
     return element("li", "", null, line);
   });
   const list = element("ol", "steps", null, ...lines);
-  list.style.setProperty("--place", `${widest}ch`);
-  panel.append(element("h2", "", isStory ? "How it happened" : "What happened"), list);
+  panel.append(element("h2", "", isStory ? `How it happened${data.compared ? " in the first trace" : ""}` : "What happened"), list);
   panel.setAttribute("aria-label", panel.firstChild.textContent);
   if (left) panel.append(element("p", "hint", `${left.toLocaleString("en")} more: n and N go through the faults.`));
 }
@@ -123,7 +124,13 @@ function drawStory() {
     line.classList.toggle("here", index === here);
     if (index === here) line.setAttribute("aria-current", "step"); else line.removeAttribute("aria-current");
   });
-  if (!isFirst) lines[here]?.scrollIntoView({ block: "nearest" });
+  if (!isFirst && lines[here]) scrollWithin(byId("story"), lines[here]);
+}
+
+/** Scrolls a panel to one of its lines. Unlike `scrollIntoView`, this never scrolls the diagram off a small screen. */
+function scrollWithin(panel, line) {
+  const [outer, inner] = [panel.getBoundingClientRect(), line.getBoundingClientRect()];
+  panel.scrollTop += Math.min(inner.top - outer.top, Math.max(inner.bottom - outer.bottom, 0));
 }
 
 /** Moves to the next or previous step of the story. */
@@ -151,7 +158,7 @@ function drawInspector() {
   const panel = byId("event");
   panel.replaceChildren();
   if (selected < 0) {
-    panel.append(element("h2", "", "No event selected"), element("p", "hint", `Click an event or a message${data.focus >= 0 ? ", press f for the failure" : ""}${data.bands.length ? ", n for the next fault" : ""}, ? for all keys.`));
+    panel.append(element("h2", "", "No event selected"), element("p", "hint", `Click an event or a message${data.focus >= 0 ? `, press f for the ${data.compared?.differs ? "divergence" : "failure"}` : ""}${data.bands.length ? ", n for the next fault" : ""}, ? for all keys.`));
     if (data.refusal) section(panel, "No linearization", element("pre", "refusal", data.refusal));
     section(panel, "This run", countsTable());
     if (head.toml) section(panel, "Scenario", element("pre", "", head.toml));
@@ -163,24 +170,47 @@ function drawInspector() {
   const peer = data.peer[selected];
   if (peer >= 0) where.splice(2, 0, kindIs(data, selected, "send") ? `to ${data.lanes[peer]}` : `from ${data.lanes[peer]}`);
   panel.append(element("div", "where", where.join("  ·  ")));
-  if ((kindIs(data, selected, "violation") || (selected === data.focus && !data.passed && !data.refusal)) && head.message) panel.append(element("p", "refusal", head.message));
-  if (data.refusal && !kindIs(data, selected, "violation") && selected === data.focus) section(panel, "No linearization", element("pre", "refusal", data.refusal));
+  // Differing traces have their divergence in focus, and the header's message is that of the first trace only.
+  const isFailure = selected === data.focus && !data.compared?.differs;
+  const message = traceOf(data, selected) ? fieldsOf(data, selected).message : head.message;
+  if ((kindIs(data, selected, "violation") || (isFailure && !data.passed && !data.refusal)) && message) panel.append(element("p", "refusal", message));
+  if (data.refusal && !kindIs(data, selected, "violation") && isFailure) section(panel, "No linearization", element("pre", "refusal", data.refusal));
   if (data.lives[lane]) section(panel, `${data.lanes[lane]} before and after`, changeTable(data.lives[lane], selected));
-  const chain = reasonOf(data, selected, 60);
-  section(panel, "Causes", listOf(chain, selected));
-  const before = data.cause[chain[chain.length - 1]];
-  if (before >= 0) panel.append(furtherBack(before, selected));
+  section(panel, "Causes", ...causesList(reasonOf(data, selected), selected));
   const next = Array.from(effects(data, selected).subarray(0, 12));
   if (next.length) section(panel, "Effects", listOf(next, selected));
   const detail = detailOf(data, selected);
   if (detail) section(panel, "Details", element("pre", "", detail.split("\n").map(pretty).join("\n")));
 }
 
+/** The most parts of a folded chain that are listed at once. */
+const PARTS_MAX = 40;
+
+/** Lists a chain with its repetitions folded, followed by a button if it has earlier causes. */
+function causesList(chain, reference) {
+  const { data } = view, list = element("ul", "chain");
+  let last = -1;
+  for (const { rows, repeats } of foldedChain(data, chain).slice(0, PARTS_MAX)) {
+    list.append(...rows.map((row) => eventLine(data, row, reference)));
+    if (repeats.length) list.append(foldLine(rows.length, repeats, reference));
+    last = repeats.at(-1) ?? rows.at(-1);
+  }
+  return data.cause[last] >= 0 ? [list, furtherBack(data.cause[last], reference)] : [list];
+}
+
+/** Returns a line that unfolds to further rounds of `size` events each. */
+function foldLine(size, repeats, reference) {
+  const summary = element("summary", "", `× ${repeats.length / size} more like the ${size === 1 ? "event" : `${size} events`} above`);
+  const fold = element("details", "", null, summary);
+  summary.addEventListener("click", () => fold.append(listOf(repeats, reference)), { once: true });
+  return element("li", "", null, fold);
+}
+
 /** Shows the earlier causes of an event on request only, since they are usually unrelated. */
 function furtherBack(row, reference) {
   const more = element("button", "more", "earlier causes");
   more.type = "button";
-  more.addEventListener("click", () => more.replaceWith(listOf(chainOf(view.data, row, 40), reference)));
+  more.addEventListener("click", () => more.replaceWith(...causesList(chainOf(view.data, row), reference)));
   return more;
 }
 

@@ -17,8 +17,7 @@ function fieldsOf(data, row) {
 /** Returns each track's spans per node. `from` and `to` are rows (`to` is -1 if open); `until` may be an earlier end time. */
 function tracksOf(data) {
   const found = Object.fromEntries(TRACKS.map(({ id }) => [id, data.lives.map(() => [])]));
-  if (data.compared) return found;
-  const nodes = data.lives.map(() => ({ writes: [], lease: null, clock: null, members: null, ticks: [], rate: 1 }));
+  const nodes = data.lives.map(() => ({ writes: [], lease: null, clock: null, members: null, ticks: [], ppm: 0 }));
   const close = (id, node, row) => {
     const span = nodes[node][id];
     if (span) found[id][node].push({ ...span, to: row });
@@ -47,14 +46,15 @@ function tracksOf(data) {
     lease(row, node) {
       close("lease", node, row);
       const { until } = fieldsOf(data, row);
-      if (until) nodes[node].lease = { from: row, until, rate: nodes[node].rate, style: "lease", text: `lease until ${seconds(until, 1)} by its own clock` };
+      if (until) nodes[node].lease = { from: row, until, rate: 1 + nodes[node].ppm / 1e6, style: "lease", text: `lease until ${seconds(until, 1)} by its own clock` };
     },
     clock(row, node) {
-      const { ppm } = fieldsOf(data, row);
-      if (ppm === undefined) return;
+      const { action, ppm = nodes[node].ppm } = fieldsOf(data, row);
+      const isFrozen = action === "clock-freeze" || (action !== "clock-thaw" && nodes[node].clock?.style === "frozen");
       close("clock", node, row);
-      nodes[node].rate = 1 + ppm / 1e6;
-      if (ppm) nodes[node].clock = { from: row, style: ppm > 0 ? "fast" : "slow", text: `${ppm > 0 ? "+" : "−"}${(Math.abs(ppm) / 10_000).toFixed(2)} %` };
+      nodes[node].ppm = ppm;
+      if (isFrozen) nodes[node].clock = { from: row, style: "frozen", text: "frozen" };
+      else if (ppm) nodes[node].clock = { from: row, style: ppm > 0 ? "fast" : "slow", text: `${ppm > 0 ? "+" : "−"}${(Math.abs(ppm) / 10_000).toFixed(2)} %` };
     },
     configuration(row, node) {
       const text = membersText(fieldsOf(data, row));
@@ -63,19 +63,33 @@ function tracksOf(data) {
       nodes[node].members = { from: row, style: "members", text };
     },
   };
+  // When the faults end, clocks thaw and stop drifting without an event of their own.
+  const healClocks = (row) => nodes.forEach((node, number) => {
+    if (!node.clock || traceOf(data, node.clock.from) !== traceOf(data, row)) return;
+    close("clock", number, row);
+    node.ppm = 0;
+  });
   const handlerOf = data.names.map((name) => (Object.hasOwn(handlers, name) ? handlers[name] : null));
-  for (let row = 0; row < data.count; row++) if (handlerOf[data.kind[row]] && data.lane[row] >= 0 && data.lane[row] < data.nodes) handlerOf[data.kind[row]](row, data.lane[row]);
+  for (let row = 0; row < data.count; row++) {
+    if (data.kind[row] === data.kinds.heal) healClocks(row);
+    else if (data.lane[row] >= 0 && data.lane[row] < data.nodes) handlerOf[data.kind[row]]?.(row, data.lane[row]);
+  }
   nodes.forEach((node, number) => {
     if (node.writes.length) found.disk[number].push({ from: node.writes[0], to: -1, style: "pale" });
     for (const id of ["lease", "clock", "members"]) close(id, number, -1);
     for (const span of found.lease[number]) span.until = trueTime(node.ticks, span, data.t[span.from]);
   });
-  const isWhole = ({ from, to }) => { const last = to < 0 ? data.count - 1 : to; return data.seq[last] - data.seq[from] === last - from; };
+  // A span is whole if no event of its own trace was omitted within it.
+  const counts = [0, 0], omitted = data.seq.map((seq, row) => seq - counts[traceOf(data, row)]++);
+  const isWhole = ({ from, to }) => omitted[from] === omitted[to < 0 ? lastRowOf(data, from) : to];
   for (const { id } of TRACKS) found[id] = found[id].map((spans) => spans.filter(isWhole));
   // Hide the track if all nodes always have the same configuration.
   if (new Set(found.members.flat().map((span) => span.text)).size < 2) found.members = data.lives.map(() => []);
   return found;
 }
+
+/** Returns the last row of an event's trace. */
+const lastRowOf = (data, row) => data.compared?.side.lastIndexOf(traceOf(data, row)) ?? data.count - 1;
 
 const nodesText = (nodes) => nodes.map((node) => `n${node}`).sort().join(" ");
 
@@ -102,6 +116,7 @@ function firstTracks(data) {
 
 function drawTracks(pen) {
   const { data } = view;
+  diagram.trackLabels = [];
   pen.font = `10px ${colours.sans}`;
   for (const lane of diagram.shownNodes) {
     const place = diagram.lanes[lane];
@@ -118,14 +133,15 @@ function drawTracks(pen) {
 /** Returns the start and end of a track's span on the axis. */
 function endsOf({ from, to, until = Infinity }) {
   const { data } = view;
-  const end = to >= 0 ? axis.places[to] : data.count === data.total ? axis.end : axis.places[data.count - 1];
-  return [axis.places[from], until < data.t[to < 0 ? data.count - 1 : to] ? placeAt(until) : end];
+  const last = to < 0 ? lastRowOf(data, from) : to;
+  const end = to < 0 && data.count === data.total ? endPlace(traceEnd(data, from)) : axis.places[last];
+  return [axis.places[from], until < data.t[last] ? placeAt(until) : end];
 }
 
 function drawSpan(pen, span, y) {
   const [from, to] = endsOf(span);
   if (to < view.from || from > view.to) return;
-  const styles = { pale: ["accent", 0.3], strong: ["accent", 0.8], lost: ["fail", 0.85], lease: ["pass", 0.45], fast: ["cut", 0.3], slow: ["accent", 0.25], members: ["hatch", 0.3] };
+  const styles = { pale: ["accent", 0.3], strong: ["accent", 0.8], lost: ["fail", 0.85], lease: ["pass", 0.45], fast: ["cut", 0.3], slow: ["accent", 0.25], frozen: ["hatch", 0.5], members: ["hatch", 0.3] };
   const [colour, alpha] = styles[span.style];
   const x = Math.max(xOf(from), diagram.gutter), end = Math.min(xOf(to), diagram.width);
   pen.fillStyle = colours[colour];
@@ -135,8 +151,19 @@ function drawSpan(pen, span, y) {
   if (span.style !== "pale" && span.style !== "strong" && xOf(from) >= diagram.gutter) pen.fillRect(x, y + 1, 1, TRACK_ROW - 3);
   if (!span.text || span.style === "lease" || end - x < 30) return;
   const text = fitted(pen, span.text, end - x - 6);
-  pen.fillStyle = colours.ink;
-  if (text.length > span.text.length * 0.6) along(pen, text, x + 4, y + TRACK_ROW / 2);
+  if (text.length > span.text.length * 0.6) diagram.trackLabels.push({ text, x, y, behind: mixed(colours.faint, colours[colour], alpha) });
+}
+
+/** Draws the labels of the spans over the arrows. */
+function drawTrackLabels(pen) {
+  pen.font = `10px ${colours.sans}`;
+  for (const { text, x, y, behind } of diagram.trackLabels) {
+    pen.fillStyle = behind;
+    pen.fillRect(x + 2, y + 1, pen.measureText(text).width + 4, TRACK_ROW - 3);
+    pen.fillStyle = inkOn(behind);
+    along(pen, text, x + 4, y + TRACK_ROW / 2);
+  }
+  pen.font = `11px ${colours.sans}`;
 }
 
 /** The span of a track at a point. */

@@ -35,7 +35,7 @@ function drawAll() {
 
 function setWindow(from, to) {
   const least = axis.byEvents ? 4 : 1000;
-  const whole = Math.max(axis.end, least), margin = whole * 0.02 + (axis.byEvents ? 1 : 0);
+  const whole = Math.max(axis.end, least), margin = Math.max(whole * 0.02, Math.min(to - from, whole) * 0.07) + (axis.byEvents ? 1 : 0);
   const length = Math.min(Math.max(to - from, least), whole + 2 * margin);
   view.from = Math.min(Math.max(from, -margin), whole + margin - length);
   view.to = view.from + length;
@@ -47,7 +47,9 @@ function setWindow(from, to) {
 function setTimes(from, to) {
   if (!axis.byEvents) { setWindow(from, to); return; }
   const { data } = view;
-  setWindow(axis.places[Math.min(lowerBound(data.t, from), data.count - 1)] - 1, axis.places[Math.max(rowAt(data, to), 0)] + 1.5);
+  const [first, last] = [axis.places[Math.min(lowerBound(data.t, from), data.count - 1)], placeAt(to)];
+  // Leave room for the sign of a failure at the last event.
+  setWindow(first - 1, last + Math.max((last - first) * 0.06, 1.5));
 }
 
 function zoom(factor, around = view.cursor) {
@@ -99,10 +101,10 @@ function setDown(down) {
   changed();
 }
 
-/** Returns the initial time span: the failure's story, its causes, or the most eventful part of a passing run. */
+/** Returns the initial time span: the story, the events around a failure or divergence, or the most eventful part. */
 function firstTimes(data) {
   if (data.count === 0) return [0, Math.max(data.end, 1000)];
-  if (head.story?.length) {
+  if (head.story?.length && !data.compared?.differs) {
     const [first, last] = [head.story[0].t, Math.max(head.story[head.story.length - 1].t, data.t[data.focus] ?? 0)];
     const length = Math.max(last - first, 1e6);
     return [first - length * 0.04, last + length * 0.08];
@@ -119,7 +121,7 @@ function firstTimes(data) {
   const near = data.t[last] - 5 * Math.max(data.t[last] - from, 1e6);
   for (const { part, from: call } of data.operations) if (part > 0 && call > near) from = Math.min(from, call);
   const length = Math.max(data.t[last] - from, 1e6);
-  return [from - length * 0.02, data.t[last] + length * 0.12];
+  return [from - length * 0.02, data.t[last] + length * (data.compared?.differs ? 1 : 0.12)];
 }
 
 // --- search ---
