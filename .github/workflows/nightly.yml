@@ -63,6 +63,13 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           name: squall
+      - name: Fetch the journal of an earlier attempt, if it left one
+        if: github.run_attempt > 1
+        continue-on-error: true
+        uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: shard-${{ matrix.shard }}
+          path: shard-${{ matrix.shard }}
       - name: Sweep
         env:
           NIGHT: ${{ github.run_number }}
@@ -71,13 +78,18 @@ jobs:
         # Each night has eight billion seeds of its own: more than it can run.
         run: |
           chmod +x squall
-          ./squall --format github sweep --seeds "$(( NIGHT * 8000000000 ))+8000000000" --shard "$SHARD/8" --time "$TIME" --isolate \
-            --out "shard-$SHARD" --junit "shard-$SHARD/junit.xml"
+          if [ -f "shard-$SHARD/journal.jsonl" ]; then
+            set -- --resume "shard-$SHARD"
+          else
+            set -- --seeds "$(( NIGHT * 8000000000 ))+8000000000" --shard "$SHARD/8" --isolate --out "shard-$SHARD"
+          fi
+          ./squall --format github sweep "$@" --time "$TIME" --junit "shard-$SHARD/junit.xml"
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
         with:
           name: shard-${{ matrix.shard }}
           path: shard-${{ matrix.shard }}
+          overwrite: true
 
   report:
     needs: sweep
@@ -95,3 +107,4 @@ jobs:
         with:
           name: report
           path: report
+          overwrite: true

@@ -122,6 +122,18 @@ fn occurred(what: Goal, tally: &Tally) -> bool {
 const UNFIRED: &str = "fault-never-fired";
 const UNREACHED: &str = "situation-never-reached";
 
+/// Returns the path of the scenario key that a failure is about, if it is an unmet expectation.
+pub(crate) fn key_of(failure: &Failure) -> Option<String> {
+    match failure.signature.split_once('/')? {
+        (UNREACHED, _) => Some("expect.reach".to_owned()),
+        (UNFIRED, place) => Some(match place.strip_prefix("fault-") {
+            Some(fault) => format!("fault.{}.kind", fault.split('-').next()?),
+            None => "expect.fired".to_owned(),
+        }),
+        _ => None,
+    }
+}
+
 fn silent(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
     let name = &scenario.name;
     let (kind, place, never) = match what {
@@ -143,8 +155,8 @@ fn silent(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
         }
         Goal::Fault(number) => {
             let kind = scenario.faults[number].kind.name();
-            let never =
-                format!("[[fault]] {number} (kind = \"{kind}\") to have an effect, and in {runs} runs it had none");
+            let fault = scenario::numbered("fault", number);
+            let never = format!("{fault} (kind = \"{kind}\") to have an effect, and in {runs} runs it had none");
             (UNFIRED, format!("fault-{number}-{kind}"), never)
         }
     };

@@ -119,8 +119,7 @@ impl Sweep<'_> {
     }
 }
 
-/// The result of a sweep. Apart from [`wall`](Self::wall) and [`cpu`](Self::cpu), it does not depend on the thread
-/// count.
+/// The result of a sweep. Apart from the times, it does not depend on the thread count.
 #[derive(Clone, Debug)]
 pub struct SweepReport {
     /// The totals for each scenario, in sweep order.
@@ -144,6 +143,8 @@ pub struct SweepReport {
     pub cpu: Option<Duration>,
     /// Whether both times cover all runs, rather than only those since the sweep was resumed.
     pub is_time_whole: bool,
+    /// For each scenario, the wall time of its runs, summed over threads. Empty for a resumed or merged sweep.
+    pub scenario_times: Vec<Duration>,
 }
 
 /// The failures that share a signature.
@@ -275,6 +276,7 @@ pub fn resume(
         watch,
         total,
         next: AtomicU64::new(begun.next),
+        spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
         known: begun.early.keys().copied().collect(),
         enough: AtomicBool::new(is_enough(begun.groups.len(), sweep.max_fail)),
     };
@@ -286,8 +288,13 @@ pub fn resume(
         fold.take_all(&pool, &receiver, observer);
     });
     fold.keep_progress(observer);
+    let spent = pool
+        .spent_us
+        .iter()
+        .map(|spent| Duration::from_micros(spent.load(Ordering::Relaxed)));
     SweepReport {
         is_time_whole,
+        scenario_times: if is_time_whole { spent.collect() } else { Vec::new() },
         ..fold.finish(watch, interrupted.load(Ordering::Relaxed))
     }
 }
@@ -329,6 +336,8 @@ struct JobQueue<'a> {
     watch: Stopwatch,
     total: u64,
     next: AtomicU64,
+    /// The wall time spent on each scenario, in microseconds.
+    spent_us: Vec<AtomicU64>,
     /// Jobs whose outcome is known.
     known: BTreeSet<u64>,
     enough: AtomicBool,
@@ -345,9 +354,16 @@ impl JobQueue<'_> {
             .sweep
             .isolation
             .map(|isolation| Isolated::new(self.sweep, isolation));
-        let mut job = |index| match &mut isolated {
-            Some(isolated) => isolated.job(index),
-            None => job(self.sweep, index),
+        let mut job = |index| {
+            let started = self.watch.elapsed();
+            let outcome = match &mut isolated {
+                Some(isolated) => isolated.job(index),
+                None => job(self.sweep, index),
+            };
+            let spent = self.watch.elapsed().saturating_sub(started);
+            let (_, scenario) = split(index, self.spent_us.len());
+            self.spent_us[scenario].fetch_add(spent.as_micros() as u64, Ordering::Relaxed);
+            outcome
         };
         while !self.is_over() {
             let index = self.next.fetch_add(1, Ordering::Relaxed);
@@ -642,5 +658,6 @@ fn concluded(scenarios: &[Scenario], mut tallies: Vec<Tally>, mut groups: Vec<Gr
         wall: Duration::ZERO,
         cpu: None,
         is_time_whole: true,
+        scenario_times: Vec::new(),
     }
 }

@@ -45,6 +45,7 @@ fn batch(scenario: &str, first: u64, runs: u64, failed: &[(&str, u64)]) -> Batch
             wall: std::time::Duration::ZERO,
             cpu: None,
             is_time_whole: true,
+            scenario_times: Vec::new(),
         }),
     }
 }

@@ -202,7 +202,10 @@ fn report_interpretation(global: &Global, args: &CheckArgs, history: &History) {
         );
     }
     if args.unit == HistoryTimeUnit::Auto && history.clock().is_known() {
-        notice(global, &"times: in seconds, taken as nanoseconds (`--unit` overrides)");
+        notice(
+            global,
+            &"times: read as nanoseconds, shown in seconds (`--unit` overrides)",
+        );
     }
 }
 
@@ -414,7 +417,10 @@ fn text(report: &Report, verdict: &str) -> String {
         );
     }
     let style = if report.is_linearizable() { GOOD } else { BAD };
-    let text = report.to_string();
+    let mut text = report.to_string();
+    if let Some(refusal) = report.refusal() {
+        text = text.replace(&refusal.to_string(), &refusal.text(output::width()));
+    }
     let (_, rest) = text.split_once(':').unwrap_or((&text, ""));
     format!("{style}{}{style:#}:{rest}\n", verdict.replace('-', " "))
 }

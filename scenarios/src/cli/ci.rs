@@ -4,23 +4,29 @@
 //! A command converts its result to a [`Suite`], which is rendered to standard output (`--format`) or to files
 //! (`--junit`, `--markdown`). If `GITHUB_STEP_SUMMARY` names a file, the summary is also appended to it.
 
+use super::artifacts::STORY;
 use super::error::CliError;
-use super::files::Draft;
+use super::files::{self, Draft};
 use super::output;
 use super::{Global, OutputFormat};
 use crate::atomic_file::AppendFile;
-use crate::plain;
 use crate::verdict::{Failure, FailureKind};
+use crate::{expectation, plain, scenario};
 use anstream::adapter::strip_str;
 use clap::Args;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use serde::Serialize;
 use std::borrow::Cow;
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// The maximum length of an annotation, in characters. GitHub truncates at 64 KiB.
 const ANNOTATION_MAX: usize = 8_000;
+/// The most lines of a story that a report quotes.
+const STORY_LINES_MAX: usize = 200;
+/// The wording of [`Remark::FailedLikeAnother`].
+const LIKE_ANOTHER: &str = "same signature as in another scenario";
 
 /// Options that write report files for CI.
 #[derive(Args, Clone, Debug, Default)]
@@ -67,16 +73,28 @@ pub struct Suite {
     pub cases: Vec<Case>,
 }
 
-/// A scenario that passed, or a failure.
-#[derive(Debug)]
+/// A scenario or a failure.
+#[derive(Debug, Default)]
 pub struct Case {
     pub scenario: String,
     /// The scenario's path, if it came from a file.
     pub file: Option<String>,
     /// A short description of the runs.
     pub extent: String,
-    /// `None` if the case passed.
+    /// The case's own failure. The case passed if it has neither this nor a remark.
     pub failed: Option<CaseFailure>,
+    pub remark: Option<Remark>,
+    /// The wall time of the scenario's runs, summed over threads.
+    pub time: Option<Duration>,
+}
+
+/// Why a scenario without a failure of its own did not pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Remark {
+    /// The sweep ended before it counted a run of this scenario.
+    NotRun,
+    /// Runs failed, but only with signatures that are reported under other scenarios.
+    FailedLikeAnother,
 }
 
 /// The details of a failed case.
@@ -143,6 +161,14 @@ impl Suite {
         let mut suite = TestSuite::new(&*self.name);
         suite.set_system_out(format!("{}\n", plain::block(&self.verdict)));
         suite.add_test_cases(self.cases.iter().map(Case::junit));
+        if let Some(time) = self
+            .cases
+            .iter()
+            .filter_map(|case| case.time)
+            .reduce(Duration::saturating_add)
+        {
+            suite.set_time(time);
+        }
         report.add_test_suite(suite);
         report.to_string().expect("a report of strings serializes to XML")
     }
@@ -157,8 +183,14 @@ impl Suite {
                 .file
                 .as_ref()
                 .map_or_else(String::new, |file| format!("file={},", property(file)));
+            let line = case.line().map_or_else(String::new, |line| format!("line={line},"));
             let message: String = failed.text().chars().take(ANNOTATION_MAX).collect();
-            let _ = writeln!(text, "::error {file}title={}::{}", property(&title), data(&message));
+            let _ = writeln!(
+                text,
+                "::error {file}{line}title={}::{}",
+                property(&title),
+                data(&message)
+            );
         }
         let _ = writeln!(text, "::notice title={}::{}", self.name, data(&self.verdict));
         text
@@ -185,16 +217,33 @@ impl Suite {
                 cell(&case.extent)
             );
         }
+        for case in self
+            .cases
+            .iter()
+            .filter(|case| case.remark == Some(Remark::FailedLikeAnother))
+        {
+            let _ = writeln!(
+                text,
+                "| {LIKE_ANOTHER} | {} | – | {} |",
+                cell(&case.scenario),
+                cell(&case.extent)
+            );
+        }
         for (_, failed) in &failures {
-            let fence = fence(&failed.text());
+            let details = failed.text_with_story();
+            let fence = fence(&details);
             let _ = writeln!(
                 text,
                 "\n<details><summary>{}</summary>\n\n{fence}text\n{}{fence}\n\n</details>",
                 cell(&failed.failure.signature),
-                failed.text()
+                details
             );
         }
-        let passed = self.cases.iter().filter(|case| case.failed.is_none()).count();
+        let passed = self
+            .cases
+            .iter()
+            .filter(|case| case.failed.is_none() && case.remark.is_none())
+            .count();
         if passed > 0 {
             let s = if passed == 1 { "" } else { "s" };
             let _ = writeln!(text, "\n{passed} {}{s} passed.", self.of);
@@ -204,10 +253,29 @@ impl Suite {
 }
 
 impl Case {
+    /// Returns the line of the scenario file to annotate: the unmet expectation, or else the scenario's name.
+    fn line(&self) -> Option<usize> {
+        let path = self.file.as_deref().map(Path::new).filter(|path| path.is_file())?;
+        let text = files::scenario(path).ok()?;
+        let key = expectation::key_of(&self.failed.as_ref()?.failure);
+        key.and_then(|key| scenario::line_of(&text, &key))
+            .or_else(|| scenario::line_of(&text, "name"))
+    }
+
     fn junit(&self) -> TestCase {
         let Some(failed) = &self.failed else {
-            let mut case = TestCase::new(&*plain::line(&self.extent), TestCaseStatus::success());
+            let status = match self.remark {
+                None => TestCaseStatus::success(),
+                Some(Remark::NotRun) => TestCaseStatus::skipped(),
+                Some(Remark::FailedLikeAnother) => {
+                    let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+                    status.set_message(LIKE_ANOTHER);
+                    status
+                }
+            };
+            let mut case = TestCase::new(&*plain::line(&self.extent), status);
             case.set_classname(&*plain::line(&self.scenario));
+            case.time = self.time;
             return case;
         };
         let kind = match failed.failure.kind {
@@ -217,9 +285,10 @@ impl Case {
         let mut status = TestCaseStatus::non_success(kind);
         status.set_message(&*plain::block(&strip_str(&failed.failure.message).to_string()));
         status.set_type(&*plain::line(&failed.failure.signature));
-        status.set_description(failed.text());
+        status.set_description(failed.text_with_story());
         let mut case = TestCase::new(&*plain::line(&failed.failure.signature), status);
         case.set_classname(&*plain::line(&self.scenario));
+        case.time = self.time;
         let named = [
             ("seed", &failed.seed),
             ("replay", &failed.replay),
@@ -236,6 +305,23 @@ impl Case {
 }
 
 impl CaseFailure {
+    /// Returns the full description, followed by the story from the artifact directory if there is one.
+    fn text_with_story(&self) -> String {
+        let mut text = self.text();
+        let path = self.artefacts.as_ref().map(|folder| Path::new(folder).join(STORY));
+        if let Some(story) = path.and_then(|path| std::fs::read_to_string(path).ok()) {
+            let _ = writeln!(text, "\n{STORY} (of the shrunk run, if the failure was shrunk):\n");
+            let mut lines = story.lines();
+            for line in lines.by_ref().take(STORY_LINES_MAX) {
+                let _ = writeln!(text, "{}", plain::block(line));
+            }
+            if lines.next().is_some() {
+                text += "… continued in the file\n";
+            }
+        }
+        text
+    }
+
     /// Returns the full description, with the seed and replay command before the details.
     fn text(&self) -> String {
         let mut text = format!("{}: {}\n", self.failure.kind.name(), strip_str(&self.failure.message));
@@ -314,6 +400,7 @@ mod tests {
             file: Some("a,b:c.toml".to_owned()),
             extent: "5 runs".to_owned(),
             failed,
+            ..Case::default()
         };
         Suite {
             name: "squall sweep".into(),

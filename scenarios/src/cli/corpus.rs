@@ -295,6 +295,14 @@ fn list(dir: &Path, global: &Global) -> Done {
 }
 
 fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
+    if matches!(dir.try_exists(), Ok(false)) {
+        let what = "no such directory; name the one with your capsules, as in `squall corpus verify DIR`, or start \
+                    one with `squall corpus add CAPSULE`";
+        return Err(CliError::BadFile {
+            path: dir.to_owned(),
+            what: program::named(what).into_owned(),
+        });
+    }
     let drafts = reports.drafts();
     let entries = entries(dir)?;
     if entries.is_empty() {

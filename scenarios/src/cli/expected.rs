@@ -79,5 +79,6 @@ pub fn case(capsule: &Capsule, file: &str, comparison: &Comparison, missed: Opti
         file: Some(file.to_owned()),
         extent: format!("{file}: {}{stale}", comparison.outcome),
         failed: missed.map(failed),
+        ..Case::default()
     }
 }

@@ -382,6 +382,10 @@ impl Draft {
     /// # Errors
     /// Fails if no file can be created there.
     pub fn create(path: &Path) -> Result<Self, CliError> {
+        if path == Path::new("-") {
+            let what = "this option cannot write to standard output: name a file instead of `-`";
+            return Err(CliError::Usage(what.to_owned()));
+        }
         AtomicFile::create(path)
             .map(Self)
             .map_err(|error| CliError::NotCreatable {

@@ -3,7 +3,7 @@
 use super::error::CliError;
 use super::output::{self, Table, width, wrapped};
 use super::subject::{Changes, Subject};
-use super::{Done, Global, exit, operations};
+use super::{Done, Global, OutputFormat, exit, operations};
 use crate::expectation::tags;
 use crate::knobs::knobs;
 use crate::recovery::RECOVERS;
@@ -37,7 +37,7 @@ enum ListTopic {
     Properties,
     /// The fault classes, and what is counted for each
     Faults,
-    /// Every key of a scenario file, with its bounds and default
+    /// Every key of a scenario file, with its meaning, bounds and default
     Settings,
     /// The situations that a run may reach, for `[expect] reach` and for a fault's `when` trigger
     Situations,
@@ -101,7 +101,7 @@ pub fn list(args: &ListArgs, global: &Global) -> Done {
                 ..Item::new(class.name(), class.about())
             })
             .collect(),
-        ListTopic::Settings => settings(),
+        ListTopic::Settings => settings(global.format == OutputFormat::Human),
         ListTopic::Situations => super::system()
             .situations
             .iter()
@@ -158,21 +158,27 @@ fn systems() -> Vec<Item> {
     system::all().into_iter().map(said).collect()
 }
 
-/// Each key of a scenario, with its form and default.
-fn settings() -> Vec<Item> {
-    let known = &super::system().known;
-    let said = |key: SchemaKey| {
-        let default = match key.default.as_str() {
-            "" => String::new(),
-            default => format!("; default {default}"),
-        };
-        let about = match key.about {
-            "" => String::new(),
-            about => format!("{about}; "),
-        };
-        Item::new(key.path, format!("{about}{}{default}", key.form.described()))
-    };
-    scenario::keys(known).into_iter().map(said).collect()
+/// Describes each key of a scenario. With `fold`, keys that all kinds of fault share appear once, as `fault.*.KEY`.
+fn settings(fold: bool) -> Vec<Item> {
+    let keys = scenario::keys(&super::system().known);
+    let (faults, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| key.of_fault().is_some());
+    let kinds = faults
+        .iter()
+        .filter_map(|key| key.of_fault())
+        .filter(|(_, name)| *name == "kind")
+        .count();
+    let item = |key: &SchemaKey| Item::new(&key.path, key.described());
+    let mut items: Vec<Item> = others.into_iter().map(item).collect();
+    // Keep each section together, with the keys outside any section first.
+    items.sort_by_key(|item| item.name.rsplit_once('.').map(|(section, _)| section.to_owned()));
+    let is_shared = |key: &&SchemaKey| fold && faults.iter().filter(|other| other.about == key.about).count() == kinds;
+    let (shared, own): (Vec<_>, Vec<_>) = faults.iter().copied().partition(is_shared);
+    let first_kind = shared.iter().take(shared.len() / kinds);
+    items.extend(
+        first_kind.filter_map(|key| Some(Item::new(format!("fault.*.{}", key.of_fault()?.1), key.described()))),
+    );
+    items.extend(own.into_iter().map(item));
+    items
 }
 
 fn properties() -> Vec<Item> {

@@ -2,12 +2,15 @@
 
 use super::files::Draft;
 use super::output::{self, notice};
+use super::subject::{Changes, Subject};
 use super::{Done, Global, artifacts, exit};
+use crate::expectation::tags;
 use crate::program;
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Args, Command};
 use clap_complete::Shell;
 use clap_mangen::Man;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 const SHELLS: &str = "\
@@ -52,16 +55,19 @@ pub fn completions(args: &CompletionsArgs) -> Done {
     Ok(exit::PASSED)
 }
 
-/// Adds the known scenario, bug and system names as completion candidates.
+/// Adds the known scenario, tag, bug and system names as completion candidates.
 fn with_names(command: Command, shell: Shell) -> Command {
     let system = super::system();
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
     let systems: Vec<&'static str> = crate::system::all().into_iter().map(|system| system.name).collect();
+    let subjects = Subject::load_all(&[], &Changes::default()).unwrap_or_default();
+    let tags: BTreeSet<_> = subjects.iter().flat_map(|subject| tags(&subject.scenario)).collect();
     let names = |arg: &str| match arg {
         // Zsh would then offer only these names, but a scenario can also be a file.
         "scenario" | "scenarios" if shell != Shell::Zsh => Some(scenarios.clone()),
-        "bug" => Some(bugs.clone()),
+        "bug" | "names" => Some(bugs.clone()),
+        "tag" => Some(tags.iter().copied().collect()),
         "system" => Some(systems.clone()),
         _ => None,
     };
@@ -148,6 +154,7 @@ mod tests {
             // The other shells do not complete values.
             if matches!(shell, Shell::Bash | Shell::Zsh | Shell::Fish) {
                 assert!(script.contains("L2"), "{shell}: the planted bugs");
+                assert!(script.contains("torn-write"), "{shell}: the tags");
             }
         }
     }

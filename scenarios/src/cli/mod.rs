@@ -83,6 +83,9 @@ mod exit {
     pub const INTERRUPTED: u8 = 130;
 }
 
+/// The widest that help text gets, in columns.
+const HELP_WIDTH: usize = 100;
+
 const EXIT_CODES: &str = "\
 Examples:
   squall sweep --time 60s                          a minute of every built-in scenario; failures go to target/squall
@@ -106,12 +109,12 @@ Exit codes:
   130  interrupted by Ctrl-C; what was found so far has been written
   143  likewise for SIGTERM (129 for SIGHUP)
 
-A failure is printed the moment it is found. An error writing traces, pages, reports or even standard output
+A failure is printed the moment it is found. An error writing traces, pages, reports or even standard output \
 is a warning on standard error, and changes neither the verdict nor the exit code. Files are written atomically.";
 
 /// Deterministic simulation testing for consensus: one seed is one run.
 #[derive(Debug, Parser)]
-#[command(name = "squall", version, max_term_width = 100, after_help = EXIT_CODES)]
+#[command(name = "squall", version, max_term_width = HELP_WIDTH, after_help = EXIT_CODES)]
 struct Cli {
     #[command(flatten)]
     global: Global,
@@ -135,7 +138,7 @@ struct Global {
     /// Print only results and errors
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     quiet: bool,
-    /// Print more: zero counters, and details of failures as they are found
+    /// Print more: the tables of a sweep, zero counters, and details of failures as they are found
     #[arg(short, long, global = true)]
     verbose: bool,
     /// When to use colours; `auto` respects NO_COLOR and CLICOLOR_FORCE
@@ -145,6 +148,7 @@ struct Global {
         value_enum,
         default_value_t,
         env = "SQUALL_COLOR",
+        hide_short_help = true,
         value_name = "WHEN"
     )]
     color: Color,
@@ -156,6 +160,7 @@ struct Global {
         value_enum,
         default_value_t,
         env = "SQUALL_PROGRESS",
+        hide_short_help = true,
         value_name = "HOW"
     )]
     progress: ProgressMode,
@@ -247,10 +252,28 @@ enum CliCommand {
 /// Builds the clap command under this program's name.
 fn command() -> clap::Command {
     let name = program::name();
-    match program::told() {
+    let command = match program::told() {
         None => command::added(Cli::command()),
         Some(_) => renamed(command::added(Cli::command())).name(name).bin_name(name),
+    };
+    with_fitted_examples(command, output::width().min(HELP_WIDTH))
+}
+
+/// Moves the descriptions of examples below their commands wherever the two columns do not fit the width.
+fn with_fitted_examples(mut command: clap::Command, width: usize) -> clap::Command {
+    let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let start = format!("  {} ", program::name());
+    if text
+        .lines()
+        .any(|line| line.starts_with(&start) && line.chars().count() > width)
+    {
+        let stacked = |line: &str| match line.strip_prefix(&start).and_then(|rest| rest.split_once("  ")) {
+            Some((arguments, about)) => format!("{start}{arguments}\n      {}", about.trim_start()),
+            None => line.to_owned(),
+        };
+        command = command.after_help(text.lines().map(stacked).collect::<Vec<_>>().join("\n"));
     }
+    command.mut_subcommands(|command| with_fitted_examples(command, width))
 }
 
 /// Replaces the scenario and planted bugs in help examples if this program's system does not have them.

@@ -1,11 +1,13 @@
 //! `squall new`: creates a file from a template.
 
 use super::error::CliError;
+use super::files::Draft;
 use super::output;
 use super::{Done, Global, exit};
 use crate::atomic_file;
 use crate::program;
 use clap::{Args, Subcommand};
+use std::fmt::Write as _;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
@@ -21,21 +23,36 @@ pub struct NewArgs {
 
 #[derive(Subcommand, Debug)]
 enum NewCommand {
-    /// Write a commented scenario to NAME.toml, which must not exist, or to standard output if no name is given
+    /// Write a commented scenario to NAME.toml, which must not exist, with a JSON Schema for editors beside it; without
+    /// a name, print the scenario
     Scenario {
         /// Lower-case letters, digits and single hyphens
         name: Option<String>,
     },
 }
 
+/// Returns the template, followed by a comment that describes every kind of fault.
+fn template() -> String {
+    let mut text = format!("{}\n# All kinds of fault:\n", program::named(TEMPLATE));
+    for key in crate::scenario::keys(&super::system().known) {
+        if let Some((kind, "kind")) = key.of_fault() {
+            let _ = writeln!(text, "#   {kind:<16} {}", key.about);
+        }
+    }
+    text
+}
+
 /// Runs `squall new`.
 pub fn new(args: &NewArgs, global: &Global) -> Done {
     let NewCommand::Scenario { name } = &args.what;
     let Some(name) = name else {
-        output::result(global, &TEMPLATE, || TEMPLATE.to_owned())?;
+        let text = template();
+        output::result(global, &text, || text.clone())?;
         return Ok(exit::PASSED);
     };
-    let text = TEMPLATE.replace("my-scenario", name);
+    // The schema includes the system's own settings, so each system has its own file.
+    let schema = format!("squall-{}.schema.json", super::system().name);
+    let text = format!("#:schema ./{schema}\n{}", template().replace("my-scenario", name));
     // Parsing validates the name.
     crate::scenario::parse(name, &text, &[], &super::system().known)?;
     let path = PathBuf::from(format!("{name}.toml"));
@@ -47,6 +64,12 @@ pub fn new(args: &NewArgs, global: &Global) -> Done {
             _ => format!("it cannot be written: {error}"),
         },
     })?;
+    let json = crate::scenario::json_schema(&super::system().known);
+    Draft::create(schema.as_ref())?.write(|out| writeln!(out, "{json:#}"))?;
+    output::notice(
+        global,
+        &format_args!("wrote {schema}, from which editors complete and explain the keys"),
+    );
     output::notice(
         global,
         &format_args!("wrote {0}; try: {1} run {0}", path.display(), program::name()),

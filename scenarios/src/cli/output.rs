@@ -11,7 +11,7 @@ use crate::plain;
 use anstyle::{AnsiColor, Style};
 use serde::Serialize;
 use std::fmt::{Display, Write as _};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The text width in columns when the output is not a terminal.
@@ -24,15 +24,54 @@ const WIDTH_MOST: usize = 140;
 pub const GOOD: Style = AnsiColor::Green.on_default().bold();
 /// The style for failures.
 pub const BAD: Style = AnsiColor::Red.on_default().bold();
+/// The style for warnings.
+const CAUTION: Style = AnsiColor::Yellow.on_default().bold();
 /// The style for secondary text.
 pub const DIM: Style = Style::new().dimmed();
 
-/// Returns the text width in columns: the terminal's width within bounds, or 100 without a terminal.
+/// Returns the text width in columns, within bounds: the terminal's width, or else `COLUMNS`, or else 100.
 pub fn width() -> usize {
-    let terminal = terminal_size::terminal_size_of(io::stdout());
-    terminal.map_or(WIDTH, |(columns, _)| {
-        usize::from(columns.0).clamp(WIDTH_LEAST, WIDTH_MOST)
-    })
+    let terminal = terminal_size::terminal_size_of(io::stdout()).map(|(columns, _)| usize::from(columns.0));
+    let columns = terminal.or_else(|| std::env::var("COLUMNS").ok()?.parse().ok());
+    columns.map_or(WIDTH, |columns| columns.clamp(WIDTH_LEAST, WIDTH_MOST))
+}
+
+/// On a terminal, breaks overlong lines between words and indents the rest. Elsewhere lines stay whole, for `grep`.
+pub fn fitted(text: &str, indent: usize) -> String {
+    if io::stdout().is_terminal() && io::stderr().is_terminal() {
+        text.split_inclusive('\n')
+            .map(|line| folded(line, indent, width()))
+            .collect()
+    } else {
+        text.to_owned()
+    }
+}
+
+/// Breaks one line at spaces. Text in backticks stays whole so that it can be copied, and so does a quoted source line.
+fn folded(line: &str, indent: usize, width: usize) -> String {
+    if line
+        .trim_start_matches(|c: char| c == ' ' || c.is_ascii_digit())
+        .starts_with('|')
+    {
+        return line.to_owned();
+    }
+    let visible = |text: &str| columns(&anstream::adapter::strip_str(text).to_string());
+    let (mut text, mut column, mut is_quoted) = (String::new(), 0, false);
+    let words = line.split_inclusive(|c| {
+        is_quoted ^= c == '`';
+        c == ' ' && !is_quoted
+    });
+    for word in words {
+        let length = visible(word.trim_end());
+        if length > 0 && column > indent && column + length > width {
+            text.truncate(text.trim_end().len());
+            let _ = write!(text, "\n{:indent$}", "");
+            column = indent;
+        }
+        text += word;
+        column += visible(word);
+    }
+    text
 }
 
 /// Writes a result in the requested format. A broken pipe is not an error.
@@ -90,10 +129,11 @@ pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Dis
     let seed = of.map_or_else(|| "(whole sweep)".to_owned(), seed::shown);
     let (scenario, failure) = (plain::line(scenario), failure.to_string());
     let failure = plain::line(&failure);
-    let text = format!(
-        "{BAD}found{BAD:#} {seed}  {scenario}  {BAD}{failure}{BAD:#}\n      replay: {}\n",
-        plain::line(replay)
+    let head = fitted(
+        &format!("{BAD}found{BAD:#} {seed}  {scenario}  {BAD}{failure}{BAD:#}"),
+        6,
     );
+    let text = format!("{head}\n      replay: {}\n", plain::line(replay));
     if global.format == OutputFormat::Human {
         ahead(&text);
     } else {
@@ -159,20 +199,14 @@ pub fn notice(global: &Global, text: &dyn Display) {
 
 /// Writes an error to standard error.
 pub fn print_error(error: &CliError) {
-    let _ = writeln!(
-        anstream::stderr(),
-        "{BAD}error{BAD:#}: {}",
-        plain::output(&error.to_string())
-    );
+    let text = format!("{BAD}error{BAD:#}: {}", plain::output(&error.to_string()));
+    let _ = writeln!(anstream::stderr(), "{}", fitted(&text, 5));
 }
 
 /// Prints an error that does not affect the verdict as a warning.
 pub fn warn(error: &CliError) {
-    let _ = writeln!(
-        anstream::stderr(),
-        "{BAD}warning{BAD:#}: {}",
-        plain::output(&error.to_string())
-    );
+    let text = format!("{CAUTION}warning{CAUTION:#}: {}", plain::output(&error.to_string()));
+    let _ = writeln!(anstream::stderr(), "{}", fitted(&text, 5));
 }
 
 /// Formats a count with its noun, pluralized as needed.
@@ -365,12 +399,21 @@ mod tests {
         let words: Vec<String> = (0..30).map(|n| format!("word-{n} {n}")).collect();
         let text = labelled("faults", &words);
         assert!(
-            text.lines().count() > 2 && text.lines().all(|line| line.chars().count() <= WIDTH),
+            text.lines().count() > 2 && text.lines().all(|line| line.chars().count() <= width()),
             "{text}"
         );
         assert!(
             text.lines().skip(1).all(|line| line.starts_with("            word-")),
             "{text}"
         );
+    }
+
+    #[test]
+    fn long_lines_break_between_words_but_not_in_commands_or_source() {
+        assert_eq!(folded("one  two  three\n", 2, 8), "one  two\n  three\n");
+        assert_eq!(folded("try `a b c` now", 0, 8), "try\n`a b c`\nnow");
+        for whole in ["13 | los = 1 or 2".to_owned(), format!("{BAD}one{BAD:#} two")] {
+            assert_eq!(folded(&whole, 2, 8), whole);
+        }
     }
 }

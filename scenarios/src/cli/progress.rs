@@ -59,7 +59,10 @@ impl<'a> SweepDisplay<'a> {
 impl SweepObserver for SweepDisplay<'_> {
     fn progress(&mut self, progress: &SweepProgress) {
         if let Some(bar) = &self.bar {
-            let by_runs = progress.total;
+            // The bar follows whichever limit will end the sweep.
+            let by_runs = progress
+                .total
+                .filter(|_| remaining(progress, self.limit) == remaining(progress, None));
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             let (at, end) = match (by_runs, self.limit) {
                 (Some(total), _) => (progress.done, total),
@@ -73,7 +76,7 @@ impl SweepObserver for SweepDisplay<'_> {
             bar.set_position(at);
         } else if self.plain && progress.elapsed >= self.last_line + HEARTBEAT {
             self.last_line = progress.elapsed;
-            output::notice(self.global, &line(progress));
+            output::notice(self.global, &line(progress, self.limit));
         }
     }
 
@@ -117,7 +120,7 @@ pub fn reading(global: &Global, bytes: u64) -> Option<ProgressBar> {
 pub fn spinner(global: &Global) -> (Option<ProgressBar>, bool) {
     let silent = global.quiet || global.progress == ProgressMode::None;
     let draws = !silent && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
-    let template = "{bar:30} {msg}  {elapsed}";
+    let template = "{bar:10} {elapsed:>3}  {wide_msg}";
     let bar = draws.then(|| {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5));
         bar.with_style(ProgressStyle::with_template(template).expect("the template is a constant"))
@@ -125,7 +128,7 @@ pub fn spinner(global: &Global) -> (Option<ProgressBar>, bool) {
     (bar, !silent && !draws)
 }
 
-/// Returns the style of a sweep's bar, which tracks runs, or time if the runs are unbounded.
+/// Returns the style of a sweep's bar, which tracks runs, or time if that will run out first.
 fn style(by_runs: bool) -> ProgressStyle {
     let template = if by_runs {
         "{wide_bar} {human_pos}/{human_len} runs  {msg}  {eta} left"
@@ -147,14 +150,22 @@ fn so_far(progress: &SweepProgress, with_runs: bool) -> String {
     format!("{runs}{}/s  {} failed", grouped(rate), grouped(progress.failed))
 }
 
-fn line(progress: &SweepProgress) -> String {
+/// Estimates the seconds until all runs are done or the time limit is reached, whichever comes first.
+fn remaining(progress: &SweepProgress, limit: Option<Duration>) -> Option<u64> {
+    let seconds = progress.elapsed.as_secs().max(1);
+    let by_runs = progress
+        .total
+        .map(|total| (total - progress.done).saturating_mul(seconds) / progress.done.max(1));
+    let by_time = limit.map(|limit| limit.saturating_sub(progress.elapsed).as_secs());
+    by_runs.into_iter().chain(by_time).min()
+}
+
+fn line(progress: &SweepProgress, limit: Option<Duration>) -> String {
     let seconds = progress.elapsed.as_secs().max(1);
     let total = progress
         .total
         .map_or_else(String::new, |total| format!(" of {}", grouped(total)));
-    let left = progress
-        .total
-        .map(|total| (total - progress.done) * seconds / progress.done.max(1));
+    let left = remaining(progress, limit);
     let eta = left.map_or_else(String::new, |left| format!(", about {left} s to go"));
     format!(
         "{} s: {}{total} runs, {} runs/s, {} failed{eta}",
@@ -163,4 +174,26 @@ fn line(progress: &SweepProgress) -> String {
         grouped(progress.done / seconds),
         grouped(progress.failed)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearer_limit_gives_the_remaining_time() {
+        let left = |total, limit: Option<u64>| {
+            let progress = SweepProgress {
+                done: 100,
+                total,
+                failed: 0,
+                elapsed: Duration::from_secs(10),
+            };
+            remaining(&progress, limit.map(Duration::from_secs))
+        };
+        assert_eq!(left(None, Some(60)), Some(50));
+        assert_eq!(left(Some(u64::MAX - 1), Some(60)), Some(50));
+        assert_eq!(left(Some(300), Some(60)), Some(20));
+        assert_eq!(left(None, None), None);
+    }
 }

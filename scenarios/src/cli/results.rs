@@ -1,7 +1,7 @@
 //! The JSON output of the command line, whose keys are stable, and the code shared by text and JSON output.
 
 use super::ci::{Case, CaseFailure, Suite};
-use super::output::{BAD, GOOD, grouped, indented, labelled, span, width, wrapped};
+use super::output::{BAD, GOOD, fitted, grouped, indented, labelled, span, width, wrapped};
 use super::seed;
 use super::subject::Subject;
 use crate::TOOL;
@@ -253,6 +253,7 @@ impl RunResult {
             file: subject.file(),
             extent: format!("seed {}", self.seed),
             failed,
+            ..Case::default()
         };
         let mut cases = vec![case(self.failure.as_ref().map(failed))];
         if let Some(comparison) = self.comparison.as_ref().filter(|comparison| !comparison.same) {
@@ -328,7 +329,7 @@ impl RunResult {
         text += &labelled("faults", &self.faults.words(all));
         text += &labelled("situations", &self.situations.words(all));
         let digest = std::iter::once(self.digest.clone()).chain(self.digest_note.map(|note| format!("({note})")));
-        text += &labelled("digest", &digest.collect::<Vec<_>>());
+        text += &fitted(&labelled("digest", &digest.collect::<Vec<_>>()), 12);
         for (label, path) in [("trace", &self.trace), ("history", &self.history)] {
             if let Some(path) = path {
                 text += &labelled(label, &[path.display().to_string()]);
@@ -381,7 +382,7 @@ pub fn failed(seed: &str, scenario: &str, failure: &Failure) -> String {
         width() - INDENT,
     )
     .join("\n");
-    head + &indented(&plain::block(&message), INDENT) + &indented(&failure.details, INDENT)
+    fitted(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&failure.details, INDENT)
 }
 
 /// Returns the drawn parameters as JSON, with the system's settings in scenario file syntax.

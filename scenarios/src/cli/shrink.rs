@@ -42,7 +42,7 @@ pub struct ShrinkArgs {
     /// The scenario's seed: decimal, hexadecimal with 0x, or a git hash
     #[arg(long, value_parser = seed::parse, allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Output file for the capsule
+    /// Output file for the capsule, or `-` for standard output
     #[arg(short, long, value_name = "FILE", default_value = "shrunk.capsule.json")]
     output: PathBuf,
     /// Stop shrinking after this long (500ms, 60s, 10m)
@@ -70,7 +70,14 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     let interrupted = interruption();
     let capsule = capsule(args)?;
     // An old file stays as it is until there is something better to put in its place.
-    let draft = Draft::create(&args.output)?;
+    let draft = (args.output != Path::new("-"))
+        .then(|| Draft::create(&args.output))
+        .transpose()?;
+    if draft.is_none() && args.rust_test.is_some() {
+        return Err(CliError::Usage(
+            "--rust-test needs the capsule in a file: leave out `-o -`".to_owned(),
+        ));
+    }
     let toml = args.toml.as_deref().map(Draft::create).transpose()?;
     let rust_test = args.rust_test.as_deref().map(Draft::create).transpose()?;
     let options = Options {
@@ -78,7 +85,7 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
         time: Some(args.time),
         attempts: args.attempts.unwrap_or(u64::MAX),
     };
-    if let (Some(of), Some(signature)) = (args.seed, capsule.signature()) {
+    if let (Some(of), Some(signature), Some(_)) = (args.seed, capsule.signature(), &draft) {
         let subject = Subject::of_capsule(&capsule);
         let replay = Subject::load(&args.what, &args.changes)?.replay_line(of);
         output::found(global, args.seed, &subject.scenario.name, &signature, &replay);
@@ -87,10 +94,14 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     let shrunk = crate::shrink::shrink(&capsule, &options, &interrupted, &mut display);
     display.finish();
     let shrunk = shrunk.map_err(|error| CliError::Nothing(format!("{}: {error}", args.what)))?;
-    draft.write_capsule(&shrunk.capsule)?;
     let result = ShrinkResult::new(&shrunk, &args.output, interrupted.load(Ordering::Relaxed));
-    let line = format!("shrunk  {}  {}", result.signature, result.replay);
-    output::verdict(global, &result, &line, || result.text());
+    if let Some(draft) = draft {
+        draft.write_capsule(&shrunk.capsule)?;
+        let line = format!("shrunk  {}  {}", result.signature, result.replay);
+        output::verdict(global, &result, &line, || result.text());
+    } else {
+        output::raw(shrunk.capsule.to_json().as_bytes())?;
+    }
     if let Some(draft) = toml {
         draft.write(|out| out.write_all(to_scenario(&shrunk.capsule).as_bytes()))?;
     }

@@ -53,9 +53,11 @@ fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<Stri
 }
 
 /// Returns whether `name` is a glob over built-in scenarios. A path never is, because the shell has already expanded
-/// it.
+/// it. In `TAG/GLOB`, a directory of that name takes precedence over the tag.
 fn is_pattern(name: &str) -> bool {
-    name.contains(['*', '?', '[']) && !name.contains('/') && !Path::new(name).exists()
+    let (first, glob) = name.split_once('/').unwrap_or((name, name));
+    let is_path = first.is_empty() || glob.contains(['/', '.']) || Path::new(first).exists();
+    glob.contains(['*', '?', '[']) && !is_path
 }
 
 /// A scenario that is ready to run.
@@ -144,6 +146,9 @@ impl Subject {
     }
 
     fn matching(pattern: &str, changes: &Changes) -> Result<Vec<Self>, CliError> {
+        if let Some((tag, glob)) = pattern.split_once('/') {
+            return Self::tagged(Self::matching(glob, changes)?, &[tag.to_owned()]);
+        }
         let matcher = Pattern::new(pattern).map_err(|error| CliError::Usage(format!("`{pattern}`: {error}")))?;
         let matched = super::system()
             .scenarios
@@ -173,7 +178,7 @@ impl Subject {
         if let Some(unknown) = wanted.iter().find(|tag| !all.contains(tag.as_str())) {
             let all: Vec<&str> = all.into_iter().collect();
             let meant =
-                scenario::nearest(unknown, &all).map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
+                scenario::nearest(unknown, &all).map_or_else(String::new, |near| format!(" (did you mean `{near}`?)"));
             let list = program::named("`squall list tags`");
             return Err(CliError::Usage(format!(
                 "none of these scenarios has the tag `{unknown}`{meant}; {list} shows all"
@@ -195,7 +200,7 @@ impl Subject {
     /// Prints the scenario's warnings to standard error.
     pub fn warn(&self, global: &Global) {
         for warning in &self.warnings {
-            output::notice(global, &format_args!("warning: {warning}"));
+            output::notice(global, &output::fitted(&format!("warning: {warning}"), 5));
         }
     }
 
@@ -296,6 +301,11 @@ mod tests {
             let loaded = Subject::load_all(&[pattern.to_owned()], &Changes::default());
             loaded.map(|subjects| subjects.into_iter().map(|subject| subject.name).collect::<Vec<_>>())
         };
+        let net = names("net/*").unwrap();
+        assert!(
+            net.contains(&"lossy-network".to_owned()) && !net.contains(&"calm".to_owned()),
+            "{net:?}"
+        );
         let partitions = names("*-partition").unwrap();
         assert!(
             partitions.len() > 1 && partitions.iter().all(|name| name.ends_with("-partition")),

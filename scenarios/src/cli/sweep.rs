@@ -48,6 +48,7 @@ Examples:
   squall sweep mine.toml --isolate --run-memory 1GiB   an abort, a hang or a memory blowup fails only one run
   squall sweep --failed                            rerun the failures of the last sweep
   squall sweep 'disk-*' --seeds 0..50              the built-in scenarios that match
+  squall sweep 'net/*'                             those with the tag net; also disk, process, clock
   squall sweep --tag membership --tag crash        the scenarios with both tags
   squall sweep --seeds 0..100000 --shard 2/8 --out part-2   one of eight machines; see `squall merge`
   squall sweep --resume found                      resume a killed or interrupted sweep that had --out found";
@@ -56,7 +57,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct SweepArgs {
-    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
+    /// Built-in scenarios (NAME, GLOB or TAG/GLOB) or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
@@ -84,7 +85,11 @@ pub struct SweepArgs {
     #[arg(long, value_name = "DIR")]
     resume: Option<PathBuf>,
     /// Rerun only the last sweep's failures: the first seed of each signature in results.json in the --out directory
-    #[arg(long, conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism"])]
+    #[arg(
+        long,
+        visible_alias = "rerun-failed",
+        conflicts_with_all = ["resume", "scenarios", "seeds", "set", "bug", "max_fail", "verify_determinism"]
+    )]
     failed: bool,
     /// Share of seeds to run twice and compare: 1/N, all or off (default: 1/20)
     #[arg(long, value_name = "SAMPLE", value_parser = seed::parse_sample)]

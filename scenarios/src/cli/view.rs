@@ -1,5 +1,6 @@
 //! `squall view`: a trace as one HTML page.
 
+use super::error::CliError;
 use super::files::Draft;
 use super::output;
 use super::{Done, Global, exit, failure_path, run, seed};
@@ -25,7 +26,7 @@ pub struct ViewArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
     #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
     trace: PathBuf,
-    /// Output file (default: next to the trace)
+    /// Output file, or `-` for standard output (default: next to the trace)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// A second trace or capsule, shown below the first on the same time axis
@@ -53,11 +54,18 @@ pub fn view(args: &ViewArgs, global: &Global) -> Done {
     let trace = run::trace_of(&args.trace)?;
     let other = args.compare.as_deref().map(run::trace_of).transpose()?;
     let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
-    let draft = Draft::create(&output)?;
+    let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
+    if draft.is_none() && args.open {
+        return Err(CliError::Usage("--open needs a file: leave out `-o -`".to_owned()));
+    }
     let size_max = usize::try_from(args.max_size).unwrap_or(usize::MAX);
     let page = match &other {
         None => view::page(&trace, size_max),
         Some(other) => view::comparison(&trace, other, size_max),
+    };
+    let Some(draft) = draft else {
+        output::raw(page.html.as_bytes())?;
+        return Ok(exit::PASSED);
     };
     let path = draft.write(|out| out.write_all(page.html.as_bytes()))?;
     let result = ViewResult {

@@ -19,7 +19,7 @@ pub struct Builtin {
 #[error(
     "no built-in scenario is called \"{name}\"{}; `{program} list scenarios` shows them all, and a path that ends in .toml \
      names a file",
-    nearest.map_or_else(String::new, |nearest| format!(": did you mean \"{nearest}\"?")),
+    nearest.map_or_else(String::new, |nearest| format!(" (did you mean \"{nearest}\"?)")),
     program = crate::program::name()
 )]
 pub struct UnknownScenario {

@@ -271,6 +271,14 @@ fn node(source: &Spanned<DeValue<'_>>, within: Option<SourceMark>) -> TomlNode {
     TomlNode { mark, value }
 }
 
+/// Returns the 1-based line of the key at a dotted path, or of the closest section around it that the text has.
+pub fn line_of(text: &str, path: &str) -> Option<usize> {
+    match mark_of(text, &[], path) {
+        SourceMark::Text { start, .. } => Some(text.get(..start)?.matches('\n').count() + 1),
+        SourceMark::Override(_) | SourceMark::Whole => None,
+    }
+}
+
 /// Returns the source location of the value at a dotted path, or of its nearest ancestor if the value is absent.
 pub fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> SourceMark {
     let Ok(mut document) = read(text) else {

@@ -97,7 +97,7 @@ fn mark_of_flips(top: &Section<'_>, index: usize) -> Result<SourceMark> {
     let Some(TomlValue::List(items)) = faults else {
         unreachable!("[[fault]] {index} was read");
     };
-    let title = format!("[[fault]] {index}");
+    let title = super::numbered("fault", index);
     let section = Section::of(&items[index], "", &title, "[[fault]] above the keys of each")?;
     Ok(section.mark_of(&["flips", "kind"]))
 }
@@ -131,7 +131,10 @@ impl Removals<'_> {
     fn disabled_by(&self, flip: Flip, key: &str, is_on: bool) -> Option<(Option<usize>, String)> {
         let flips = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { flips, .. } if flips.has(flip));
         if let Some(index) = self.faults.iter().position(flips) {
-            return Some((Some(index), format!("[[fault]] {index} flips `{key}`")));
+            return Some((
+                Some(index),
+                format!("{} flips `{key}`", super::numbered("fault", index)),
+            ));
         }
         (!is_on).then(|| (None, format!("`cluster.{key}` may be false")))
     }

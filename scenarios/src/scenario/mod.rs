@@ -30,6 +30,7 @@
 
 mod alternatives;
 mod catalog;
+mod descriptions;
 mod disk_fault;
 mod document;
 mod error;
@@ -63,6 +64,7 @@ mod write_fault;
 pub use alternatives::Alternatives;
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
 pub use disk_fault::{DiskKind, RotForm};
+pub(crate) use document::line_of;
 pub use error::{Place, Problem, ScenarioError};
 pub use fault::{Direction, Fault, FaultKind, Fires, Identity, Side, Split, Target, Thaw, Trigger, When};
 pub use flips::{Flip, Flips};
@@ -78,6 +80,7 @@ pub use quantity::QuantityError;
 pub use rate::{Expected, Rate};
 pub use read_cluster::CLUSTER_KEYS;
 pub use schema::{Form, SchemaKey, json_schema, keys};
+pub(crate) use section::numbered;
 pub use setting::{Setting, SettingValue, Settings};
 pub use spec::{
     Budget, Choice, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, OffsetRange, Operator,

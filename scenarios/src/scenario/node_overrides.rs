@@ -46,7 +46,7 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) ->
     }
     let mut all: Vec<NodeOverrides> = Vec::new();
     for (index, item) in items.iter().enumerate() {
-        let (prefix, title) = (format!("node.{index}."), format!("[[node]] {index}"));
+        let (prefix, title) = (format!("node.{index}."), super::numbered("node", index));
         let section = Section::of(item, &prefix, &title, "[[node]] above the keys of each")?;
         section.only(known.node_keys)?;
         let path = section.path("nodes");
@@ -59,7 +59,7 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) ->
                 None => Ok(number),
                 Some(other) => Err(ReadError::unfit(
                     *mark,
-                    format!("`{path}` names {name}, and so does [[node]] {other}"),
+                    format!("`{path}` names {name}, and so does {}", super::numbered("node", other)),
                     "put all of a node's overrides in one section",
                 )),
             }

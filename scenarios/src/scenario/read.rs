@@ -353,7 +353,10 @@ fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &KnownName
         }
         Err(ReadError::unfit(
             item.mark,
-            format!("[[fault]] {index} wipes nodes that come back under a new name, and there is no operator"),
+            format!(
+                "{} wipes nodes that come back under a new name, and there is no operator",
+                super::numbered("fault", index)
+            ),
             "add an [operator] section to remove the old name and add the new one, or write identity = \"old\"",
         ))
     };

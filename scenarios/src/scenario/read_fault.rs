@@ -48,7 +48,7 @@ const OF_ALL: [&str; 6] = {
 
 /// Reads the fault at the 0-based `index`.
 pub fn fault(node: &TomlNode, index: usize, cluster: &Cluster, time: &Timing, known: &KnownNames) -> Result<Fault> {
-    let (prefix, title) = (format!("fault.{index}."), format!("[[fault]] {index}"));
+    let (prefix, title) = (format!("fault.{index}."), super::numbered("fault", index));
     let section = Section::of(node, &prefix, &title, "[[fault]] above the keys of each")?;
     let Some((word, mark)) = section.text("kind", "\"crash\"")? else {
         return Err(section.missing("kind", "kind = \"crash\", or another kind of fault"));

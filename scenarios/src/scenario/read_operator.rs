@@ -23,7 +23,7 @@ pub fn operators(top: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<
     };
     let (mut operator, mut orders) = (None, Vec::new());
     for (index, item) in items.iter().enumerate() {
-        let (prefix, title) = (format!("operator.{index}."), format!("[[operator]] {index}"));
+        let (prefix, title) = (format!("operator.{index}."), super::numbered("operator", index));
         let section = Section::of(item, &prefix, &title, "[[operator]] above the keys of each")?;
         if is_scripted(&section) {
             orders.push(scripted(&section, cluster, time)?);

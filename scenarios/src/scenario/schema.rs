@@ -7,7 +7,7 @@
 use super::document::{self, TomlEntry, TomlNode, TomlTable, TomlValue};
 use super::error::Problem;
 use super::quantity::Family;
-use super::{KnownNames, SCHEMA, Setting, read, read_fault};
+use super::{KnownNames, SCHEMA, descriptions, read, read_fault};
 use serde_json::{Map, Value, json};
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -22,11 +22,11 @@ pub struct SchemaKey {
     pub path: String,
     /// The type and bounds of the value.
     pub form: Form,
-    /// The default value; empty if the default varies or the key is required.
+    /// The default, as a value or in words; empty if there is none.
     pub default: String,
     /// Whether the value may be a list from which each seed draws one element.
     pub is_choice: bool,
-    /// The description of a setting that the system declares; empty for all other keys.
+    /// What the key means. For a fault's `kind`, what that fault does.
     pub about: &'static str,
 }
 
@@ -149,19 +149,46 @@ fn rate_schema(otherwise: &str) -> Value {
 }
 
 impl SchemaKey {
+    /// Describes the key in full: its meaning, the accepted values and the default.
+    pub fn described(&self) -> String {
+        let mut parts = vec![self.about.to_owned()];
+        if self.form != Form::Text {
+            parts.push(self.form.described());
+        }
+        if !self.default.is_empty() {
+            parts.push(format!("default {}", self.default));
+        }
+        parts.join("; ")
+    }
+
+    /// Returns the kind of fault and the key's name within it, if this is a key of `[[fault]]`.
+    pub fn of_fault(&self) -> Option<(&str, &str)> {
+        self.path.strip_prefix("fault.")?.split_once('.')
+    }
+
+    /// Adds what the reader does not record: the meaning, and a default that is not a constant.
+    fn documented(mut self, known: &KnownNames) -> Self {
+        self.about = descriptions::sentence(&self.path).unwrap_or_default();
+        if let Some(default) = descriptions::default(&self.path) {
+            default.clone_into(&mut self.default);
+        }
+        for setting in known.settings {
+            if self.path == setting.path() {
+                self.about = setting.about;
+            } else if self.path.strip_prefix(OF_NODE) == Some(setting.name) {
+                self.about = setting.about;
+                self.default = format!("as `{}`", setting.path());
+            }
+        }
+        self
+    }
+
     fn schema(&self) -> Value {
         let mut schema = match self.form.schema() {
             one if self.is_choice => json!({ "anyOf": [one, { "type": "array", "items": one, "minItems": 1 }] }),
             one => one,
         };
-        if !self.default.is_empty() {
-            let description = format!("{}; default {}", self.form.described(), self.default);
-            schema["description"] = description.into();
-        }
-        if !self.about.is_empty() {
-            let values = schema["description"].as_str().unwrap_or_default();
-            schema["description"] = format!("{}; {values}", self.about).trim_end_matches("; ").into();
-        }
+        schema["description"] = self.described().into();
         schema
     }
 }
@@ -192,10 +219,7 @@ pub fn keys(known: &KnownNames) -> Vec<SchemaKey> {
     let mut keys: Vec<SchemaKey> = Vec::new();
     for key in record.borrow().iter() {
         if keys.iter().all(|known| known.path != key.path) {
-            let is_it =
-                |setting: &&Setting| key.path == setting.path() || key.path.strip_prefix(OF_NODE) == Some(setting.name);
-            let about = known.settings.iter().find(is_it).map_or("", |setting| setting.about);
-            keys.push(SchemaKey { about, ..key.clone() });
+            keys.push(key.clone().documented(known));
         }
     }
     keys
@@ -228,6 +252,10 @@ fn renamed(noted: &KeyRecorder, from: &str, to: &str, record: &KeyRecorder) {
 fn fault(kind: &str, head: &str, known: &KnownNames, record: &KeyRecorder) {
     for strikes in ["at = \"1s\"", "every = \"1s\"", "when = \"leader-elected\""] {
         let mut text = format!("{head}[[fault]]\nkind = \"{kind}\"\n{strikes}\n");
+        if kind == "wipe" {
+            // The default identity needs a spare, without which the reader stops before the last keys.
+            text.push_str("identity = \"old\"\n");
+        }
         let of_kind = KeyRecorder::default();
         while let Some(Problem::Missing { example, .. }) = observe(&text, known, &of_kind) {
             let line = example.split(", ").next().unwrap_or(example);
@@ -265,7 +293,7 @@ pub fn json_schema(known: &KnownNames) -> Value {
     let keys = keys(known);
     let mut top = object(&keys, "");
     let properties = top["properties"].as_object_mut().expect("made as an object");
-    properties.insert("schema".to_owned(), json!({ "const": SCHEMA }));
+    properties["schema"]["const"] = SCHEMA.into();
     let sections = [
         "system", "cluster", "time", "network", "disk", "budget", "clock", "workload", "operator", "recovery", "swarm",
         "expect",
@@ -284,7 +312,8 @@ pub fn json_schema(known: &KnownNames) -> Value {
     let kinds: Vec<Value> = read_fault::kind_names()
         .map(|kind| {
             let mut schema = object(&keys, &format!("fault.{kind}."));
-            schema["properties"]["kind"] = json!({ "const": kind });
+            let about = descriptions::sentence(&format!("fault.{kind}.kind"));
+            schema["properties"]["kind"] = json!({ "const": kind, "description": about });
             schema["required"] = json!(["kind"]);
             schema
         })
@@ -399,6 +428,9 @@ mod tests {
         assert_eq!(key("network.loss").form.described(), "0% to 100%");
         assert_eq!(key("fault.crash.for").form.described(), "1us to 1h, or a range A..B");
         assert_eq!(key("fault.crash.limit").default, "10");
+        assert_eq!(key("fault.crash.for").default, "");
+        assert_eq!(key("fault.wipe.fires").form, Form::Rate);
+        assert_eq!(key("node.N.pre_vote").default, "as `cluster.pre_vote`");
         assert_eq!(key("fault.clock-drift.drift").form.described(), "1ppm to 10%");
     }
 }

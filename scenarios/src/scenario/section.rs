@@ -19,7 +19,7 @@ use std::ops::RangeInclusive;
 pub struct Section<'d> {
     /// The prefix of keys in error messages: "network.", "fault.0.", or empty at the top level.
     prefix: &'d str,
-    /// The section's name in error messages: "[network]", "[[fault]] 0" or "the top of the file".
+    /// The section's name in error messages: "[network]", "the 1st [[fault]]" or "the top of the file".
     title: &'d str,
     /// Where the section starts.
     mark: SourceMark,
@@ -614,6 +614,18 @@ fn out_of_range<T>(
             max,
         },
     )
+}
+
+/// Names the repeated section at a 0-based index as a reader would count it: "the 1st \[\[fault\]\]".
+pub fn numbered(section: &str, index: usize) -> String {
+    let number = index + 1;
+    let suffix = match (number % 100, number % 10) {
+        (11..=13, _) | (_, 0 | 4..) => "th",
+        (_, 1) => "st",
+        (_, 2) => "nd",
+        (_, 3) => "rd",
+    };
+    format!("the {number}{suffix} [[{section}]]")
 }
 
 /// Returns whether `name` is kebab-case: groups of lower-case letters and digits joined by single hyphens, starting

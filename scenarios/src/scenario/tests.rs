@@ -389,7 +389,7 @@ fn a_builtin_is_found_by_name_and_a_typo_is_understood() {
     let error = find("lossy-netwrok").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "no built-in scenario is called \"lossy-netwrok\": did you mean \"lossy-network\"?; \
+        "no built-in scenario is called \"lossy-netwrok\" (did you mean \"lossy-network\"?); \
          `squall list scenarios` shows them all, and a path that ends in .toml names a file"
     );
     assert_eq!(find("hurricane-of-the-century").unwrap_err().nearest, None);

@@ -12,7 +12,7 @@ pub struct PlantedBug {
     pub name: &'static str,
     /// A description of the defect.
     pub about: &'static str,
-    /// The documented bugs that this one is based on, as numbered in the catalogue's source collection.
+    /// The issue, commit or publication that this bug is modelled on; empty if none is recorded.
     pub origin: &'static str,
     /// The property that the bug violates, often among others. `None` marks a control, which should violate nothing.
     pub breaks: Option<&'static str>,
@@ -109,6 +109,7 @@ pub struct UnknownBug {
     pub(super) name: String,
     pub(super) system: &'static str,
     pub(super) planted: usize,
+    pub(super) nearest: Option<&'static str>,
     pub(super) not_planted: Option<NotPlanted>,
 }
 
@@ -118,6 +119,7 @@ impl fmt::Display for UnknownBug {
             name,
             system,
             planted,
+            nearest,
             not_planted,
         } = self;
         match not_planted {
@@ -126,7 +128,10 @@ impl fmt::Display for UnknownBug {
                 "this build of the system `{system}` has no planted bugs: build it with its cargo feature for them, if it has one"
             ),
             Some(bug) => write!(f, "the bug {} ({}) is not planted: {}", bug.id, bug.name, bug.reason),
-            None => write!(f, "there is no planted bug '{name}'; there are {planted}"),
+            None => {
+                let meant = nearest.map_or_else(String::new, |near| format!(" (did you mean '{near}'?)"));
+                write!(f, "there is no planted bug '{name}'{meant}; there are {planted}")
+            }
         }
     }
 }

@@ -164,10 +164,12 @@ impl Info {
     pub fn bug(&self, name: &str) -> Result<&'static PlantedBug, UnknownBug> {
         let found = self.bugs.iter().chain(self.drills).find(|bug| bug.is_called(name));
         let is_named = |bug: &&NotPlanted| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name);
+        let names = || self.bugs.iter().flat_map(|bug| [bug.id, bug.name]).collect::<Vec<_>>();
         found.ok_or_else(|| UnknownBug {
             name: name.to_owned(),
             system: self.name,
             planted: self.bugs.len(),
+            nearest: nearest(name, &names()),
             not_planted: self.not_planted.iter().find(is_named).copied(),
         })
     }

@@ -289,7 +289,7 @@ fn times_are_in_seconds_where_they_are_nanoseconds() {
     let found = check("seconds", &lines, &["--model", "register"]);
     assert!(found.out.contains("[2, 2.000000001] s"), "{found:?}");
     assert!(!found.out.contains("2000000001"), "{found:?}");
-    assert!(found.err.contains("times: in seconds"), "{found:?}");
+    assert!(found.err.contains("times: read as nanoseconds"), "{found:?}");
     let found = check("ticks", &lines, &["--model", "register", "--unit", "none"]);
     assert!(found.out.contains("[2000000000, 2000000001]"), "{found:?}");
 }

@@ -68,6 +68,8 @@ fn a_sweep_writes_junit_annotations_and_a_summary_with_the_line_that_replays_eac
         "{summary}"
     );
     assert!(summary.contains(replay), "{summary}");
+    assert!(summary.contains("violates read-freshness"), "the story: {summary}");
+    assert!(cases[0].time.is_some());
     assert_eq!(
         std::fs::read_to_string(&step).unwrap(),
         format!("of another step\n{summary}")
@@ -138,4 +140,23 @@ fn completions_and_manual_pages_are_there_for_every_command() {
         assert!(text.contains(".SH NAME"), "{page}");
     }
     assert!(squall(&["man"]).out.contains(".TH squall 1"));
+}
+
+#[test]
+fn every_scenario_has_a_case_and_none_that_failed_counts_as_passed() {
+    let text = include_str!("../../../systems/raft-kv/scenarios/leader-isolation.toml");
+    let twin = super::file("ci-twin", "twin.toml", text.replace("\"leader-isolation\"", "\"twin\""));
+    let sweep = |max_fail, format| {
+        let options = ["--bug=L2", "--seeds=1+1", "--max-fail", max_fail, "--format", format];
+        squall(&[&["sweep", &twin, "leader-isolation"], &options[..]].concat()).out
+    };
+    let both = report(&sweep("0", "junit"));
+    assert_eq!((both.tests, both.failures), (2, 2));
+    assert!(sweep("1", "junit").contains("<skipped"));
+    let line = text.lines().position(|line| line.starts_with("name = ")).unwrap() + 1;
+    let annotations = sweep("1", "github");
+    assert!(
+        annotations.contains(&format!("twin.toml,line={line},")),
+        "{annotations}"
+    );
 }

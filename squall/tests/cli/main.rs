@@ -13,6 +13,7 @@ mod faults;
 mod isolate;
 mod kept;
 mod list;
+mod newcomer;
 mod queue;
 mod run;
 mod shards;
@@ -69,6 +70,7 @@ fn command() -> Command {
     );
     // Most tests do not need shrinking.
     command.env("SQUALL_SHRINK", "off");
+    command.env_remove("COLUMNS");
     command.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
     command
 }

@@ -233,6 +233,7 @@ pages! {
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";
     commands "docs/guide/commands.md";
+    settings "docs/guide/settings.md";
     formats "docs/guide/formats.md";
     troubleshooting "docs/guide/troubleshooting.md";
     glossary "docs/guide/glossary.md";

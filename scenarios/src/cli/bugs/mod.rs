@@ -161,14 +161,17 @@ fn catalogue(entries: &[BugListing]) -> String {
             continue;
         }
         let breaks = bug.breaks.unwrap_or("nothing: a control");
-        let mut about = format!(
-            "{}: {}. Breaks: {breaks}. Exposed by: {}.",
-            bug.title, bug.about, bug.exposed_by
-        );
+        let mut about = format!("{}: {}. Breaks: {breaks}.", bug.title, bug.about);
+        if !bug.exposed_by.is_empty() {
+            let _ = write!(about, " Exposed by: {}.", bug.exposed_by);
+        }
         if !bug.masked_by.is_empty() {
             let _ = write!(about, " Hidden by: {}.", bug.masked_by);
         }
-        rows(&mut table, bug.name, &format!("{about} ({})", bug.origin));
+        if !bug.origin.is_empty() {
+            let _ = write!(about, " Modelled on: {}.", bug.origin);
+        }
+        rows(&mut table, bug.name, &about);
     }
     table.text()
 }

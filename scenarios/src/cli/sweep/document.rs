@@ -4,9 +4,9 @@ use super::failed::ReplaySpec;
 use super::thin::ScenarioGaps;
 use crate::TOOL;
 use crate::campaign::KnownFailure;
-use crate::cli::ci::{Case, CaseFailure, Suite};
+use crate::cli::ci::{Case, CaseFailure, Remark, Suite};
 use crate::cli::exit;
-use crate::cli::output::grouped;
+use crate::cli::output::{counted, grouped};
 use crate::cli::results::{Counts, Recovered};
 use crate::cli::seed;
 use crate::cli::shrink::ShrinkSummary;
@@ -68,6 +68,9 @@ pub struct SweepResult {
     /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
     #[serde(skip)]
     pub(super) is_merged: bool,
+    /// The time spent on each scenario, if it is known.
+    #[serde(skip)]
+    scenario_times: Vec<Duration>,
     /// The fault classes that the scenarios switch on.
     #[serde(skip)]
     pub(super) due: BTreeSet<&'static str>,
@@ -206,6 +209,7 @@ impl SweepResult {
             failures,
             known: Vec::new(),
             is_merged: false,
+            scenario_times: report.scenario_times.clone(),
             pairs: total.pairs.clone(),
             beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
             thin_coverage: ScenarioGaps::of(report, subjects.iter().map(|subject| &subject.scenario)),
@@ -253,7 +257,7 @@ impl SweepResult {
         }
     }
 
-    /// Builds the CI suite: one case per passing scenario and one per failure signature.
+    /// Builds the CI suite: one case per failure signature, and one for each scenario that has none of those.
     pub fn suite(&self, subjects: &[Subject]) -> Suite {
         let file = |name: &str| {
             subjects
@@ -262,12 +266,23 @@ impl SweepResult {
                 .and_then(Subject::file)
         };
         let failed = |name: &str| self.failures.iter().any(|group| group.scenario == name);
-        let passed = self.scenarios.iter().filter(|row| row.runs > 0 && !failed(&row.name));
-        let passed = passed.map(|row| Case {
-            scenario: row.name.clone(),
-            file: file(&row.name),
-            extent: format!("{} runs", grouped(row.runs)),
-            failed: None,
+        let others = self.scenarios.iter().filter(|row| !failed(&row.name)).map(|row| {
+            let runs = counted(row.runs, "run");
+            let (extent, remark) = match (row.runs, row.failed) {
+                (0, _) => (runs, Some(Remark::NotRun)),
+                (_, 0) => (runs, None),
+                (_, failed) => (
+                    format!("{} of {runs}", grouped(failed)),
+                    Some(Remark::FailedLikeAnother),
+                ),
+            };
+            Case {
+                scenario: row.name.clone(),
+                file: file(&row.name),
+                extent,
+                remark,
+                ..Case::default()
+            }
         });
         let failures = self.failures.iter().chain(&self.known).map(|group| Case {
             scenario: group.scenario.clone(),
@@ -279,12 +294,20 @@ impl SweepResult {
                 replay: group.replay.clone(),
                 artefacts: group.artefacts.as_ref().map(|path| path.display().to_string()),
             }),
+            ..Case::default()
         });
+        let mut cases: Vec<Case> = others.chain(failures).collect();
+        // A scenario with several cases has its time on the first, so that the times add up.
+        for (row, time) in self.scenarios.iter().zip(&self.scenario_times) {
+            if let Some(case) = cases.iter_mut().find(|case| row.runs > 0 && case.scenario == row.name) {
+                *case.time.get_or_insert_default() += *time;
+            }
+        }
         Suite {
             of: "scenario",
             name: program::named("squall sweep"),
             verdict: anstream::adapter::strip_str(self.verdict_line().trim_end()).to_string(),
-            cases: passed.chain(failures).collect(),
+            cases,
         }
     }
 }

@@ -159,6 +159,7 @@ fn add(all: &mut SweepReport, more: SweepReport) {
     all.groups.extend(more.groups);
     all.thin.extend(more.thin);
     all.interrupted |= more.interrupted;
+    all.scenario_times.extend(more.scenario_times);
     all.wall += more.wall;
     all.cpu = all.cpu.zip(more.cpu).map(|(one, other)| one + other);
 }

@@ -296,13 +296,29 @@ impl FailureGroup {
             if let Some(story) = story(&folder.join(artifacts::STORY)) {
                 let _ = writeln!(
                     page,
-                    "<details open><summary>How it happened</summary><pre>{}</pre></details>",
-                    text(&story)
+                    "<details open><summary>How it happened</summary>{}</details>",
+                    explanation(&story)
                 );
             }
         }
         page + "</article>\n"
     }
+}
+
+/// Renders an explanation: its steps as a list that wraps on a phone, and the rest with its tables preformatted.
+fn explanation(story: &str) -> String {
+    /// A line that is indented this far continues the step before it.
+    const CONTINUED: &str = "          ";
+    let Some((before, rest)) = story.split_once("\nHow it happened\n") else {
+        return format!("<pre>{}</pre>", text(story));
+    };
+    let (steps, after) = rest.split_once("\n\n").unwrap_or((rest, ""));
+    let mut list = String::new();
+    for line in steps.lines() {
+        list += if line.starts_with(CONTINUED) { " " } else { "<li>" };
+        list += &text(line.trim());
+    }
+    format!("<pre>{}</pre><ol>{list}</ol><pre>{}</pre>", text(before), text(after))
 }
 
 /// Reads a story file. Returns `None` if it is missing or not text.
@@ -371,6 +387,15 @@ fn text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_steps_of_a_story_are_a_list() {
+        let story = "FAIL\n\nHow it happened\n  1 s  n0  a <\n           b\n  2 s  n1  c\n\ntable";
+        assert_eq!(
+            explanation(story),
+            "<pre>FAIL\n</pre><ol><li>1 s  n0  a &lt; b<li>2 s  n1  c</ol><pre>table</pre>"
+        );
+    }
 
     #[test]
     fn a_shade_grows_with_the_share_of_runs() {

@@ -3,12 +3,16 @@
 use super::document::{FailureGroup, ScenarioRow, SweepResult};
 use super::thin;
 use crate::cli::artifacts;
-use crate::cli::output::{BAD, DIM, GOOD, Table, compact, counted, grouped, indented, labelled, span};
+use crate::cli::output::{BAD, DIM, GOOD, Table, compact, counted, fitted, grouped, indented, labelled, span, width};
 use crate::cli::results::{Counts, failed};
+use crate::cli::subject::quoted;
+use crate::program;
 use std::fmt::Write;
 
-/// The maximum number of scenario columns in a table.
-const COLUMNS_MAX: usize = 12;
+/// The width of a counter's name and total in a table.
+const LABEL_WIDTH: usize = 38;
+/// The width of a scenario's column in a table.
+const COLUMN_WIDTH: usize = 8;
 /// The indentation of a failure's details.
 const INDENT: usize = 5;
 
@@ -31,7 +35,7 @@ impl SweepResult {
         for missing in &self.missing {
             let _ = writeln!(text, "missing: {missing}");
         }
-        text + &self.verdict_line() + &self.summary()
+        text + &fitted(&self.verdict_line(), INDENT) + &fitted(&self.summary(), 12)
     }
 
     /// Renders the verdict, with the reason unless the sweep passed.
@@ -139,16 +143,22 @@ impl SweepResult {
 
     fn tables(&self) -> String {
         let mut text = self.runs_table();
-        text += "\nFault classes: in how many runs, and how often, each fired (! : expected, but never did)\n";
+        text += &fitted(
+            "\nFault classes: in how many runs, and how often, each fired (! : expected, but never did)\n",
+            0,
+        );
         text += &self.counts_table(|row| (&row.faults, &row.runs_with_fault));
-        text += "\nSituations: in how many runs, and how often, each was reached (! : expected, but never was)\n";
+        text += &fitted(
+            "\nSituations: in how many runs, and how often, each was reached (! : expected, but never was)\n",
+            0,
+        );
         text += &self.counts_table(|row| (&row.situations, &row.runs_with_situation));
         text.push('\n');
         let time = &self.time;
         if time.is_whole && time.cpu_measured {
             let _ = writeln!(
                 text,
-                "{DIM}{} of CPU time: {} simulated seconds per CPU second{DIM:#}\n",
+                "{DIM}{} of CPU time, summed over threads: {} simulated seconds per CPU second{DIM:#}\n",
                 span(u128::from(time.cpu_ms) * 1_000_000),
                 grouped(self.total.simulated_ms / time.cpu_ms.max(1)),
             );
@@ -212,8 +222,9 @@ impl SweepResult {
     /// that hit the counter.
     fn counts_table<'a>(&'a self, counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts)) -> String {
         let mut text = String::new();
-        for (block, rows) in self.scenarios.chunks(COLUMNS_MAX).enumerate() {
-            let numbers = (1..=rows.len()).map(|number| (block * COLUMNS_MAX + number).to_string());
+        let columns = (width() - LABEL_WIDTH) / COLUMN_WIDTH;
+        for (block, rows) in self.scenarios.chunks(columns).enumerate() {
+            let numbers = (1..=rows.len()).map(|number| (block * columns + number).to_string());
             let head = [String::new(), "runs".to_owned()];
             let mut table = Table::new(1, head.into_iter().chain(numbers));
             let (_, runs) = counts(&self.total);
@@ -254,6 +265,11 @@ impl FailureGroup {
                 }
             }
             line("more:", &folder.display().to_string());
+            if folder.join(artifacts::PAGE).is_file() {
+                let folder = quoted(&folder.display().to_string());
+                line("show:", &format!("{} explain {folder}", program::name()));
+                line("", &format!("{} view {folder} --open", program::name()));
+            }
         }
         if let Some(replay) = &self.replay {
             line("replay:", replay);

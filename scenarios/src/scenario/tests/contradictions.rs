@@ -20,7 +20,7 @@ mine.toml:7:1: `drift` does not belong to a fault of kind "crash"
     says(
         &format!("{FAULT}form = \"1s\"\n"),
         r#"
-mine.toml:7:1: [[fault]] 0 has no key `form`
+mine.toml:7:1: the 1st [[fault]] has no key `form`
   |
 7 | form = "1s"
   | ^^^^
@@ -34,7 +34,7 @@ fn a_fault_that_lacks_a_key() {
     says(
         "[[fault]]\nfor = \"1s\"\n",
         r#"
-mine.toml:3:1: [[fault]] 0 lacks `kind`
+mine.toml:3:1: the 1st [[fault]] lacks `kind`
   |
 3 | [[fault]]
   | ^^^^^^^^^
@@ -44,7 +44,7 @@ mine.toml:3:1: [[fault]] 0 lacks `kind`
     says(
         "[[fault]]\nkind = \"pause\"\nfor = \"1s\"\n",
         r#"
-mine.toml:3:1: [[fault]] 0 lacks `every`
+mine.toml:3:1: the 1st [[fault]] lacks `every`
   |
 3 | [[fault]]
   | ^^^^^^^^^
@@ -54,7 +54,7 @@ mine.toml:3:1: [[fault]] 0 lacks `every`
     says(
         "[[fault]]\nkind = \"pause\"\nevery = \"1s\"\n",
         r#"
-mine.toml:3:1: [[fault]] 0 lacks `for`
+mine.toml:3:1: the 1st [[fault]] lacks `for`
   |
 3 | [[fault]]
   | ^^^^^^^^^
@@ -64,7 +64,7 @@ mine.toml:3:1: [[fault]] 0 lacks `for`
     says(
         "[[fault]]\nkind = \"clock-step\"\nevery = \"1s\"\n",
         r#"
-mine.toml:3:1: [[fault]] 0 lacks `by`
+mine.toml:3:1: the 1st [[fault]] lacks `by`
   |
 3 | [[fault]]
   | ^^^^^^^^^
@@ -74,7 +74,7 @@ mine.toml:3:1: [[fault]] 0 lacks `by`
     says(
         "[[fault]]\nkind = \"clock-drift\"\nevery = \"1s\"\nfor = \"1s\"\n",
         r#"
-mine.toml:3:1: [[fault]] 0 lacks `drift`
+mine.toml:3:1: the 1st [[fault]] lacks `drift`
   |
 3 | [[fault]]
   | ^^^^^^^^^

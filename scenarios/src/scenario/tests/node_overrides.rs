@@ -46,13 +46,13 @@ fn what_nodes_have_apart_is_held_against_the_rest() {
 #[test]
 fn mistakes_in_it_have_their_place() {
     let of = |keys: &str| refused(&format!("[[node]]\n{keys}\n"));
-    assert!(of("max_inflight = 1").contains("[[node]] 0 lacks `nodes`"));
+    assert!(of("max_inflight = 1").contains("the 1st [[node]] lacks `nodes`"));
     assert!(of("nodes = [\"n1\"]").contains("overrides nothing"));
     assert!(of("nodes = []\nmax_inflight = 1").contains("overrides nothing"));
     assert!(of("nodes = [\"n7\"]\nmax_inflight = 1").contains("mine.toml:4:10: `node.0.nodes` names \"n7\""));
-    assert!(of("nodes = [\"n1\"]\nelection = \"1s\"").contains("[[node]] 0 has no key `election`"));
+    assert!(of("nodes = [\"n1\"]\nelection = \"1s\"").contains("the 1st [[node]] has no key `election`"));
     let twice = "nodes = [\"n1\"]\nmax_inflight = 1\n[[node]]\nnodes = [\"n0\", \"n1\"]\nmax_inflight = 2";
-    assert!(of(twice).contains("names n1, and so does [[node]] 0"));
+    assert!(of(twice).contains("names n1, and so does the 1st [[node]]"));
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn an_upgrade_that_flips_both_while_members_change() {
     says(
         &format!("{UPGRADE}{CHANGES}"),
         r#"
-mine.toml:4:8: [[fault]] 0 flips `pre_vote` and [[fault]] 0 flips `check_quorum`, while [operator] takes nodes out of the cluster: one that misses its removal may campaign forever and depose every leader (Raft thesis, section 4.2.3)
+mine.toml:4:8: the 1st [[fault]] flips `pre_vote` and the 1st [[fault]] flips `check_quorum`, while [operator] takes nodes out of the cluster: one that misses its removal may campaign forever and depose every leader (Raft thesis, section 4.2.3)
   |
 4 | kind = "upgrade"
   |        ^^^^^^^^^

@@ -144,6 +144,6 @@ pub const NOT_PLANTED: &[NotPlanted] = &[
     NotPlanted {
         id: "W1",
         name: "CompensateByLocalTimer",
-        reason: "needs the saga workload",
+        reason: "ruled out: only clients cancel sagas, through the log, so no node has a timer that could do it",
     },
 ];
