@@ -243,7 +243,7 @@ impl Disk {
             if write.discards {
                 let given_up = write.offset.clamp(offset, offset + out.len() as u64) - offset;
                 out[..given_up as usize].fill(0);
-            } else if !write.refused && start < until && end > offset {
+            } else if !write.refused && start.max(offset) < end.min(until) {
                 let (first, last) = (start.max(offset), end.min(until));
                 let part = &bytes[(first - start) as usize..(last - start) as usize];
                 out[(first - offset) as usize..(last - offset) as usize].copy_from_slice(part);
@@ -259,7 +259,7 @@ impl Disk {
 
     /// Returns the file length as the process sees it.
     pub fn end(&self) -> u64 {
-        let written = self.writes.iter().filter(|write| !write.refused && !write.discards);
+        let written = self.writes.iter().filter(|write| !write.refused && write.len > 0);
         let ends = written.map(|write| write.offset + write.len as u64);
         ends.fold(self.durable.len(), u64::max)
     }
@@ -398,6 +398,9 @@ impl Disk {
             };
             self.broken_promises += u64::from(decided.promised && survives.unwrap_or(0) < write.len);
             self.resolve(&write, survives);
+            if let Some(len @ 1..) = survives {
+                self.settling.survived(write.offset..write.offset + len as u64);
+            }
             outcome(decided);
         }
         self.settling.writes_lost(self.made - self.discards_made);

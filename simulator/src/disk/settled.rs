@@ -48,6 +48,17 @@ impl Settling {
         }
     }
 
+    /// Records that unsynced `bytes` survived a crash or a failed sync. They settle as soon as a later write vouches
+    /// for them.
+    pub fn survived(&mut self, bytes: Range<u64>) {
+        self.buckets.push_back(Bucket {
+            first: Time::ZERO,
+            last: Time::ZERO,
+            bytes,
+            notified_at: None,
+        });
+    }
+
     /// Records that the process, after `made` writes, has been notified of everything that is durable.
     pub fn notified(&mut self, made: u64) {
         let pending = self

@@ -269,6 +269,13 @@ fn to_give_something_up_vouches_for_nothing() {
 }
 
 #[test]
+fn an_empty_write_does_not_extend_the_file() {
+    let mut disk = Disk::default();
+    disk.write(1, &[], 0, Time(0), LIMIT).unwrap();
+    assert_eq!((disk.read(0, 2), disk.end()), (vec![], 0));
+}
+
+#[test]
 fn no_sync_overtakes_another() {
     let mut disk = Disk::default();
     assert_eq!(disk.sync(SyncToken(1), 0, Time(5), Duration(10)), Time(15));

@@ -242,6 +242,14 @@ const WORLD: &[WorldEvent] = &[
         fields: &[("token", Number, "Its number on this node.")],
     },
     WorldEvent {
+        kinds: &["trigger"],
+        about: "A situation sets off or ends a fault of the scenario.",
+        fields: &[
+            ("fault", Number, "The fault's index in the scenario."),
+            ("when", Anything, "The situation's name, or null."),
+        ],
+    },
+    WorldEvent {
         kinds: &["heal"],
         about: "All faults end.",
         fields: &[],
