@@ -6,8 +6,8 @@ help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
 
 demo: ## from a fresh clone: check five seeds of every built-in scenario, then find, shrink and explain a planted bug
-	cargo run -- sweep --seeds 0..5
-	cargo run --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
+	cargo run --profile demo -- sweep --seeds 0..5 --verify-determinism off
+	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
 	cat target/squall/failures/read-freshness--stale-read/explained.txt
 
 test: ## all tests of all crates

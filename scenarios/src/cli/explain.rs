@@ -175,7 +175,10 @@ fn text(explanation: &Explanation) -> String {
         let _ = writeln!(text, "  ({} earlier events are left out)", explanation.story_left_out);
     }
     text += &sentences(&explanation.story);
-    let _ = writeln!(text, "\n{DIM}The last events of each node{DIM:#}");
+    let _ = writeln!(
+        text,
+        "\n{DIM}The last events of each node (--legend explains the symbols){DIM:#}"
+    );
     text
 }
 

@@ -271,7 +271,9 @@ impl<'t, 'a> Steps<'t, 'a> {
             "sync-failed" if is_of_this(row) => Some(Some("; its disk failed to write that")),
             _ => None,
         });
-        settled.next().unwrap_or(Some("; not durable yet"))
+        settled
+            .next()
+            .unwrap_or(Some("; what it wrote here is not durable yet"))
     }
 
     /// Describes the entries after a snapshot that the node dropped when installing it.
