@@ -316,3 +316,17 @@ fn a_failure_that_only_one_attempt_at_a_shard_had_is_kept() {
         "{merged:?}"
     );
 }
+
+#[test]
+fn the_line_that_fills_a_gap_makes_a_shard_that_merges() {
+    let all = folder("shards-line");
+    let (first, second) = (all.join("first"), all.join("second"));
+    let args = ["calm", "--seeds=0..2", "--shard=1/2", "--verify-determinism=off"];
+    sweep(&args, &first);
+    let gap = merge(&[&first], &all.join("merged")).json();
+    let (_, line) = gap["missing"][0].as_str().unwrap().split_once("squall sweep ").unwrap();
+    let args: Vec<&str> = line.split(' ').take_while(|word| *word != "--out").collect();
+    sweep(&args, &second);
+    let merged = merge(&[&first, &second], &all.join("merged"));
+    assert_eq!(merged.code, Some(0), "{merged:?}");
+}
