@@ -5,9 +5,8 @@
 
 use std::fmt;
 
-/// The buffer size in bytes that triggers hashing. It exceeds the 16 KiB that BLAKE3 needs to use its widest vectors,
-/// and still fits in an L1 cache.
-const BLOCK: usize = 24 * 1024;
+/// The number of bytes hashed at a time. BLAKE3 uses its widest vectors only for aligned powers of two from 16 KiB up.
+const BLOCK: usize = 16 * 1024;
 
 /// The BLAKE3 hash of everything that happened in a world.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -174,8 +173,9 @@ impl Digester {
 
     #[cold]
     fn flush(&mut self) {
-        self.hasher.update(&self.buffer);
-        self.buffer.clear();
+        let blocks = self.buffer.len() / BLOCK * BLOCK;
+        self.hasher.update(&self.buffer[..blocks]);
+        self.buffer.drain(..blocks);
     }
 }
 
