@@ -162,7 +162,8 @@ impl Server {
     }
 
     /// Section 5.4.2 and figure 8: only an entry of the leader's own term is committed by counting its replicas. All
-    /// entries before it are then committed with it.
+    /// entries before it are then committed with it. An older entry is not safe even on a majority: a candidate that
+    /// lacks it, but whose log ends in a later term, can still win and overwrite it.
     fn may_commit_by_counting(&self, index: Index) -> bool {
         let is_of_current_term = |index| self.storage.log().term(index) == Some(self.term());
         mutate!(self, CommitPriorTerm, is_of_current_term(index) => true)

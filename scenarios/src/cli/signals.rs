@@ -1,8 +1,8 @@
 //! Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP.
 //!
-//! A command that can stop early with a partial result calls [`interruption`]: the first signal sets the flag, and the
-//! second ends the process immediately. Other commands end at the first signal. Either way, no partial file is left
-//! behind and the exit code identifies the signal.
+//! A command that can stop early with a partial result calls [`interruption`]: the first signal sets the flag, and a
+//! further Ctrl-C ends the process immediately. Other commands end at the first signal. Either way, no partial file is
+//! left behind and the exit code identifies the signal.
 
 use super::exit;
 use crate::atomic_file;
@@ -41,7 +41,8 @@ fn handle_signal(signal: i32) {
         .compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed)
         .is_ok();
     match FLAG.get() {
-        Some(flag) if is_first => flag.store(true, Ordering::Relaxed),
+        // `timeout` sends SIGTERM twice: to the process, and to its group.
+        Some(flag) if is_first || signal != signal_hook::consts::SIGINT => flag.store(true, Ordering::Relaxed),
         _ => {
             atomic_file::abandon();
             std::process::exit(128 + i32::from(number));

@@ -341,13 +341,25 @@ fn the_decisive_fact_is_in_the_remarks_or_the_story() {
         ("leader-isolation", "R15", "bounded-catch-up", ", hinting at T"),
         ("snapshot-catch-up", "S13", "recovers", "install-snapshot × "),
         ("gusts", "E12", "recovers", "receives a granted pre-vote-reply"),
-        ("gusts", "E16", "recovers", "was the leader, which it was not"),
+        (
+            "gusts",
+            "E16",
+            "recovers",
+            "refused, without having a more up-to-date log",
+        ),
         ("gusts", "L13", "recovers", "sends read-index to "),
     ] {
         let told = first_failure(scenario, bug, property);
         let text = told.remarks.join("\n") + &story(&told);
         assert!(text.contains(fact), "{bug}: {fact}\n{text}");
     }
+}
+
+#[test]
+fn a_campaigner_that_still_redirects_to_its_old_leader_is_named() {
+    let failing = (0..20).filter(|seed| untraced("gusts", *seed, bug("E16")).failure.is_some());
+    let mut remarks = failing.flat_map(|seed| explained(&traced("gusts", seed, bug("E16")).0).remarks);
+    assert!(remarks.any(|remark| remark.ends_with("was the leader, which it was not")));
 }
 
 #[test]

@@ -423,3 +423,17 @@ fn signals_end_a_sweep_with_what_it_has() {
         assert!(!report["failures"].as_array().unwrap().is_empty());
     }
 }
+
+#[test]
+fn a_repeated_sigterm_keeps_the_report_which_says_that_runs_are_missing() {
+    let out = folder("kept-twice");
+    let script = r#""$0" sweep storm --time 60s --format junit --out "$1" & pid=$!
+        until [ -e "$1/journal.jsonl" ]; do sleep 0.05; done
+        for _ in 1 2 3; do kill -TERM $pid; sleep 0.01; done; wait $pid"#;
+    let sweep = shell(script, &[out.to_str().unwrap()]);
+    assert_eq!(sweep.code, Some(143), "{sweep:?}");
+    assert!(
+        sweep.out.contains("the rest of the sweep") && sweep.out.contains("<skipped"),
+        "{sweep:?}"
+    );
+}

@@ -303,6 +303,14 @@ impl SweepResult {
                 *case.time.get_or_insert_default() += *time;
             }
         }
+        if matches!(self.verdict, "interrupted" | "incomplete") {
+            cases.push(Case {
+                scenario: "the rest of the sweep".to_owned(),
+                extent: self.verdict.to_owned(),
+                remark: Some(Remark::NotRun),
+                ..Case::default()
+            });
+        }
         Suite {
             of: "scenario",
             name: program::named("squall sweep"),
