@@ -77,7 +77,7 @@ impl fmt::Display for DeadEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.key {
             Some(key) if key != "null" => {
-                writeln!(f, "key {key} alone has no order that its clients could have seen;")?
+                writeln!(f, "key {key} alone has no order that its clients could have seen;")?;
             }
             Some(_) => writeln!(f, "there is no order that all clients could have seen;")?,
             None => writeln!(

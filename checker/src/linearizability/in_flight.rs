@@ -97,13 +97,13 @@ impl<'a> InFlightSet<'a> {
             }
             match op.what {
                 RegisterOp::Read(value) | RegisterOp::Cas(value, _) | RegisterOp::Miss(value) => {
-                    flight.asked[value as usize] += 1
+                    flight.asked[value as usize] += 1;
                 }
                 RegisterOp::Write(_) => {}
             }
             match op.what {
                 RegisterOp::Read(value) | RegisterOp::Cas(value, _) if op.returned != NEVER => {
-                    flight.wanted[value as usize] += 1
+                    flight.wanted[value as usize] += 1;
                 }
                 RegisterOp::Miss(_) => flight.misses_coming += 1,
                 _ => {}

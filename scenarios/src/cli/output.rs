@@ -32,6 +32,7 @@ pub const DIM: Style = Style::new().dimmed();
 /// Returns the text width in columns, within bounds: the terminal's width, or else `COLUMNS`, or else 100.
 pub fn width() -> usize {
     let terminal = terminal_size::terminal_size_of(io::stdout()).map(|(columns, _)| usize::from(columns.0));
+    #[expect(clippy::disallowed_methods, reason = "the width changes only how text is wrapped")]
     let columns = terminal.or_else(|| std::env::var("COLUMNS").ok()?.parse().ok());
     columns.map_or(WIDTH, |columns| columns.clamp(WIDTH_LEAST, WIDTH_MOST))
 }

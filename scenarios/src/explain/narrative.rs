@@ -208,7 +208,7 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
         _ if now.leads() => ROLE_HOPS,
-        DisplayStatus::Role(TracedRole::Candidate) | DisplayStatus::Role(TracedRole::PreCandidate) => ROLE_HOPS,
+        DisplayStatus::Role(TracedRole::Candidate | TracedRole::PreCandidate) => ROLE_HOPS,
         _ => 2,
     };
     last_hops(scene, chain, hops)
@@ -262,7 +262,7 @@ fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row
             }
             "append" if cast.contains(&node) && spans(number("was"), number("last")) => appended[node] = Some(row),
             "truncate" if cast.contains(&node) && spans(number("last"), number("was")) => {
-                rows.extend(appended[node].into_iter().chain([row]))
+                rows.extend(appended[node].into_iter().chain([row]));
             }
             _ => {}
         }

@@ -320,7 +320,7 @@ fn column<'e>(told: &'e Explanation, name: &str) -> Vec<&'e str> {
 
 #[test]
 fn every_property_has_ingredients() {
-    for property in PROPERTIES.iter() {
+    for property in PROPERTIES {
         assert!(!ingredients::of_property(property.name).is_empty(), "{}", property.name);
     }
 }

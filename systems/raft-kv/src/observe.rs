@@ -236,7 +236,7 @@ impl Observer {
                 term: message.term,
             }),
             Body::AppendEntries { .. } | Body::InstallSnapshot { .. } if is_over => {
-                self.signal(ServiceSignal::StaleAppend)
+                self.signal(ServiceSignal::StaleAppend);
             }
             Body::InstallSnapshot { last, .. } if last.index > raft.commit_index() => {
                 self.signal(ServiceSignal::SnapshotChunk { term: message.term });
