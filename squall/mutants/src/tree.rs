@@ -25,7 +25,14 @@ const MUTATED: [&str; 7] = [
 ];
 /// The excluded files: planted bugs, formatting, serialization, core comparison, and the validation of settings, which
 /// are valid in every run.
-const LEFT_OUT: [&str; 6] = ["bugs.rs", "bytes.rs", "config.rs", "same.rs", "status.rs", "lib.rs"];
+const LEFT_OUT: [&str; 6] = [
+    "bugs.rs",
+    "bytes.rs",
+    "config.rs",
+    "state_hash.rs",
+    "status.rs",
+    "lib.rs",
+];
 /// The directories that are not copied.
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];
 /// Where the switch is declared.
