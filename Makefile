@@ -65,8 +65,9 @@ sweep: ## every built-in scenario for two minutes on all cores
 drills: ## check that no finding is lost to kills, signals, full disks or a failure of any write call (about twenty minutes)
 	cargo test -p squall-cli --test cli -- --ignored --nocapture --test-threads 1 drills:: faults::
 
-bench: ## throughput per CPU-second: simulation, replication, checked seeds, the wire codec, linearizability
-	cargo bench -p squall-cli --bench throughput
+bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and with AGAINST=another/squall-bench; the codec; the checker
+	cargo build --release --manifest-path squall/bench/peer/Cargo.toml --target-dir target/apart
+	cargo run --release -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
 

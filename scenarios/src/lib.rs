@@ -86,12 +86,18 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+#![cfg_attr(
+    not(feature = "cli"),
+    allow(dead_code, unused_imports, reason = "only the command line uses some helpers")
+)]
+
 pub mod atomic_file;
 pub mod budget;
 pub mod bugs;
 pub mod campaign;
 pub mod capsule;
 pub mod check;
+#[cfg(feature = "cli")]
 mod cli;
 pub mod clock;
 pub mod decided;
@@ -138,7 +144,9 @@ extern crate self as squall;
 mod raft_kv;
 
 pub use checker;
+#[cfg(feature = "cli")]
 pub use clap;
+#[cfg(feature = "cli")]
 pub use cli::command;
 pub use simulator;
 
@@ -169,6 +177,7 @@ impl Registered {
 ///
 /// # Panics
 /// Panics if `systems` is empty.
+#[cfg(feature = "cli")]
 pub fn main(systems: impl IntoIterator<Item = Registered>) -> std::process::ExitCode {
     main_with(systems, [])
 }
@@ -177,6 +186,7 @@ pub fn main(systems: impl IntoIterator<Item = Registered>) -> std::process::Exit
 ///
 /// # Panics
 /// Panics if `systems` is empty.
+#[cfg(feature = "cli")]
 pub fn main_with(
     systems: impl IntoIterator<Item = Registered>,
     commands: impl IntoIterator<Item = command::CustomCommand>,

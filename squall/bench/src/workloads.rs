@@ -1,0 +1,128 @@
+//! What is measured.
+
+use crate::{bare, ping};
+use checker::{linearizability, models::KeyValue};
+use serde::{Deserialize, Serialize};
+use squall::capsule::Capsule;
+use squall::run::{RunOptions, RunReport, run};
+use squall::scenario::{self, Scenario};
+use std::collections::BTreeMap;
+
+/// A workload. The first six are unchecked; the others have every check of `squall run`.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum Workload {
+    /// The simulator alone
+    Ping,
+    /// Three idle Raft nodes
+    Idle3,
+    /// Five idle Raft nodes
+    Idle5,
+    /// Replication with up to 64 entries per message
+    Batched,
+    /// Replication with one entry per message
+    Unbatched,
+    /// The same through the wire codec
+    Encoded,
+    /// The scenario `storm` with five nodes and 30 s of faults
+    Storm,
+    /// The scenario `swarm`
+    Swarm,
+    /// Every built-in scenario
+    Catalogue,
+    /// Replays of a capsule of `storm`, which is what shrinking does
+    Replay,
+    /// The linearizability check of a history of `storm`, without the log's order as a hint
+    History,
+}
+
+/// One measurement. `once` prints it as JSON.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Sample {
+    /// The CPU time taken, in nanoseconds.
+    pub cpu_ns: u64,
+    /// The work done, by unit.
+    pub counts: BTreeMap<String, u64>,
+}
+
+impl Workload {
+    /// Returns the name on the command line.
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// Does an amount of work that is proportional to `scale`.
+    pub fn run(self, scale: u64) -> Sample {
+        match self {
+            Self::Ping => ping::ping(100_000 * scale),
+            Self::Idle3 => bare::idle(3, 500 * scale),
+            Self::Idle5 => bare::idle(5, 250 * scale),
+            Self::Batched => bare::replication(64, false, 2 * scale),
+            Self::Unbatched => bare::replication(1, false, 2 * scale),
+            Self::Encoded => bare::replication(1, true, scale),
+            Self::Storm => seeds(&[storm()], 2 * scale),
+            Self::Swarm => seeds(&[builtin("swarm", &[])], 4 * scale),
+            Self::Catalogue => {
+                let all: Vec<_> = raft_kv::builtin().iter().map(|one| builtin(one.name, &[])).collect();
+                seeds(&all, scale.div_ceil(10))
+            }
+            Self::Replay => {
+                let capsule = Capsule::of_seed("storm", &storm(), 0, None).expect("the run can be captured");
+                runs((0..scale).map(|_| capsule.run(RunOptions::default())))
+            }
+            Self::History => history(20 * scale),
+        }
+    }
+}
+
+/// Measures `work`, which returns what it did by unit.
+pub fn timed<const N: usize>(work: impl FnOnce() -> [(&'static str, u64); N]) -> Sample {
+    let cpu_ns = || {
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+        time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
+    };
+    let start = cpu_ns();
+    let counts = work().map(|(unit, count)| (unit.to_owned(), count));
+    Sample {
+        cpu_ns: cpu_ns() - start,
+        counts: counts.into(),
+    }
+}
+
+fn builtin(name: &str, settings: &[(&str, &str)]) -> Scenario {
+    let text = raft_kv::find(name).expect("a built-in scenario").text;
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|&(key, value)| (key.into(), value.into()))
+        .collect();
+    scenario::parse(name, text, &settings, &raft_kv::known()).expect("a valid scenario")
+}
+
+fn storm() -> Scenario {
+    builtin("storm", &[("cluster.nodes", "5"), ("time.chaos", "30s")])
+}
+
+fn seeds(scenarios: &[Scenario], count: u64) -> Sample {
+    runs(
+        scenarios
+            .iter()
+            .flat_map(|scenario| (0..count).map(|seed| run(scenario, seed, RunOptions::default()))),
+    )
+}
+
+fn runs(reports: impl Iterator<Item = RunReport>) -> Sample {
+    timed(|| {
+        let (runs, events) = reports.fold((0, 0), |(runs, events), report| (runs + 1, events + report.events));
+        [("runs", runs), ("events", events)]
+    })
+}
+
+fn history(times: u64) -> Sample {
+    let history = run(&storm(), 0, RunOptions::default()).history;
+    timed(|| {
+        for _ in 0..times {
+            let report = linearizability::check(&history, &KeyValue, &Default::default());
+            assert!(report.expect("a history of the model").is_linearizable());
+        }
+        [("operations", times * history.len() as u64)]
+    })
+}
