@@ -74,7 +74,7 @@ impl Configuration {
     /// has no voters, more than [`Self::MAX_VOTERS`], or a duplicate node.
     #[must_use]
     pub fn towards(&self, members: &Members) -> Option<Self> {
-        debug_assert!(!self.is_joint(), "one change at a time");
+        assert!(!self.is_joint(), "one change at a time");
         let Members { voters, learners } = members;
         let all: Vec<NodeId> = voters.iter().chain(learners).copied().collect();
         let distinct = all.iter().enumerate().all(|(at, id)| !all[..at].contains(id));
@@ -199,7 +199,7 @@ impl Configurations {
     pub(crate) fn append_all<'e>(&mut self, entries: impl Iterator<Item = &'e Entry>) {
         for entry in entries {
             if let Content::Configuration(configuration) = &entry.content {
-                debug_assert!(
+                assert!(
                     entry.index > self.active_index(),
                     "configurations are appended in order"
                 );

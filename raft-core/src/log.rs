@@ -130,7 +130,7 @@ impl Log {
     fn push(&mut self, entry: Entry) {
         assert_eq!(entry.index, self.last_index() + 1, "an entry follows on the last one");
         let last_term = self.entries.back().map_or(self.start.term, |last| last.term);
-        debug_assert!(entry.term >= last_term, "terms in a log never decrease");
+        assert!(entry.term >= last_term, "terms in a log never decrease");
         self.entries.push_back(entry);
     }
 
@@ -138,7 +138,7 @@ impl Log {
     /// are left alone. A conflicting entry is removed along with all that follow it (paper, section 5.3; figure 2,
     /// AppendEntries 3 and 4).
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
-        debug_assert!(
+        assert!(
             entries.first().is_none_or(|first| first.index == prev_index + 1),
             "the entries follow the one at {prev_index}"
         );

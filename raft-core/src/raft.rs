@@ -139,7 +139,7 @@ impl Raft {
     /// Applies the rules for all servers (figure 2), and then the rule for this kind of message.
     fn receive(&mut self, message: Message) {
         let Message { from, to, term, body } = message;
-        debug_assert_eq!(to, self.server.config.id, "a message reaches the node that it is for");
+        assert_eq!(to, self.server.config.id, "a message reaches the node that it is for");
         if term > self.term() && self.ignores(&body) {
             return;
         }

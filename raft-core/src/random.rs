@@ -20,7 +20,7 @@ impl Jitter {
 
     /// A number in `min ..= max`, with a bias below `(max - min) / 2^64`.
     pub(crate) fn between(&mut self, min: u64, max: u64) -> u64 {
-        debug_assert!(min <= max, "the range is not empty");
+        assert!(min <= max, "the range is not empty");
         let width = u128::from(max - min) + 1;
         min + ((u128::from(self.next()) * width) >> 64) as u64
     }

@@ -58,7 +58,7 @@ impl Rounds {
 
     /// Assigns the waiting reads to `round`, which has just begun with commit index `commit`.
     pub(crate) fn join(&mut self, round: u64, commit: Index) {
-        debug_assert!(self.is_due(), "one round at a time");
+        assert!(self.is_due(), "one round at a time");
         self.confirming_round = round;
         self.confirming_index = commit;
         core::mem::swap(&mut self.confirming, &mut self.waiting);

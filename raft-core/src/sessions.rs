@@ -92,7 +92,7 @@ impl<R> Sessions<R> {
     /// Records the response to an applied operation. Returns the response that it replaces.
     pub fn record(&mut self, id: SessionId, sequence: u64, response: R, index: Index) -> Option<R> {
         let session = self.sessions.get_mut(&id)?;
-        debug_assert!(sequence > session.sequence, "an operation is applied once");
+        assert!(sequence > session.sequence, "an operation is applied once");
         (session.used, session.sequence) = (index, sequence);
         session.response.replace(response)
     }

@@ -50,7 +50,7 @@ impl Server {
             outbox,
             planted,
         } = self;
-        debug_assert!(outbox.is_empty(), "outputs are fetched before states are compared");
+        assert!(outbox.is_empty(), "outputs are fetched before states are compared");
         storage.distinguish(state);
         (committed, stamp, planted).hash(state);
         timer.distinguish(config, *now, state);

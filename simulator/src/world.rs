@@ -181,7 +181,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     #[inline]
     fn enter(&mut self, time: Time, ticket: u64) {
         let kernel = &mut self.kernel;
-        debug_assert!(
+        assert!(
             time >= kernel.now,
             "world: an event of {time} comes up at {}",
             kernel.now

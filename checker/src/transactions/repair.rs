@@ -453,7 +453,7 @@ impl OrderRepair {
                 }
             }
         }
-        debug_assert!(earlier.iter().all(|&place| place <= last));
+        assert!(earlier.iter().all(|&place| place <= last));
         earlier.sort_unstable();
         later.sort_unstable();
         let moved: Vec<u32> = earlier

@@ -152,7 +152,7 @@ pub fn shrink(
     let finished = search.exhaust();
     let (mut smallest, attempts, watch) = (search.current, search.attempts, search.pool.watch);
     smallest.seal().map_err(ShrinkError::NonDeterminism)?;
-    debug_assert_eq!(
+    assert_eq!(
         smallest.signature(),
         Some(&*signature),
         "shrink: the result fails in another way"

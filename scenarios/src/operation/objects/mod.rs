@@ -120,7 +120,7 @@ impl Call {
 impl Object {
     /// Evaluates a read-only call without changing the object.
     pub fn query(&self, call: &Call) -> CallResult {
-        debug_assert!(
+        assert!(
             call.is_query(),
             "a call that changes an object needs a place in the log"
         );
