@@ -55,6 +55,7 @@ impl Committed {
     }
 
     /// Returns the next entry for the state machine, which may hold at most `max_unapplied` unapplied entries.
+    #[inline]
     fn next<'l>(&mut self, log: &'l Log, max_unapplied: u64) -> Option<&'l Entry> {
         let end = mutate!(self, ApplyUncommitted, self.index => log.last_index());
         if self.handed_out >= end || self.handed_out - self.applied >= max_unapplied {

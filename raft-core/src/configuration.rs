@@ -52,6 +52,7 @@ impl Configuration {
 
     /// Whether the node votes in either set.
     #[must_use]
+    #[inline]
     pub fn is_voter(&self, id: NodeId) -> bool {
         self.voters.contains(&id) || self.outgoing.contains(&id)
     }
@@ -185,6 +186,7 @@ impl Configurations {
     }
 
     /// Whether the node votes in a configuration that may still decide: the one active as of `commit`, or any after it.
+    #[inline]
     pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
         if self.active_index() <= commit {
             return self.active().is_voter(id);

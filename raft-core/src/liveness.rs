@@ -39,6 +39,7 @@ impl ElectionTimer {
 impl Server {
     /// Draws the next election timeout (section 5.2). A lower-priority node waits longer at first. Its extra delay
     /// halves with each election that it fails to win, so priorities never leave the cluster without a leader.
+    #[inline]
     pub(crate) fn reset_election_timer(&mut self) {
         let (config, timer) = (&self.config, &mut self.timer);
         let (min, max) = (config.election_timeout_min, config.election_timeout_max);
@@ -52,6 +53,7 @@ impl Server {
     /// removes may campaign until it knows that configuration to be committed, because it may be the only node whose
     /// log is good enough to win and commit the removal (thesis, section 4.2.2). It does not count its own vote in that
     /// case.
+    #[inline]
     pub(crate) fn may_campaign(&self) -> bool {
         let is_voter = self.storage.may_be_voter(self.config.id, self.committed.index);
         mutate!(self, LearnerCampaigns, is_voter => true) && self.storage.promises().are_known()
@@ -69,6 +71,7 @@ impl Raft {
     /// Returns when the driver should pass [`Input::Timeout`], unless another input comes first. Returns `None` if no
     /// timer is running.
     #[must_use]
+    #[inline]
     pub fn next_deadline(&self) -> Option<Time> {
         let server = &self.server;
         if server.storage.has_failed() {
@@ -83,6 +86,7 @@ impl Raft {
     }
 
     /// Fires the timers that are due.
+    #[inline]
     pub(crate) fn check_timers(&mut self) {
         if self.server.storage.has_failed() {
             return;
@@ -140,6 +144,7 @@ impl Raft {
 
     /// Wakes a quiet group on any input that is not part of quiescing. A leader then sends heartbeats immediately, and
     /// the others wait for them.
+    #[inline]
     pub(crate) fn wake_for(&mut self, input: &Input) {
         mutate!(self.server, TimerResetByTraffic, () => self.reset_timer_for(input));
         let (is_idle, is_request) = match input {
@@ -180,6 +185,7 @@ impl Leader {
         earlier(tick, transfer)
     }
 
+    #[inline]
     pub(crate) fn on_timer(&mut self, server: &mut Server) -> Tenure {
         self.give_up_transfer_if_due(server);
         if server.now < self.tick_deadline {
@@ -193,6 +199,7 @@ impl Leader {
     }
 
     /// Handles the end of a heartbeat interval.
+    #[inline(never)]
     fn tick(&mut self, server: &mut Server) -> Tenure {
         self.tick_deadline = server.now.after(server.config.heartbeat_interval);
         let needs_quorum = mutate!(server, NoCheckQuorum, server.config.check_quorum => false);

@@ -63,6 +63,7 @@ impl Log {
     /// Returns the term of the entry at `index`, which may be the start. Returns `None` if it is compacted or past the
     /// end.
     #[must_use]
+    #[inline]
     pub fn term(&self, index: Index) -> Option<Term> {
         if index == self.start.index {
             return Some(self.start.term);
@@ -76,6 +77,7 @@ impl Log {
 
     /// The entry at `index`, if there is one.
     #[must_use]
+    #[inline]
     pub fn entry(&self, index: Index) -> Option<&Entry> {
         self.entries.get(self.position(index)?)
     }
@@ -93,6 +95,7 @@ impl Log {
 
     /// Returns the entries starting at `from` that fit into one message, and their size in bytes. The batch has at most
     /// `max_entries` entries and `max_bytes` bytes, but always includes the first entry, however large.
+    #[inline(always)]
     pub(crate) fn batch(&self, from: Index, max_entries: usize, max_bytes: usize) -> (Vec<Entry>, usize) {
         let entries = self.from(from);
         let mut batch = Vec::with_capacity(entries.len().min(max_entries));
@@ -109,6 +112,7 @@ impl Log {
     }
 
     /// Returns the id of the entry at `index`, which must exist.
+    #[inline]
     pub(crate) fn id(&self, index: Index) -> EntryId {
         let term = self.term(index).expect("the entry is in the log");
         EntryId { term, index }
@@ -127,6 +131,7 @@ impl Log {
         index
     }
 
+    #[inline(always)]
     fn push(&mut self, entry: Entry) {
         assert_eq!(entry.index, self.last_index() + 1, "an entry follows on the last one");
         let last_term = self.entries.back().map_or(self.start.term, |last| last.term);

@@ -224,6 +224,7 @@ impl Progress {
     }
 
     /// Abandons any snapshot transfer, which the follower no longer needs, and goes back to sending entries.
+    #[inline]
     pub(crate) fn leave_snapshot(&mut self) {
         if matches!(self.state, ProgressState::Snapshot { .. }) {
             mutate!(self, SnapshotAckLost, self.probe_from(self.match_index + 1) => ());

@@ -17,9 +17,17 @@ pub fn majority(voters: usize) -> usize {
 /// assert_eq!(reached(&mut [7, 3, 5, 1], majority(4)), 3);
 /// ```
 #[must_use]
+#[inline]
 pub fn reached(acknowledged: &mut [Index], quorum: usize) -> Index {
     assert!(quorum > 0, "a quorum has at least one member");
-    acknowledged.sort_unstable_by(|a, b| b.cmp(a));
+    // A selection sort without branches. For a handful of voters it beats the library's sort.
+    let mut rest = &mut *acknowledged;
+    while let [first, others @ ..] = rest {
+        for other in &mut *others {
+            (*first, *other) = ((*first).max(*other), (*first).min(*other));
+        }
+        rest = others;
+    }
     acknowledged.get(quorum - 1).copied().unwrap_or(0)
 }
 

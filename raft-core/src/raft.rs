@@ -13,6 +13,7 @@ use crate::server::Server;
 use crate::snapshot::Incoming;
 use crate::types::{DurableState, EntryId, Index, NodeId, RequestId, Term, Time, WriteId};
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 /// The role of a server (paper, figure 4; pre-candidates are those of the thesis, section 9.6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,21 +120,36 @@ impl Raft {
     }
 
     /// Returns the next action for the driver. After each [`handle`](Self::handle), call this until it returns `None`.
+    #[inline]
     pub fn poll_output(&mut self) -> Option<Output> {
+        if self.server.outbox.is_empty() {
+            self.flush();
+        }
+        self.server.outbox.pop_front()
+    }
+
+    /// Replaces the contents of `outputs` with everything that [`poll_output`](Self::poll_output) would return. The core
+    /// and the caller swap buffers, so no output is copied.
+    #[inline]
+    pub fn poll_outputs(&mut self, outputs: &mut Vec<Output>) {
+        self.flush();
+        outputs.clear();
+        let spare = core::mem::take(outputs).into();
+        *outputs = core::mem::replace(&mut self.server.outbox, spare).into();
+    }
+
+    /// Builds the write and the appends for everything that has changed since the last call.
+    fn flush(&mut self) {
         let server = &mut self.server;
-        if let Some(output) = server.outbox.pop_front() {
-            return Some(output);
-        }
         if server.storage.has_failed() {
-            return None;
+            return;
         }
-        if let Some(persist) = server.storage.next_write() {
-            return Some(Output::Persist(persist));
+        while let Some(persist) = server.storage.next_write() {
+            server.outbox.push_back(Output::Persist(persist));
         }
         if let RoleState::Leader(leader) = &mut self.role {
             leader.send_appends(server);
         }
-        server.outbox.pop_front()
     }
 
     /// Applies the rules for all servers (figure 2), and then the rule for this kind of message.

@@ -128,6 +128,7 @@ impl Raft {
 
     /// Returns the time until which this leader may serve reads locally, or `None` if it has no lease.
     #[must_use]
+    #[inline]
     pub fn lease_until(&self) -> Option<Time> {
         match &self.role {
             RoleState::Leader(leader) => leader.lease_until(&self.server),
@@ -228,6 +229,7 @@ impl Server {
     }
 
     /// Answers the confirmed reads whose read index has been applied.
+    #[inline]
     pub(crate) fn answer_reads(&mut self) {
         let applied = mutate!(self, ReadBeforeApplied, self.committed.applied => self.committed.index);
         while let Some((index, id)) = self.reads.next_readable(applied) {
@@ -236,6 +238,7 @@ impl Server {
     }
 
     /// Refuses forwarded reads that have timed out.
+    #[inline]
     pub(crate) fn give_up_forwarded_reads(&mut self) {
         let now = self.now;
         while let Some(read) = self.reads.forwarded.pop_front_if(|read| read.deadline <= now) {

@@ -118,6 +118,7 @@ impl Server {
         peer.sent(last_sent, bytes);
     }
 
+    #[inline(always)]
     fn send_append_entries(&mut self, peer: &mut Progress, prev_index: Index, entries: Vec<Entry>, quiesce: bool) {
         let body = Body::AppendEntries {
             prev: self.storage.log().id(prev_index),

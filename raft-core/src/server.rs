@@ -60,6 +60,7 @@ impl Server {
         self.storage.term()
     }
 
+    #[inline(always)]
     pub(crate) fn answer(&mut self, id: RequestId, outcome: Outcome) {
         self.outbox.push_back(Output::Answer(Answer { id, outcome }));
     }
@@ -68,11 +69,13 @@ impl Server {
         self.answer(id, Outcome::Refused(refusal));
     }
 
+    #[inline(always)]
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         self.send_in_term(self.term(), to, body);
     }
 
     /// Sends a message with an explicit term. Pre-votes use a different term from the current one.
+    #[inline(always)]
     pub(crate) fn send_in_term(&mut self, term: Term, to: NodeId, body: Body) {
         let from = self.config.id;
         self.outbox.push_back(Output::Send(Message { from, to, term, body }));
@@ -99,6 +102,7 @@ impl Server {
     }
 
     /// Sends the message now if the state it reports `is_durable`, and after the next write otherwise.
+    #[inline(always)]
     fn send_once(&mut self, is_durable: bool, to: NodeId, body: Body) {
         if is_durable {
             return self.send(to, body);
@@ -108,6 +112,7 @@ impl Server {
     }
 
     /// Sends to a follower and records the time, since any message serves as a heartbeat.
+    #[inline(always)]
     pub(crate) fn send_to_peer(&mut self, peer: &mut Progress, body: Body) {
         peer.sent_at = self.now;
         self.send(peer.id, body);

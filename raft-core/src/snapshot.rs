@@ -98,12 +98,18 @@ impl Server {
 /// Sending a snapshot.
 impl Server {
     /// Sends the next chunks to a follower that needs compacted entries.
+    #[inline]
     pub(crate) fn send_snapshot_if_needed(&mut self, peer: &mut Progress) {
         let (next, start) = (peer.next_index(), self.storage.log().start().index);
         if mutate!(self, SnapshotBoundaryOffByOne, next > start => next >= start) {
             // A late acknowledgement may have shown that the follower is further along than it seemed.
             return peer.leave_snapshot();
         }
+        self.send_snapshot(peer);
+    }
+
+    #[cold]
+    fn send_snapshot(&mut self, peer: &mut Progress) {
         // A snapshot that is being sent is finished even if there is a newer one; otherwise a slow follower might never
         // get any.
         let Some(snapshot) = peer.snapshot().or(self.storage.snapshot()).cloned() else {

@@ -80,6 +80,7 @@ impl Raft {
 
     /// The active configuration, and the index of the entry that holds it.
     #[must_use]
+    #[inline]
     pub fn configuration(&self) -> (Index, &Configuration) {
         let storage = &self.server.storage;
         (storage.configuration_index(), storage.configuration())
@@ -117,6 +118,7 @@ impl Raft {
 
     /// Returns a summary of this node's state. Values that drivers need after every input also have their own getters.
     #[must_use]
+    #[inline]
     pub fn status(&self) -> Status {
         let (storage, committed) = (&self.server.storage, &self.server.committed);
         let HardState { term, voted_for } = storage.hard_state();

@@ -280,6 +280,7 @@ impl Storage {
     }
 
     /// The next write, if there is anything to write.
+    #[inline(always)]
     pub(crate) fn next_write(&mut self) -> Option<Persist> {
         self.writes.next(&self.log, self.hard_state)
     }

@@ -56,6 +56,7 @@ pub enum Content {
 impl Content {
     /// Returns the size in bytes that counts against the limits: a command's length, or 8 per member.
     #[must_use]
+    #[inline]
     pub fn size(&self) -> usize {
         match self {
             Self::Noop => 0,

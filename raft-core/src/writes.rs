@@ -142,6 +142,7 @@ impl Writes {
     }
 
     /// The next write, if there is anything to write or a message that waits for one.
+    #[inline(always)]
     pub(crate) fn next(&mut self, log: &Log, hard_state: HardState) -> Option<Persist> {
         let last_index = log.last_index();
         let is_log_written = self.written == last_index && self.truncate.is_none() && self.start.is_none();

@@ -35,7 +35,7 @@ use checker::properties::Properties;
 use judgement::Judgement;
 use prepare::{is_listed, prepared};
 use runner::runner;
-use simulator::{ConfigError, DecisionSource, NodeId, PlannedFault, Step, Time, TraceSink};
+use simulator::{ConfigError, DecisionSource, DigestAlgorithm, NodeId, PlannedFault, Step, Time, TraceSink};
 use std::any::Any;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -60,6 +60,8 @@ pub struct RunOptions {
     pub marks: Option<NonZeroU64>,
     /// The number of events after which the run stops as inconclusive.
     pub events_max: Option<u64>,
+    /// The hash function of [`RunReport::digest`].
+    pub digest: DigestAlgorithm,
 }
 
 /// A sample of the digest partway through a run, for comparing two runs.

@@ -9,8 +9,8 @@ use crate::workloads::operator::OperatorConfig;
 use crate::workloads::script::{Script, ScriptConfig};
 use crate::workloads::{Actor, WorldOf};
 use simulator::{
-    ClockConfig, ConfigError, DecisionSource, DiskConfig, Duration, FaultAction, Latency, LinkConfig, NetworkConfig,
-    NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
+    ClockConfig, ConfigError, DecisionSource, DigestAlgorithm, DiskConfig, Duration, FaultAction, Latency, LinkConfig,
+    NetworkConfig, NodeId, PlannedFault, Ratio, Shape, Target, Time, TraceSink, World, WorldConfig,
 };
 
 pub use crate::parameters::Parameters;
@@ -28,6 +28,8 @@ pub struct WorldInputs<'a> {
     pub bug: Option<&'static PlantedBug>,
     /// Whether to record a trace, starting from the first boot.
     pub trace: bool,
+    /// The hash function of the digest.
+    pub digest: DigestAlgorithm,
 }
 
 /// Builds the world for one run with the given fault plan. If `sink` is set, it receives the trace regardless of
@@ -65,6 +67,7 @@ pub fn world<S: System>(
         config.network.links.memory = MEMORY;
     }
     config.trace = inputs.trace;
+    config.digest = inputs.digest;
     let cluster = Cluster {
         flips: flips(scenario, run_plan),
         bug,

@@ -65,7 +65,7 @@ impl Tally {
             operations: report.operations as u64,
             unknown_outcomes: report.unknown_outcomes as u64,
             committed: report.committed,
-            digests: xxh3_64_with_seed(&report.digest.0, report.seed),
+            digests: xxh3_64_with_seed(report.digest.as_bytes(), report.seed),
             exposure: report.exposure.clone(),
             situations: report.situations,
             slowest: report.recovered.map(Option::unwrap_or_default),

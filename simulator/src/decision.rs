@@ -10,6 +10,10 @@
 //! later occasions of the same subject. Decisions within an occasion have an index. Adding a draw to the code shifts
 //! nothing: under a new topic it is absent from all older lists, and without one it is appended to a finished occasion.
 
+mod tape;
+
+pub(crate) use tape::Tape;
+
 use crate::id::{ClientId, Endpoint, NodeId};
 use serde::de::{self, MapAccess, SeqAccess, Unexpected, Visitor};
 use serde::ser::SerializeMap;
@@ -237,9 +241,8 @@ impl<P: Into<DecisionIndex>> Extend<(Subject, P, u64)> for Decisions {
 
 impl<P: Into<DecisionIndex>> FromIterator<(Subject, P, u64)> for Decisions {
     fn from_iter<I: IntoIterator<Item = (Subject, P, u64)>>(decisions: I) -> Self {
-        let mut all = Self::default();
-        all.extend(decisions);
-        all
+        let entry = |(subject, place, value): (Subject, P, u64)| ((subject, place.into()), value);
+        Self(decisions.into_iter().map(entry).collect())
     }
 }
 
@@ -359,96 +362,6 @@ pub enum DecisionSource {
     /// Taken from this set, with neutral defaults for the rest. The seed is ignored, and [`crate::World::decisions`]
     /// returns the decisions that were used.
     Given(Arc<Decisions>),
-}
-
-/// The subject currently being decided, and the position within its decisions.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Occasion {
-    about: Subject,
-    /// The position of the next decision. `None` until the first decision, which assigns the occasion its number.
-    next: Option<DecisionIndex>,
-}
-
-/// Sits between a stream and its callers to record or supply decisions.
-#[derive(Clone, Debug)]
-pub(crate) struct Tape {
-    now: Occasion,
-    /// The number of occasions so far, per subject.
-    counts: BTreeMap<Subject, u32>,
-    given: Option<Arc<Decisions>>,
-    recorded: Decisions,
-}
-
-impl Tape {
-    /// Creates a tape with `about` as its initial subject. Returns `None` if decisions are neither recorded nor
-    /// supplied.
-    pub fn new(chance: &DecisionSource, about: Subject) -> Option<Box<Self>> {
-        let given = match chance {
-            DecisionSource::Drawn => return None,
-            DecisionSource::Recorded => None,
-            DecisionSource::Given(decisions) => Some(Arc::clone(decisions)),
-        };
-        Some(Box::new(Self {
-            now: Occasion { about, next: None },
-            counts: BTreeMap::new(),
-            given,
-            recorded: Decisions::default(),
-        }))
-    }
-
-    /// Starts a new occasion for the given subject.
-    pub fn about(&mut self, topic: Topic, scope: DecisionScope) {
-        let about = Subject { topic, scope };
-        self.now = Occasion { about, next: None };
-    }
-
-    /// Starts a new occasion for `topic` in the same scope, and returns the interrupted one.
-    pub fn topic(&mut self, topic: Topic) -> Occasion {
-        let before = self.now;
-        self.about(topic, before.about.scope);
-        before
-    }
-
-    /// Resumes an interrupted occasion.
-    pub fn resume(&mut self, occasion: Occasion) {
-        self.now = occasion;
-    }
-
-    pub fn neutral_bits(&self) -> u64 {
-        self.now.about.scope.neutral_bits()
-    }
-
-    pub fn recorded(&self) -> &Decisions {
-        &self.recorded
-    }
-
-    /// Returns the next supplied or neutral decision of the current occasion. If the decision must be drawn instead,
-    /// returns `Err` with the key to record it under.
-    pub fn next(&mut self, neutral: u64) -> Result<u64, (Subject, DecisionIndex)> {
-        let Occasion { about, next } = self.now;
-        let place = next.unwrap_or_else(|| {
-            let count = self.counts.entry(about).or_default();
-            let number = *count;
-            *count = count.saturating_add(1);
-            number.into()
-        });
-        let index = place.index.saturating_add(1);
-        self.now.next = Some(DecisionIndex { index, ..place });
-        match &self.given {
-            Some(given) => {
-                let value = given.get(about, place).unwrap_or(neutral);
-                if value != neutral {
-                    self.recorded.insert(about, place, value);
-                }
-                Ok(value)
-            }
-            None => Err((about, place)),
-        }
-    }
-
-    pub fn record(&mut self, (subject, place): (Subject, DecisionIndex), value: u64) {
-        self.recorded.insert(subject, place, value);
-    }
 }
 
 #[cfg(test)]

@@ -1,18 +1,54 @@
 //! The digest: one short value that two runs share exactly when the same things happened in both.
 //!
-//! Events are encoded in a fixed little-endian format and hashed with BLAKE3. The encoding is buffered and hashed in
-//! large blocks, because hashing each event separately costs twenty times as much.
+//! Events are encoded in a fixed little-endian format, buffered, and hashed in blocks.
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
+use xxhash_rust::xxh3::Xxh3Default;
 
-/// The number of bytes hashed at a time. BLAKE3 uses its widest vectors only for aligned powers of two from 16 KiB up.
-const BLOCK: usize = 16 * 1024;
+/// The number of bytes hashed at a time: few enough to leave the first-level cache to the run.
+const BLOCK: usize = 2 * 1024;
 
-/// The BLAKE3 hash of everything that happened in a world.
+/// The hash function of a digest. It does not affect the run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DigestAlgorithm {
+    /// XXH3 with 128 bits: fast, and enough against accidental collisions.
+    #[default]
+    Xxh3,
+    /// BLAKE3 with 256 bits: cryptographic. Older capsules and traces have such digests.
+    Blake3,
+}
+
+impl DigestAlgorithm {
+    /// Returns the algorithm to compare a recorded hexadecimal digest with, judging by its length.
+    pub fn of_recorded(digest: &str) -> Self {
+        if digest.len() == 2 * blake3::OUT_LEN {
+            Self::Blake3
+        } else {
+            Self::Xxh3
+        }
+    }
+}
+
+/// The hash of everything that happened in a world.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Digest(pub [u8; 32]);
+pub enum Digest {
+    /// By [`DigestAlgorithm::Xxh3`].
+    Xxh3([u8; 16]),
+    /// By [`DigestAlgorithm::Blake3`].
+    Blake3([u8; 32]),
+}
 
 impl Digest {
+    /// Returns the 16 or 32 bytes.
+    pub fn as_bytes(&self) -> &[u8] {
+        match self {
+            Self::Xxh3(bytes) => bytes,
+            Self::Blake3(bytes) => bytes,
+        }
+    }
+
     /// Returns the first 16 hexadecimal digits, enough to tell runs apart at a glance.
     pub fn short(&self) -> String {
         let mut text = self.to_string();
@@ -23,7 +59,7 @@ impl Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        self.as_bytes().iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
@@ -81,6 +117,13 @@ impl Stamp<'_> {
         self.buffer.extend_from_slice(&value.to_le_bytes());
     }
 
+    /// Folds in several numbers, as [`u64`](Self::u64) would one by one.
+    #[inline]
+    pub fn words<const N: usize>(&mut self, values: &[u64; N]) {
+        self.buffer
+            .extend_from_slice(values.map(u64::to_le_bytes).as_flattened());
+    }
+
     /// Folds in an optional number.
     #[inline]
     pub fn option_u64(&mut self, value: Option<u64>) {
@@ -134,14 +177,32 @@ pub(crate) enum Entry {
 /// The running digest of a world.
 #[derive(Clone)]
 pub(crate) struct Digester {
-    hasher: blake3::Hasher,
+    hasher: Hasher,
     buffer: Vec<u8>,
 }
 
+#[derive(Clone)]
+enum Hasher {
+    Xxh3(Box<Xxh3Default>),
+    Blake3(Box<blake3::Hasher>),
+}
+
+impl Hasher {
+    fn update(&mut self, bytes: &[u8]) {
+        match self {
+            Self::Xxh3(hasher) => hasher.update(bytes),
+            Self::Blake3(hasher) => _ = hasher.update(bytes),
+        }
+    }
+}
+
 impl Digester {
-    pub fn new() -> Self {
+    pub fn new(algorithm: DigestAlgorithm) -> Self {
         Self {
-            hasher: blake3::Hasher::new(),
+            hasher: match algorithm {
+                DigestAlgorithm::Xxh3 => Hasher::Xxh3(Box::default()),
+                DigestAlgorithm::Blake3 => Hasher::Blake3(Box::default()),
+            },
             buffer: Vec::with_capacity(2 * BLOCK),
         }
     }
@@ -168,14 +229,16 @@ impl Digester {
     pub fn digest(&self) -> Digest {
         let mut hasher = self.hasher.clone();
         hasher.update(&self.buffer);
-        Digest(*hasher.finalize().as_bytes())
+        match hasher {
+            Hasher::Xxh3(hasher) => Digest::Xxh3(hasher.digest128().to_be_bytes()),
+            Hasher::Blake3(hasher) => Digest::Blake3(*hasher.finalize().as_bytes()),
+        }
     }
 
     #[cold]
     fn flush(&mut self) {
-        let blocks = self.buffer.len() / BLOCK * BLOCK;
-        self.hasher.update(&self.buffer[..blocks]);
-        self.buffer.drain(..blocks);
+        self.hasher.update(&self.buffer);
+        self.buffer.clear();
     }
 }
 
@@ -185,7 +248,15 @@ mod tests {
 
     #[test]
     fn where_the_blocks_end_does_not_matter() {
-        let mut digester = Digester::new();
+        let xxh3 = |bytes: &[u8]| Digest::Xxh3(xxhash_rust::xxh3::xxh3_128(bytes).to_be_bytes());
+        agrees(DigestAlgorithm::Xxh3, xxh3);
+        agrees(DigestAlgorithm::Blake3, |bytes| {
+            Digest::Blake3(*blake3::hash(bytes).as_bytes())
+        });
+    }
+
+    fn agrees(algorithm: DigestAlgorithm, at_once: fn(&[u8]) -> Digest) {
+        let mut digester = Digester::new(algorithm);
         let mut bytes = Vec::new();
         for number in 0..5_000_u64 {
             digester
@@ -198,13 +269,14 @@ mod tests {
             bytes.extend_from_slice(&number.to_le_bytes());
         }
         assert!(bytes.len() > 3 * BLOCK);
-        assert_eq!(digester.digest().0, *blake3::hash(&bytes).as_bytes());
+        assert_eq!(digester.digest(), at_once(&bytes));
+        assert_eq!(DigestAlgorithm::of_recorded(&digester.digest().to_string()), algorithm);
     }
 
     #[test]
     fn each_part_of_an_entry_counts() {
         let digest = |entry, time, ticket, to, from, byte| {
-            let mut digester = Digester::new();
+            let mut digester = Digester::new(DigestAlgorithm::default());
             digester.entry(entry, time, ticket, to, from).u8(byte);
             digester.digest()
         };
@@ -220,7 +292,7 @@ mod tests {
 
     #[test]
     fn a_digest_is_shown_in_hexadecimal() {
-        let digest = Digest([0x0f; 32]);
+        let digest = Digest::Blake3([0x0f; 32]);
         assert_eq!(digest.to_string(), "0f".repeat(32));
         assert_eq!(digest.short(), "0f".repeat(8));
     }

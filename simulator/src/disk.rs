@@ -289,12 +289,6 @@ impl Disk {
         }
     }
 
-    /// Returns the completion that the oldest in-flight sync would have if it succeeded.
-    pub fn due(&self) -> Completion {
-        let sync = self.syncs.front().expect("disk: a due sync was never started");
-        sync.done(None)
-    }
-
     fn covered(&self) -> impl Iterator<Item = &VolatileWrite> {
         let covers = self.syncs.front().map_or(0, |sync| sync.covers);
         self.writes.iter().take(covers.saturating_sub(self.resolved) as usize)

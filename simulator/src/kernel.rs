@@ -251,10 +251,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             damage_stream: stream(StreamName::Damage),
             disk_stream: stream(StreamName::Disk),
             fault_stream: stream(StreamName::Faults),
-            clock_decisions: clocks.recorded().cloned().unwrap_or_default(),
+            clock_decisions: clocks.recorded().collect(),
             applied: (config.chance != DecisionSource::Drawn).then(Vec::new),
             exposure: Exposure::default(),
-            digester: Digester::new(),
+            digester: Digester::new(config.digest),
             trace,
             halt: None,
         }
@@ -274,14 +274,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     }
 
     /// Adds an event to the trace, caused by the event being handled.
-    #[inline]
+    #[inline(always)]
     pub fn note<F: Serialize>(&mut self, at: Option<Endpoint>, kind: &'static str, fields: impl FnOnce() -> F) -> u64 {
         let cause = self.cause();
         self.note_caused(at, kind, cause, fields)
     }
 
     /// Adds an event to the trace with an explicit cause.
-    #[inline]
+    #[inline(always)]
     pub fn note_caused<F: Serialize>(
         &mut self,
         at: Option<Endpoint>,
@@ -326,15 +326,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 
     /// Returns all decisions recorded so far.
     pub fn decisions(&self) -> Decisions {
-        let recorded = self.stream_names().map(|name| self.stream(name).recorded());
-        let all = recorded.chain([Some(&self.clock_decisions)]);
-        all.flatten().flat_map(Decisions::iter).collect()
+        let recorded = self.stream_names().flat_map(|name| self.stream(name).recorded());
+        recorded.chain(self.clock_decisions.iter()).collect()
     }
 
     // --- scheduling ---
 
     /// Schedules an event, or halts the world when the queue is full.
-    #[inline]
+    #[inline(always)]
     pub fn schedule(&mut self, at: Time, event: Event<M, Q, R>) {
         if !self.queue.push(at, event) && self.halt.is_none() {
             self.halt = Some(Halt::QueueFull {
@@ -356,7 +355,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    #[inline]
+    #[inline(never)]
     fn schedule_timer(&mut self, node: NodeId, deadline: LocalTime, generation: u32) {
         let at = self.nodes[node.index()].clock.true_time(deadline).max(self.now);
         // `Time::MAX` means never.

@@ -63,8 +63,16 @@ impl Latency {
     }
 
     /// Draws a latency and returns whether it came from the tail. This is one decision, whose neutral default is `min`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn draw(&self, stream: &mut Stream) -> (Duration, bool) {
+        if !stream.is_taped() {
+            return self.sample(stream);
+        }
+        self.draw_on_tape(stream)
+    }
+
+    #[cold]
+    fn draw_on_tape(&self, stream: &mut Stream) -> (Duration, bool) {
         let mut in_tail = None;
         let latency = stream.decide(self.min.0, |stream| {
             let (latency, is_in_tail) = self.sample(stream);
@@ -74,7 +82,7 @@ impl Latency {
         (Duration(latency), in_tail.unwrap_or(latency > self.max.0))
     }
 
-    #[inline]
+    #[inline(always)]
     fn sample(&self, stream: &mut Stream) -> (Duration, bool) {
         let usual = stream.duration(self.min, self.max);
         if stream.chance(self.tail) {
@@ -84,6 +92,7 @@ impl Latency {
         }
     }
 
+    #[cold]
     fn draw_tail(&self, stream: &mut Stream) -> Duration {
         // Octaves start at 1 us or more; otherwise a maximum of zero would make them all empty.
         let start = self.max.0.max(1_000).min(self.tail_max.0);

@@ -63,7 +63,7 @@ pub use client::{Client, ClientContext, ClientOf, NoClient};
 pub use clock::{Clock, ClockConfig};
 pub use config::{ConfigError, WorldConfig};
 pub use decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
-pub use digest::{Digest, Stamp};
+pub use digest::{Digest, DigestAlgorithm, Stamp};
 pub use disk::{DiskConfig, DiskError, DiskFault, DiskImage, FileId, SyncToken};
 pub use exposure::{Exposure, FaultClass};
 pub use fault::{Applied, FaultAction, FaultError, HoldFilter, OneWay, PlannedFault, Target};

@@ -250,7 +250,7 @@ impl Network {
     }
 
     /// Returns the index of a link, or `None` between two clients.
-    #[inline]
+    #[inline(always)]
     fn link(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
         let (nodes, clients) = (self.nodes as usize, self.clients as usize);
         let requests = nodes * nodes;
@@ -263,7 +263,7 @@ impl Network {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn expect_link(&self, from: Endpoint, to: Endpoint) -> usize {
         self.link(from, to)
             .expect("network: clients are not joined with each other")
@@ -313,8 +313,8 @@ impl Network {
         }
         let order = link.sent.wrapping_add(1);
         let mut is_damaged = false;
-        let is_plain = is_connection || config.links.is_plain();
-        if let Some(profiles) = self.profiles.as_deref_mut().filter(|_| !is_plain) {
+        let is_plain = || is_connection || config.links.is_plain();
+        if let Some(profiles) = self.profiles.as_deref_mut().filter(|_| !is_plain()) {
             profiles.about(from, to);
             let message = (order, if config.links.bandwidth > 0 { size() } else { 0 });
             match profiles.pass(index, message, (now, &config.links), (latency, delay), seen) {
@@ -364,6 +364,12 @@ impl Network {
         }
     }
 
+    /// Returns whether [`arrive`](Self::arrive) is certain to let any message on this link pass.
+    #[inline(always)]
+    pub fn is_open(&self, from: Endpoint, to: Endpoint) -> bool {
+        self.links[self.expect_link(from, to)].cuts == 0 && !self.profiles.as_deref().is_some_and(Links::has_dropped)
+    }
+
     /// Checks a message at the end of its link. Returns a reason to drop it if the link is now cut or its queue evicted
     /// the message.
     #[inline]
@@ -386,7 +392,7 @@ impl Network {
     }
 
     /// Records a delivery, and counts it if the message is a duplicate or out of order.
-    #[inline]
+    #[inline(always)]
     pub fn delivered(&mut self, from: Endpoint, to: Endpoint, order: u32, tag: MessageTag, seen: &mut Exposure) {
         let index = self.expect_link(from, to);
         let link = &mut self.links[index];
@@ -520,7 +526,7 @@ impl Network {
 }
 
 /// With probability `ratio`, returns a duration of up to `max`. This is a single decision.
-#[inline]
+#[inline(always)]
 fn maybe_delay(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
     let more = stream.decide(0, |stream| {
         let span = stream.chance(ratio).then(|| stream.duration(Duration::ZERO, max));

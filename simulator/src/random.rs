@@ -7,10 +7,11 @@
 //! Every call of [`Stream::chance`], [`Stream::below`] and similar methods consumes a draw, even for a zero ratio or a
 //! single-value range. Disabling one fault therefore does not shift the draws of the others.
 
-use crate::decision::{DecisionScope, DecisionSource, Decisions, Subject, Tape, Topic};
+mod generator;
+
+use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Subject, Tape, Topic};
 use crate::time::Duration;
-use rand_chacha::ChaCha8Rng;
-use rand_core::{Rng, SeedableRng};
+use generator::Generator;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -103,7 +104,7 @@ impl fmt::Display for Ratio {
 /// ```
 #[derive(Clone, Debug)]
 pub struct Stream {
-    generator: ChaCha8Rng,
+    generator: Generator,
     tape: Option<Box<Tape>>,
 }
 
@@ -115,7 +116,7 @@ impl Stream {
         hasher.update(&index.to_le_bytes());
         hasher.update(name.as_bytes());
         Self {
-            generator: ChaCha8Rng::from_seed(*hasher.finalize().as_bytes()),
+            generator: Generator::new(*hasher.finalize().as_bytes()),
             tape: None,
         }
     }
@@ -162,7 +163,7 @@ impl Stream {
 
     /// Makes one decision, calling `draw` unless decisions are supplied. `neutral` is the default for a missing
     /// decision.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn decide(&mut self, neutral: u64, draw: impl FnOnce(&mut Self) -> u64) -> u64 {
         if self.tape.is_none() {
             return draw(self);
@@ -170,7 +171,14 @@ impl Stream {
         self.decide_on_tape(neutral, draw)
     }
 
+    /// Returns whether decisions are recorded or supplied.
+    #[inline]
+    pub(crate) fn is_taped(&self) -> bool {
+        self.tape.is_some()
+    }
+
     #[cold]
+    #[inline(never)]
     fn decide_on_tape(&mut self, neutral: u64, draw: impl FnOnce(&mut Self) -> u64) -> u64 {
         let Some(mut tape) = self.tape.take() else {
             return neutral;
@@ -187,8 +195,8 @@ impl Stream {
     }
 
     /// Returns the recorded decisions that differ from their neutral default.
-    pub(crate) fn recorded(&self) -> Option<&Decisions> {
-        self.tape.as_ref().map(|tape| tape.recorded())
+    pub(crate) fn recorded(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> {
+        self.tape.iter().flat_map(|tape| tape.recorded())
     }
 
     /// Returns the next 64 random bits.
@@ -205,19 +213,25 @@ impl Stream {
     /// # Panics
     ///
     /// Panics if `bound` is zero.
-    #[inline]
+    #[inline(always)]
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "random: no number is below zero");
         if self.tape.is_some() {
             // A supplied decision may have been recorded with different bounds.
-            return self.decide(0, |stream| stream.below(bound)).min(bound - 1);
+            return self.decide_on_tape(0, |stream| stream.draw_below(bound)).min(bound - 1);
         }
-        let mut product = u128::from(self.next_u64()) * u128::from(bound);
+        self.draw_below(bound)
+    }
+
+    #[inline(always)]
+    fn draw_below(&mut self, bound: u64) -> u64 {
+        let mut product = u128::from(self.generator.next_u64()) * u128::from(bound);
         if (product as u64) < bound {
             // Only this branch can hit the incomplete last stripe, so only it pays for the division.
+            std::hint::cold_path();
             let stripe = bound.wrapping_neg() % bound;
             while (product as u64) < stripe {
-                product = u128::from(self.next_u64()) * u128::from(bound);
+                product = u128::from(self.generator.next_u64()) * u128::from(bound);
             }
         }
         (product >> 64) as u64
@@ -228,7 +242,7 @@ impl Stream {
     /// # Panics
     ///
     /// Panics if `min > max`.
-    #[inline]
+    #[inline(always)]
     pub fn range(&mut self, min: u64, max: u64) -> u64 {
         assert!(min <= max, "random: the range {min}..={max} is inverted");
         match (max - min).checked_add(1) {
@@ -242,18 +256,18 @@ impl Stream {
     /// # Panics
     ///
     /// Panics if `min > max`.
-    #[inline]
+    #[inline(always)]
     pub fn duration(&mut self, min: Duration, max: Duration) -> Duration {
         Duration(self.range(min.0, max.0))
     }
 
     /// Returns true with probability `ratio`.
-    #[inline]
+    #[inline(always)]
     pub fn chance(&mut self, ratio: Ratio) -> bool {
         if self.tape.is_some() {
-            return self.decide(0, |stream| stream.chance(ratio).into()) != 0;
+            return self.decide_on_tape(0, |stream| stream.chance(ratio).into()) != 0;
         }
-        self.below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
+        self.draw_below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
     }
 
     /// Picks an item uniformly, or returns `None` if `items` is empty.

@@ -299,12 +299,25 @@ impl Recorder {
         fields: impl FnOnce() -> F,
     ) {
         if self.on {
-            self.push(seq, now, at, kind, cause, &fields());
+            self.push(seq, now, at, kind, cause, fields);
         }
     }
 
     #[cold]
-    fn push(
+    #[inline(never)]
+    fn push<F: Serialize>(
+        &mut self,
+        seq: u64,
+        now: Time,
+        at: Option<Endpoint>,
+        kind: &'static str,
+        cause: Option<u64>,
+        fields: impl FnOnce() -> F,
+    ) {
+        self.write(seq, now, at, kind, cause, &fields());
+    }
+
+    fn write(
         &mut self,
         seq: u64,
         now: Time,

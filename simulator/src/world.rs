@@ -149,16 +149,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.steps += 1;
                 return Some(self.cut_power(fired_crash));
             }
-            if self.kernel.queue.next_time().is_none_or(|time| time > until) {
+            let Some(due) = self.kernel.queue.pop_until(until) else {
                 if until != Time::MAX && until > self.kernel.now {
                     self.kernel.now = until;
                     self.in_this_instant = 0;
                 }
                 return None;
-            }
-            let due = self.kernel.queue.pop()?;
+            };
             self.enter(due.time, due.ticket);
-            let step = self.take(due.event);
+            let event = self.kernel.queue.take(due);
+            let step = self.take(event);
             self.kernel.current = 0;
             if step.is_some() {
                 self.steps += 1;
@@ -178,7 +178,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     // --- the loop ---
 
     /// Advances time to an event.
-    #[inline]
+    #[inline(always)]
     fn enter(&mut self, time: Time, ticket: u64) {
         let kernel = &mut self.kernel;
         assert!(
@@ -201,14 +201,16 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Dispatches a popped event. Returns `None` if the event is stale or must wait.
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, event: EventOf<P>) -> Option<Step> {
         match event {
+            Event::Message(in_flight) if self.is_unhindered(&in_flight) => Some(self.handle_message(in_flight)),
             Event::Message(in_flight) => self.take_message(in_flight),
             Event::LateMessage { link, number } => {
                 let in_flight = self.kernel.late.take(link, number)?;
                 self.take_message(in_flight)
             }
+            Event::Timer { node, generation } if self.is_ready(node) => self.handle_timer(node, generation),
             Event::Timer { node, generation } => self.admit(node, NodeEvent::Timer { generation }),
             Event::SyncDone {
                 node,
@@ -245,7 +247,19 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    #[inline]
+    /// Returns whether no fault can affect a message that arrives now. Most are like that, and skip `take_message`.
+    #[inline(always)]
+    fn is_unhindered(&self, in_flight: &InFlightMessageOf<P>) -> bool {
+        let (from, to) = in_flight.message.ends();
+        in_flight.tag != MessageTag::Damaged
+            && self.kernel.holds.is_empty()
+            && self.kernel.network.is_open(from, to)
+            && to
+                .node()
+                .is_none_or(|node| self.kernel.nodes[node.index()].up && self.is_ready(node))
+    }
+
+    #[inline(never)]
     fn take_message(&mut self, in_flight: InFlightMessageOf<P>) -> Option<Step> {
         let (from, to) = in_flight.message.ends();
         let Kernel { network, exposure, .. } = &mut self.kernel;
@@ -411,7 +425,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     // --- shared by events and faults ---
 
     /// Numbers and records an event, and makes it the current one.
-    #[inline]
+    #[inline(always)]
     fn begin<F: Serialize>(
         &mut self,
         at: Option<Endpoint>,
@@ -436,7 +450,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn with_process(&mut self, node: NodeId, call: impl FnOnce(&mut P, &mut Context<'_, P>)) {
         let process = self.hosts[node.index()].process.as_mut();
         let process = process.expect("world: an event is handled by a process that is down");

@@ -46,6 +46,7 @@ impl ConfigurationOfLog {
     }
 
     /// Runs the remaining deferred checks. No event may be in progress.
+    #[cold]
     pub fn at_rest(&self, ghost: &Ghost) -> PropertyResult {
         self.open.iter().try_for_each(|step| agrees(ghost, *step))
     }

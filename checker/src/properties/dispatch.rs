@@ -20,7 +20,7 @@ use super::{
 
 impl Properties {
     /// Runs the checks deferred by events before `event`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn settle(&mut self, event: u64) -> PropertyResult {
         let verdict = self.configuration_of_log.settle(&self.ghost, event);
         self.enabled.pass(verdict)?;
@@ -244,6 +244,8 @@ impl Properties {
         self.enabled.pass(verdict)
     }
 
+    #[cold]
+    #[inline(never)]
     fn booted(&mut self, step: Step, hard_state: HardState, snapshot: u64, entries: &[EntryMark]) -> PropertyResult {
         let damaged = std::mem::take(&mut self.ghost.node_mut(step.node).damaged);
         if !damaged {
@@ -277,6 +279,8 @@ impl Properties {
             .pass(committed_immutable::booted(&self.ghost, step, survivor))
     }
 
+    #[cold]
+    #[inline(never)]
     fn term(&mut self, step: Step, term: u64) -> PropertyResult {
         self.enabled.pass(monotonic_term::entered(&self.ghost, step, term))?;
         let verdict = self.no_disruption.entered(&self.ghost, step, term);
@@ -286,6 +290,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn role(&mut self, step: Step, role: Role, term: u64) -> PropertyResult {
         self.enabled.pass(monotonic_term::entered(&self.ghost, step, term))?;
         let before = self.ghost.node(step.node);
@@ -322,6 +328,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn truncated(&mut self, step: Step, from: u64) -> PropertyResult {
         if from > self.ghost.node(step.node).log.last() {
             return Ok(());
@@ -352,6 +360,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn durable_hard_state(&mut self, step: Step, hard_state: HardState) -> PropertyResult {
         self.enabled
             .pass(monotonic_term::durable(&self.ghost, step, hard_state.term))?;
@@ -414,6 +424,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn installed(&mut self, step: Step, index: u64, term: u64) -> PropertyResult {
         index_order::installed(&self.ghost, step, index)?;
         self.enabled
@@ -432,6 +444,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn durable_installed(&mut self, step: Step, index: u64, term: u64) -> PropertyResult {
         index_order::installed(&self.ghost, step, index)?;
         self.enabled
@@ -441,6 +455,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn configuration_appended(&mut self, step: Step, index: u64, members: Members<'_>) -> PropertyResult {
         self.enabled
             .pass(configuration_of_log::told(&self.ghost, step, index, members))?;
@@ -465,6 +481,8 @@ impl Properties {
         Ok(())
     }
 
+    #[cold]
+    #[inline(never)]
     fn configuration_active(&mut self, step: Step, index: u64) -> PropertyResult {
         self.enabled
             .pass(configuration_of_log::activated(&self.ghost, step, index))?;

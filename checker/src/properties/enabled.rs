@@ -36,6 +36,8 @@ impl EnabledProperties {
     }
 
     /// Returns whether the named property is enabled.
+    #[cold]
+    #[inline(never)]
     pub fn holds(self, name: &str) -> bool {
         bit(name).is_some_and(|bit| self.0 & bit != 0)
     }

@@ -19,6 +19,7 @@ pub const NODES_MAX: u32 = 1024;
 const CHAIN_EMPTY: u64 = 0;
 
 /// Extends a hash chain by one entry.
+#[inline]
 pub fn chain_next(previous: u64, term: u64, digest: u64) -> u64 {
     let mut bytes = [0u8; 24];
     bytes[..8].copy_from_slice(&previous.to_le_bytes());

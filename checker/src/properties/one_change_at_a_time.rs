@@ -69,6 +69,7 @@ impl OneChangeAtATime {
     }
 
     /// Runs the remaining deferred checks. No event may be in progress.
+    #[cold]
     pub fn at_rest(&self, ghost: &Ghost) -> PropertyResult {
         self.open.iter().try_for_each(|change| permitted(ghost, change))
     }

@@ -67,6 +67,7 @@ impl TransferHoldsWrites {
     }
 
     /// Runs any remaining deferred check. No event may be in progress.
+    #[cold]
     pub fn at_rest(&self) -> PropertyResult {
         let Some(&(step, term, index)) = self.open.first() else {
             return Ok(());

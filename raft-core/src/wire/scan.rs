@@ -6,7 +6,9 @@
 use super::error::WireError;
 
 /// The known fields of a message type.
-pub struct Shape(&'static [(u32, Field)]);
+///
+/// The fields are listed in the order of their numbers, which start at 1 and have no gaps.
+pub struct Shape(&'static [Field]);
 
 /// The type of a field.
 enum Field {
@@ -26,56 +28,44 @@ use Field::{Bytes, Message, Messages, Number, Numbers};
 
 static NOTHING: Shape = Shape(&[]);
 /// The shape of entry ids and of stamps.
-static PAIR: Shape = Shape(&[(1, Number), (2, Number)]);
-static CONFIGURATION: Shape = Shape(&[(1, Numbers), (2, Numbers), (3, Numbers), (4, Numbers)]);
-static PRE_VOTE: Shape = Shape(&[(1, Message(&PAIR))]);
-static REQUEST_VOTE: Shape = Shape(&[(1, Message(&PAIR)), (2, Number)]);
-static FLAG: Shape = Shape(&[(1, Number)]);
-static APPEND_ENTRIES: Shape = Shape(&[
-    (1, Message(&PAIR)),
-    (2, Messages(&ENTRY)),
-    (3, Number),
-    (4, Number),
-    (5, Message(&PAIR)),
-]);
-static APPEND_ACCEPTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number)]);
-static APPEND_REJECTED: Shape = Shape(&[(1, Number), (2, Message(&PAIR)), (3, Number), (4, Message(&PAIR))]);
+static PAIR: Shape = Shape(&[Number, Number]);
+static CONFIGURATION: Shape = Shape(&[Numbers, Numbers, Numbers, Numbers]);
+static PRE_VOTE: Shape = Shape(&[Message(&PAIR)]);
+static REQUEST_VOTE: Shape = Shape(&[Message(&PAIR), Number]);
+static FLAG: Shape = Shape(&[Number]);
+static APPEND_ENTRIES: Shape = Shape(&[Message(&PAIR), Messages(&ENTRY), Number, Number, Message(&PAIR)]);
+static APPEND_ACCEPTED: Shape = Shape(&[Number, Message(&PAIR), Number]);
+static APPEND_REJECTED: Shape = Shape(&[Number, Message(&PAIR), Number, Message(&PAIR)]);
 static INSTALL_SNAPSHOT: Shape = Shape(&[
-    (1, Message(&PAIR)),
-    (2, Message(&CONFIGURATION)),
-    (3, Number),
-    (4, Number),
-    (5, Bytes),
-    (6, Message(&PAIR)),
+    Message(&PAIR),
+    Message(&CONFIGURATION),
+    Number,
+    Number,
+    Bytes,
+    Message(&PAIR),
 ]);
-static SNAPSHOT_PROGRESS: Shape = Shape(&[(1, Message(&PAIR)), (2, Number), (3, Message(&PAIR))]);
+static SNAPSHOT_PROGRESS: Shape = Shape(&[Message(&PAIR), Number, Message(&PAIR)]);
 
 pub static MESSAGE: Shape = Shape(&[
-    (1, Number),
-    (2, Number),
-    (3, Number),
-    (4, Message(&PRE_VOTE)),
-    (5, Message(&FLAG)),
-    (6, Message(&REQUEST_VOTE)),
-    (7, Message(&FLAG)),
-    (8, Message(&APPEND_ENTRIES)),
-    (9, Message(&APPEND_ACCEPTED)),
-    (10, Message(&APPEND_REJECTED)),
-    (11, Message(&INSTALL_SNAPSHOT)),
-    (12, Message(&SNAPSHOT_PROGRESS)),
-    (13, Message(&NOTHING)),
-    (14, Message(&FLAG)),
-    (15, Message(&PAIR)),
+    Number,
+    Number,
+    Number,
+    Message(&PRE_VOTE),
+    Message(&FLAG),
+    Message(&REQUEST_VOTE),
+    Message(&FLAG),
+    Message(&APPEND_ENTRIES),
+    Message(&APPEND_ACCEPTED),
+    Message(&APPEND_REJECTED),
+    Message(&INSTALL_SNAPSHOT),
+    Message(&SNAPSHOT_PROGRESS),
+    Message(&NOTHING),
+    Message(&FLAG),
+    Message(&PAIR),
 ]);
-pub static ENTRY: Shape = Shape(&[
-    (1, Number),
-    (2, Number),
-    (3, Message(&NOTHING)),
-    (4, Bytes),
-    (5, Message(&CONFIGURATION)),
-]);
-pub static SNAPSHOT: Shape = Shape(&[(1, Message(&PAIR)), (2, Message(&CONFIGURATION)), (3, Bytes)]);
-pub static HARD_STATE: Shape = Shape(&[(1, Number), (2, Number)]);
+pub static ENTRY: Shape = Shape(&[Number, Number, Message(&NOTHING), Bytes, Message(&CONFIGURATION)]);
+pub static SNAPSHOT: Shape = Shape(&[Message(&PAIR), Message(&CONFIGURATION), Bytes]);
+pub static HARD_STATE: Shape = Shape(&[Number, Number]);
 
 /// Checks that `body` is a message of this shape with at most `max_items` entries and node ids.
 pub fn check(body: &[u8], shape: &'static Shape, max_items: usize) -> Result<(), WireError> {
@@ -107,7 +97,7 @@ impl Scan<'_> {
             let Some(number) = number else {
                 return Err(malformed(start, "a field number out of range"));
             };
-            let known = shape.0.iter().find(|(of, _)| *of == number).map(|(_, field)| field);
+            let known = shape.0.get(number as usize - 1);
             match (key & 7, known) {
                 (0, None | Some(Number)) => self.varint(end).map(drop)?,
                 (0, Some(Numbers)) => {
@@ -158,7 +148,16 @@ impl Scan<'_> {
         Ok(())
     }
 
+    #[inline(always)]
     fn varint(&mut self, end: usize) -> Result<u64, WireError> {
+        if let Some(&byte @ ..0x80) = self.body[..end].get(self.at) {
+            self.at += 1;
+            return Ok(byte.into());
+        }
+        self.long_varint(end)
+    }
+
+    fn long_varint(&mut self, end: usize) -> Result<u64, WireError> {
         let start = self.at;
         let mut value = 0;
         for (nth, byte) in self.body[start..end].iter().take(10).enumerate() {

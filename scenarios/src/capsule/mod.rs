@@ -25,7 +25,7 @@ use crate::verdict::Failure;
 use crate::{panics, swarm};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use simulator::{DecisionSource, TraceSink};
+use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
 use std::sync::Arc;
 
 /// One run as data.
@@ -226,7 +226,7 @@ impl Capsule {
         Ok(capsule)
     }
 
-    /// Runs the capsule. Its planted bug overrides the one in `options`. A panic is reported as the run's failure.
+    /// Runs the capsule. Its planted bug and digest algorithm override those in `options`. A panic is reported as the run's failure.
     pub fn run(&self, options: RunOptions) -> RunReport {
         self.run_recorded(options, None)
     }
@@ -250,6 +250,7 @@ impl Capsule {
     ) -> RunReport {
         let options = RunOptions {
             bug: self.bug,
+            digest: DigestAlgorithm::of_recorded(&self.outcome.digest),
             ..options
         };
         let run = || run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink));

@@ -10,6 +10,7 @@ use anstyle::Style;
 use clap::Args;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use simulator::DigestAlgorithm;
 use simulator::TraceEvent;
 use simulator::trace::format::{TraceError, TraceFooter, TraceHeader};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -92,7 +93,7 @@ fn listed(text: &str) -> Option<BTreeMap<String, String>> {
         let (run, digest) = line.rsplit_once(' ')?;
         // A digest that folds many runs together is shorter.
         let number = digest.strip_prefix("0x").unwrap_or(digest);
-        let is_digest = [16, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let is_digest = [16, 32, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_digest.then(|| (run.to_owned(), digest.to_owned()))
     };
     let digests: Option<BTreeMap<_, _>> = text.lines().filter(|line| !line.trim().is_empty()).map(run).collect();
@@ -288,6 +289,10 @@ fn described(a: &TraceExcerpt, b: &TraceExcerpt) -> Vec<(String, Value, Value)> 
         leaves("", &header, &mut all);
         if a.cut_short.is_none() && b.cut_short.is_none() {
             leaves("", &footer, &mut all);
+        }
+        // Digests by different hash functions say nothing about each other.
+        if DigestAlgorithm::of_recorded(&a.footer.digest) != DigestAlgorithm::of_recorded(&b.footer.digest) {
+            all.remove("digest");
         }
         all
     };

@@ -18,6 +18,7 @@ use crate::system;
 use crate::verdict::FailureKind;
 use clap::Args;
 use serde::{Deserialize, Serialize};
+use simulator::DigestAlgorithm;
 use simulator::trace::format::TraceHeader;
 use std::fmt::Write;
 use std::path::Path;
@@ -114,7 +115,8 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
         &format_args!("seed {}  {}", seed::shown(seed), subject.scenario.name),
     );
     let drafts = args.outputs.reports.drafts();
-    let (report, mut result) = run::recorded(&subject, seed, &args.outputs, global);
+    let digest = DigestAlgorithm::of_recorded(&footer.digest);
+    let (report, mut result) = run::recorded(&subject, seed, digest, &args.outputs, global);
     let same = result.digest == footer.digest;
     result.comparison = Some(results::ReplayComparison {
         same,

@@ -17,6 +17,7 @@ use crate::scenario::Scenario;
 use crate::setup::Parameters;
 use crate::swarm;
 use clap::Args;
+use simulator::DigestAlgorithm;
 use simulator::trace::format::{Trace, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use std::borrow::Cow;
@@ -93,7 +94,7 @@ pub fn seeded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) 
             print_verdict(global, &result, false);
             result
         }
-        None => recorded(subject, seed, outputs, global).1,
+        None => recorded(subject, seed, DigestAlgorithm::default(), outputs, global).1,
     };
     let suite = result.suite(program::named("squall run"), subject);
     ci::result(global, drafts, &result, &suite, || result.rest(global.verbose));
@@ -101,13 +102,20 @@ pub fn seeded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) 
 }
 
 /// Runs one seed, prints its verdict and writes its output files.
-pub fn recorded(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) -> (RunReport, RunResult) {
+pub fn recorded(
+    subject: &Subject,
+    seed: u64,
+    digest: DigestAlgorithm,
+    outputs: &Outputs,
+    global: &Global,
+) -> (RunReport, RunResult) {
     let trace = Draft::beside(outputs.trace.as_deref());
     let history = Draft::beside(outputs.history.as_deref());
     let capsule = Draft::beside(outputs.capsule.as_deref());
     let trace = trace.map(|draft| Recording::begin(draft, &trace_header(subject, seed)));
     let options = RunOptions {
         bug: subject.bug,
+        digest,
         ..RunOptions::default()
     };
     let report = guarded_with_sink(&subject.scenario, seed, options, trace.as_ref().map(Recording::sink));

@@ -23,6 +23,7 @@ pub(super) struct NodeReport<'a> {
 impl Reporter for NodeReport<'_> {
     type Stop = Box<Violation>;
 
+    #[inline]
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
         *self.has_changed = true;
         let in_true_time;

@@ -38,6 +38,7 @@ pub(super) fn prepared<'a, S: System>(
         run_plan,
         bug: options.bug,
         trace: options.trace,
+        digest: options.digest,
     };
     let world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
     let info = system::of(scenario);

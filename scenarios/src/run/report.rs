@@ -122,7 +122,7 @@ impl RunReport {
             failure: Some(failure),
             run_plan: None,
             marks: Vec::new(),
-            digest: Digest([0; 32]),
+            digest: Digest::Xxh3([0; 16]),
             exposure: Exposure::default(),
             effective: Vec::new(),
             situations: Situations::default(),

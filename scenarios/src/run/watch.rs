@@ -11,7 +11,7 @@ use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
 use simulator::trace::events::{StatusChanged, Verdict, Violated};
-use simulator::{ClientId, NodeId, Step, StepKind};
+use simulator::{ClientId, Digest, NodeId, Step, StepKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
@@ -182,6 +182,7 @@ impl<S: System> Run<'_, S> {
         let Some(online) = self.online.take_if(|online| online.is_broken()) else {
             return Ok(());
         };
+        std::hint::cold_path();
         let seen = self.seen();
         let judgement = Judgement::of(self.scenario.workload.model, &seen);
         match judgement.failure() {
@@ -199,7 +200,7 @@ impl<S: System> Run<'_, S> {
 
     #[cold]
     fn mark(&mut self, step: &Step) {
-        let [first, second, ..] = self.world.digest().0;
+        let (Digest::Xxh3([first, second, ..]) | Digest::Blake3([first, second, ..])) = self.world.digest();
         self.marks.push(DigestMark {
             seq: step.seq,
             digest: u16::from_be_bytes([first, second]),
@@ -377,7 +378,11 @@ impl<S: System> Run<'_, S> {
             .world
             .clients()
             .filter_map(|client| self.world.client(client).client());
-        history::history(clients.flat_map(Client::history).collect(), &self.effects)
+        let in_flight: Vec<_> = clients.clone().filter_map(Client::in_flight).collect();
+        history::history(
+            clients.flat_map(Client::recorded).chain(&in_flight).collect(),
+            &self.effects,
+        )
     }
 }
 

@@ -86,6 +86,7 @@ impl Watcher {
     }
 
     /// Removes and returns the oldest queued occurrence, with its node if it has one.
+    #[inline]
     pub fn take(&mut self) -> Option<(Situation, Option<u32>)> {
         (!self.fresh.is_empty()).then(|| self.fresh.remove(0))
     }
@@ -110,11 +111,16 @@ impl Watcher {
     }
 
     /// Advances to true time `now`, in nanoseconds.
+    #[inline]
     pub fn at(&mut self, now: u64) {
         self.now = now;
-        if now < self.next_half {
-            return;
+        if now >= self.next_half {
+            self.note_half_spent_leases(now);
         }
+    }
+
+    #[cold]
+    fn note_half_spent_leases(&mut self, now: u64) {
         self.next_half = u64::MAX;
         for node in 0..self.views.len() {
             let Some(lease) = &mut self.views[node].lease else {
@@ -204,6 +210,7 @@ impl Watcher {
     }
 
     /// Processes one observation. Leases must be in true time.
+    #[inline]
     pub fn observe(&mut self, node: u32, observation: &Observation<'_>) {
         let node = node as usize;
         match *observation {
@@ -294,6 +301,7 @@ impl Watcher {
         self.reached_if(before & bit(from as usize) != 0, Situation::DuplicateVote, node);
     }
 
+    #[cold]
     fn booted(&mut self, node: usize, term: u64, snapshot: u64, entries: &[EntryMark]) {
         let view = &mut self.views[node];
         let is_first = view.up;
@@ -319,6 +327,7 @@ impl Watcher {
         self.refresh();
     }
 
+    #[cold]
     fn crashed(&mut self, node: usize) {
         let view = &self.views[node];
         let (last, durable, commit) = (view.last, view.durable, view.commit);
@@ -342,6 +351,7 @@ impl Watcher {
         self.refresh();
     }
 
+    #[cold]
     fn role(&mut self, node: usize, role: Role, term: u64) {
         let view = &mut self.views[node];
         let (before, before_term) = (view.role, view.role_term);
@@ -443,6 +453,7 @@ impl Watcher {
         self.reached_if(on_majority && self.committed < index, Situation::FigureEight, node);
     }
 
+    #[cold]
     fn truncated(&mut self, node: usize, from: u64) {
         let view = &mut self.views[node];
         let (removed, was_durable) = ((view.last + 1).saturating_sub(from), view.durable >= from);
@@ -479,6 +490,7 @@ impl Watcher {
         self.reached_if(leads && inherited, Situation::InheritedTailCommitted, node);
     }
 
+    #[cold]
     fn installed(&mut self, node: usize, index: u64, term: u64) {
         self.committed = self.committed.max(index);
         let view = &mut self.views[node];
@@ -493,6 +505,7 @@ impl Watcher {
         self.reached_if(self.links.any_cut(), Situation::SnapshotUnderPartition, node);
     }
 
+    #[cold]
     fn configuration(&mut self, node: usize, index: u64, (voters, outgoing, learners): (&[u32], &[u32], &[u32])) {
         let view = &mut self.views[node];
         let known = view.seen_members;
@@ -509,6 +522,7 @@ impl Watcher {
         }
     }
 
+    #[cold]
     fn active(&mut self, node: usize, index: u64) {
         let before = std::mem::replace(&mut self.views[node].active, index);
         self.reached_if(index < before, Situation::ConfigurationRolledBack, node);

@@ -13,6 +13,8 @@ use checker::models::{
     AppendList, Bank, Collection, Counter, EventLog, KeyValue, Lock, ModelMismatch, Orders, Set, Transactions,
 };
 use checker::properties::Observation;
+use std::borrow::Cow;
+use std::sync::LazyLock;
 
 /// The log index at which each command took effect, as reported by the nodes. Other checks detect nodes that disagree.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +27,7 @@ pub struct EffectIndexes {
 
 impl EffectIndexes {
     /// Processes an observation from a node.
+    #[inline]
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
             Observation::Applied { entry, .. } => self.last = entry.index,
@@ -80,7 +83,7 @@ impl ClientHistory {
 }
 
 /// Builds a history from recorded operations, which may be in any order.
-pub fn history(mut recorded: Vec<OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
+pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
     recorded.sort_by_key(|operation| (operation.call, operation.process));
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);
@@ -98,7 +101,7 @@ pub fn history(mut recorded: Vec<OperationRecord>, effects: &EffectIndexes) -> C
         };
         order.extend(place.map(|place| (place, id)));
     }
-    order.sort_unstable();
+    order.sort();
     let order = order.into_iter().map(|(_, id)| id).collect();
     let events = recorded.iter().map(|operation| (operation.event, operation.end));
     ClientHistory {
@@ -154,7 +157,7 @@ pub(super) fn bank() -> Bank {
 /// An operation, plus the owned data that its checker representation borrows.
 pub(super) struct CheckerOp<'a> {
     operation: &'a Operation,
-    key: String,
+    key: Cow<'static, str>,
     argument: OwnedValue,
 }
 
@@ -176,7 +179,7 @@ impl<'a> CheckerOp<'a> {
     }
 
     pub(super) fn op(&self) -> Op<Value<'_>> {
-        let key = self.key.as_str();
+        let key = &*self.key;
         match self.operation {
             Operation::Write { value, .. } => Op::write(key, &**value),
             Operation::Cas { from, to, .. } => Op::cas(key, &**from, &**to),
@@ -187,8 +190,14 @@ impl<'a> CheckerOp<'a> {
     }
 }
 
-fn name(key: Key) -> String {
-    format!("k{key}")
+fn name(key: Key) -> Cow<'static, str> {
+    fn spelled(key: Key) -> String {
+        format!("k{key}")
+    }
+    static COMMON: LazyLock<Vec<String>> = LazyLock::new(|| (0..256).map(spelled).collect());
+    COMMON
+        .get(usize::from(key))
+        .map_or_else(|| spelled(key).into(), Cow::from)
 }
 
 /// Returns a call's arguments as one value.

@@ -159,6 +159,7 @@ impl Online {
     }
 
     /// Processes an observation from a node.
+    #[inline]
     pub fn observe(&mut self, observation: &Observation<'_>) {
         match *observation {
             Observation::Applied { entry, .. } => self.last = entry.index,

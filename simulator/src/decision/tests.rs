@@ -87,7 +87,7 @@ fn what_is_recorded_and_given_back_is_the_same_whatever_the_seed() {
     let mut recorded = taped(1, &DecisionSource::Recorded);
     let drawn = draws(&mut recorded);
     assert_eq!(drawn, draws(&mut Stream::new(1, "test", 0)), "a tape changes nothing");
-    let given = DecisionSource::Given(Arc::new(recorded.recorded().unwrap().clone()));
+    let given = DecisionSource::Given(Arc::new(recorded.recorded().collect()));
     assert_eq!(draws(&mut taped(2, &given)), drawn);
 }
 
@@ -122,7 +122,7 @@ fn a_draw_that_is_new_in_the_code_shifts_no_decision_that_was_made_before() {
     };
     let mut before = taped(&DecisionSource::Recorded);
     let (drawn, _) = run(&mut before, &mut |_| 0);
-    let given = DecisionSource::Given(Arc::new(before.recorded().unwrap().clone()));
+    let given = DecisionSource::Given(Arc::new(before.recorded().collect()));
     let own = &mut |stream: &mut Stream| stream.on(Topic::RetryPolicy, |stream| stream.range(3, 1_000));
     assert_eq!(
         run(&mut taped(&given), own),
@@ -141,7 +141,7 @@ fn what_interrupts_an_occasion_does_not_end_it() {
     stream.range(1, u64::MAX);
     let places: Vec<_> = stream
         .recorded()
-        .unwrap()
+        .collect::<Decisions>()
         .iter()
         .map(|(of, place, _)| (of.topic, place.number, place.index))
         .collect();

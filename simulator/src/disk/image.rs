@@ -101,7 +101,11 @@ impl Pages {
 
     fn each_page(&mut self, offset: u64, len: usize, mut act: impl FnMut(&mut [u8], Range<usize>, Range<usize>)) {
         each_part(offset, len, |number, place, part| {
-            let page = self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES]));
+            // Most writes append, and the last page needs no search.
+            let page = match self.pages.last_entry() {
+                Some(last) if *last.key() == number => last.into_mut(),
+                _ => self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES])),
+            };
             act(&mut Arc::make_mut(page)[..], place, part);
         });
     }

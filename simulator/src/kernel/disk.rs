@@ -171,15 +171,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     fn conclude_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {
         let state = &mut self.nodes[node.index()];
         let name = state.name_of(file);
-        let mut disk = std::mem::take(state.file_mut(file)?);
-        let (config, mut stream) = (self.disk_config, self.disk_stream.lend());
+        let (disk, config, stream) = (state.file_mut(file)?, &self.disk_config, &mut self.disk_stream);
         stream.about(Topic::SyncError, node);
-        let ending = disk.ending(&config, &mut stream, self.now);
+        let ending = disk.ending(config, stream, self.now);
         let lies = ending == SyncResult::Lie;
         let done = match ending {
             SyncResult::Durable => {
                 stream.topic(Topic::Damage);
-                let (done, landed) = disk.complete(&config, &mut stream, self.now);
+                let (done, landed) = disk.complete(config, stream, self.now);
                 if let Some(place) = landed {
                     self.exposure.add(FaultClass::MisdirectedWrite);
                     self.note_damage(node, "misdirected", (name, place));
@@ -192,31 +191,36 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 done
             }
             SyncResult::Fail(error) => {
-                self.exposure.add(match error {
-                    DiskError::Io => FaultClass::SyncError,
-                    DiskError::NoSpace => FaultClass::DiskFull,
-                });
-                let (cause, sync) = (self.next_seq(), disk.due());
-                self.trace.record(
-                    cause,
-                    self.now,
-                    Some(node.into()),
-                    "sync-fails",
-                    Some(sync.seq),
-                    || json!({ "token": sync.token, "error": error }),
-                );
-                disk.fail(error, &config, &mut stream, |outcome| {
-                    self.decided((node, name), cause, &outcome);
-                })
+                let mut outcomes = Vec::new();
+                let done = disk.fail(error, config, stream, |outcome| outcomes.push(outcome));
+                self.note_failure((node, name), done, error, &outcomes);
+                done
             }
         };
-        self.disk_stream = stream;
         let state = &mut self.nodes[node.index()];
-        *state.file_mut(file)? = disk;
         if !state.files.is_empty() && done.error.is_none() {
             state.files.synced(done.seq, lies);
         }
         Some(done)
+    }
+
+    #[cold]
+    fn note_failure(
+        &mut self,
+        (node, file): (NodeId, Option<FileId>),
+        sync: Completion,
+        error: DiskError,
+        outcomes: &[WriteOutcome],
+    ) {
+        self.exposure.add(match error {
+            DiskError::Io => FaultClass::SyncError,
+            DiskError::NoSpace => FaultClass::DiskFull,
+        });
+        let fields = || json!({ "token": sync.token, "error": error });
+        let cause = self.note_caused(Some(node.into()), "sync-fails", Some(sync.seq), fields);
+        for outcome in outcomes {
+            self.decided((node, file), cause, outcome);
+        }
     }
 
     fn note_lie(&mut self, node: NodeId, sync: u64, promised: u64) {

@@ -8,6 +8,7 @@ use crate::exposure::FaultClass;
 use crate::id::{ClientId, NodeId};
 use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
+use crate::time::Time;
 use serde_json::json;
 
 impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
@@ -66,35 +67,48 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 if memory > 0 && !self.network.is_connection(from, to) {
                     self.memory.offer(&message, cause, order, memory);
                 }
-                let copy = copy.map(|at| (at, message.clone()));
                 let tag = if damaged {
                     MessageTag::Damaged
                 } else {
                     MessageTag::Plain
                 };
-                let in_flight = |message, tag| InFlightMessage {
+                let in_flight = InFlightMessage {
                     message,
                     cause,
                     order,
                     tag,
                 };
-                match late {
-                    None => self.schedule(arrival, Event::Message(in_flight(message, tag))),
-                    Some(late) => self.delay(in_flight(message, tag), arrival, late),
-                }
-                if let Some((at, message)) = copy {
-                    let seq = self.next_seq();
-                    self.trace.record(
-                        seq,
-                        self.now,
-                        Some(from),
-                        "duplicate",
-                        Some(cause),
-                        || json!({"from": from, "to": to}),
-                    );
-                    self.schedule(at, Event::Message(in_flight(message, MessageTag::Copy)));
+                match (late, copy) {
+                    (None, None) => self.schedule(arrival, Event::Message(in_flight)),
+                    _ => self.schedule_late_or_twice(in_flight, arrival, late, copy),
                 }
             }
+        }
+    }
+
+    #[cold]
+    fn schedule_late_or_twice(
+        &mut self,
+        in_flight: InFlightMessage<M, Q, R>,
+        arrival: Time,
+        late: Option<Time>,
+        copy: Option<Time>,
+    ) {
+        let copy = copy.map(|at| (at, in_flight.clone()));
+        match late {
+            None => self.schedule(arrival, Event::Message(in_flight)),
+            Some(late) => self.delay(in_flight, arrival, late),
+        }
+        if let Some((at, mut copy)) = copy {
+            let (from, to) = copy.message.ends();
+            self.note_caused(
+                Some(from),
+                "duplicate",
+                Some(copy.cause),
+                || json!({"from": from, "to": to}),
+            );
+            copy.tag = MessageTag::Copy;
+            self.schedule(at, Event::Message(copy));
         }
     }
 

@@ -242,6 +242,11 @@ impl Links {
         Some(through.since(now))
     }
 
+    /// Returns whether any message was ever dropped after it had been queued.
+    pub fn has_dropped(&self) -> bool {
+        self.any_dropped
+    }
+
     /// Returns whether an arriving message was evicted from the link's queue, and clears that record.
     pub fn was_dropped(&mut self, index: usize, order: u32) -> bool {
         self.any_dropped && self.profiles[index].dropped.remove(&order)

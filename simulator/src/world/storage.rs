@@ -22,6 +22,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             return None;
         }
         let done = self.kernel.end_sync(node, file)?;
+        if self.is_ready(node) {
+            return Some(self.handle_synced(node, done.token, done.error, done.seq));
+        }
         let event = NodeEvent::Synced {
             token: done.token,
             error: done.error,

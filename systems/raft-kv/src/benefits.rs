@@ -113,14 +113,13 @@ impl Benefits {
             Output::Answer(answer) if matches!(answer.outcome, Outcome::Readable { .. }) => Some(answer.id),
             _ => None,
         });
-        let reads: Vec<RequestId> = reads.collect();
-        let as_follower = !reads.is_empty() && role != Role::Leader;
+        let as_follower = role != Role::Leader && reads.clone().next().is_some();
         report_if(first(&mut self.has_read_as_follower, as_follower), FOLLOWER_READ);
         let by_lease = asked.is_some()
             && role == Role::Leader
             && raft.lease_until().is_some()
             && raft.configuration().1.voters.len() > 1
-            && reads.iter().any(|id| Some(*id) == asked);
+            && reads.clone().any(|id| Some(id) == asked);
         report_if(first(&mut self.has_read_by_lease, by_lease), READ_BY_LEASE);
         if !self.has_filled_window && role == Role::Leader {
             let is_full = |peer: &Progress| peer.in_flight().0 >= raft.config().max_inflight;
@@ -128,8 +127,8 @@ impl Benefits {
             report_if(first(&mut self.has_filled_window, is_filled), WINDOW_FILLED);
         }
         let start = std::mem::replace(&mut self.start, raft.log().start().index);
-        let installs = outputs.iter().any(|output| matches!(output, Output::Restore(_)));
-        report_if(self.start > start && !installs, COMPACTED);
+        let installs = || outputs.iter().any(|output| matches!(output, Output::Restore(_)));
+        report_if(self.start > start && !installs(), COMPACTED);
     }
 }
 

@@ -131,8 +131,10 @@ impl Members {
         }
         let woke = std::mem::replace(&mut self.quiet, raft.is_quiet()) && !raft.is_quiet();
         let interval = raft.config().heartbeat_interval;
-        self.known
-            .retain(|member| raft.peers().iter().any(|peer| peer.id == member.id));
+        let peers = || raft.peers().iter().map(|peer| peer.id);
+        if !self.known.iter().map(|member| member.id).eq(peers()) {
+            self.known.retain(|member| peers().any(|peer| peer == member.id));
+        }
         for peer in raft.peers() {
             let member = self.member(peer.id, clock);
             let silence = clock - member.sent;

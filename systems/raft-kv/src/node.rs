@@ -34,7 +34,7 @@ pub struct KvNode {
     pub(super) pending: BTreeMap<u64, Pending>,
     next_request: u64,
     /// The replies to just-applied commands, by log index, kept until the core's answers are processed.
-    replies: BTreeMap<u64, Option<Reply>>,
+    replies: Vec<(u64, Option<Reply>)>,
     /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
     pub(super) observer: Observer,
@@ -101,7 +101,7 @@ impl Process for KvNode {
             storage,
             pending: BTreeMap::new(),
             next_request,
-            replies: BTreeMap::new(),
+            replies: Vec::new(),
             outputs: Vec::new(),
             observer,
             follower_reads: config.follower_reads,
@@ -296,7 +296,7 @@ impl KvNode {
         let mut snapshot_due = false;
         loop {
             let mut outputs = core::mem::take(&mut self.outputs);
-            outputs.extend(std::iter::from_fn(|| self.raft.poll_output()));
+            self.raft.poll_outputs(&mut outputs);
             let transition = self.reported.advance(&self.raft);
             self.observer.handled(&transition, &self.raft, &outputs);
             traced::handled(&transition, &self.raft, &outputs, ctx);
@@ -370,7 +370,7 @@ impl KvNode {
             self.observer.applied(entry, self.store.hash());
             self.observer.command(&command, &applied);
             if !self.pending.is_empty() {
-                self.replies.insert(entry.index, applied.reply);
+                self.replies.push((entry.index, applied.reply));
             }
         } else {
             self.observer.applied(entry, self.store.hash());
@@ -389,6 +389,11 @@ impl KvNode {
         index
     }
 
+    fn take_reply(&mut self, index: u64) -> Option<Reply> {
+        let at = self.replies.iter().rposition(|(applied, _)| *applied == index);
+        self.replies.swap_remove(at.expect("applied just before")).1
+    }
+
     pub(super) fn answer(&mut self, answer: Answer, ctx: &mut Ctx<'_>) {
         let pending = self
             .pending
@@ -399,7 +404,7 @@ impl KvNode {
         }
         let reply = match answer.outcome {
             Outcome::Committed { .. } if pending.operation.changes_members() => Reply::Done,
-            Outcome::Committed { index, .. } => match self.replies.remove(&index).expect("applied just before") {
+            Outcome::Committed { index, .. } => match self.take_reply(index) {
                 Some(reply) => reply,
                 None => return, // the session has moved on: no client is waiting
             },

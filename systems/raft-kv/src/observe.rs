@@ -174,6 +174,7 @@ impl Observer {
         self.notes.is_empty() && self.boot.is_none()
     }
 
+    #[inline(always)]
     fn note(&mut self, observation: Observation<'static>) {
         if self.on {
             self.notes.push(Note::Plain(observation));
@@ -193,6 +194,7 @@ impl Observer {
         }
     }
 
+    #[cold]
     fn configuration(&mut self, index: u64, configuration: &Configuration) {
         if self.on {
             let ids = |list: &[raft_core::NodeId]| list.iter().copied().map(node_index).collect();
@@ -340,6 +342,7 @@ impl Observer {
         }
     }
 
+    #[cold]
     fn role_changed(&mut self, transition: &Transition, raft: &Raft, outputs: &[Output]) {
         let term = raft.term();
         // A node whose own pre-vote decides passes from follower to candidate within one event.
@@ -372,6 +375,7 @@ impl Observer {
         });
     }
 
+    #[cold]
     fn restored(&mut self, snapshot: &Snapshot) {
         let EntryId { term, index } = snapshot.last;
         self.installed.push(snapshot.last);

@@ -119,9 +119,10 @@ impl Payload for RaftMessage {
     }
 }
 
-fn words(stamp: &mut Stamp<'_>, tag: u8, words: &[u64]) {
+#[inline]
+fn words<const N: usize>(stamp: &mut Stamp<'_>, tag: u8, words: &[u64; N]) {
     stamp.u8(tag);
-    words.iter().for_each(|word| stamp.u64(*word));
+    stamp.words(words);
 }
 
 fn stamp_configuration(stamp: &mut Stamp<'_>, configuration: &Configuration) {

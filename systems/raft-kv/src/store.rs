@@ -60,7 +60,7 @@ impl<'a> Command<'a> {
 
     /// Encodes the command for the log.
     pub fn encode(&self) -> Arc<[u8]> {
-        postcard::to_allocvec(self)
+        postcard::to_extend(self, Vec::with_capacity(128))
             .expect("a command of texts and numbers can be encoded")
             .into()
     }
@@ -281,7 +281,7 @@ impl Store {
 
     /// The value of a key; empty if it has none.
     pub fn get(&self, key: Key) -> Value {
-        self.values.get(&key).cloned().unwrap_or_else(|| Value::from(""))
+        self.values.get(&key).cloned().unwrap_or_default()
     }
 
     /// Encodes the whole store, including sessions, for a snapshot.

@@ -103,6 +103,7 @@ fn log_changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &m
     replaced
 }
 
+#[cold]
 fn configured(raft: &Raft, ctx: &mut Ctx<'_>) {
     let (index, configuration) = raft.configuration();
     ctx.tell(|| {

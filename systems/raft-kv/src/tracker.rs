@@ -27,6 +27,7 @@ pub(super) struct Transition {
 }
 
 impl CoreState {
+    #[inline(always)]
     pub fn of(raft: &Raft) -> Self {
         Self {
             role: raft.role(),
@@ -41,6 +42,7 @@ impl CoreState {
     }
 
     /// Catches up with `raft` and returns the change.
+    #[inline(always)]
     pub fn advance(&mut self, raft: &Raft) -> Transition {
         let after = Self::of(raft);
         let before = std::mem::replace(self, after);

@@ -129,7 +129,7 @@ impl Object {
 
     /// Returns a hash of the whole state, seeded with `seed`.
     pub fn hash(&self, seed: u64) -> u64 {
-        let bytes = postcard::to_allocvec(self).expect("an object of numbers can be encoded");
+        let bytes = postcard::to_extend(self, Vec::with_capacity(1_000)).expect("an object of numbers can be encoded");
         xxh3_64_with_seed(&bytes, seed)
     }
 }

@@ -7,7 +7,10 @@ use crate::operation::{Key, Operation, Reply, Value};
 #[derive(Clone, Debug)]
 pub struct TextScript {
     mix: [u32; 4],
-    value_bytes: usize,
+    /// Dashes, as many as a written value has bytes at least.
+    padding: String,
+    /// Reused to spell each value.
+    buffer: String,
     /// The last value seen for each key, so that compare-and-sets often succeed.
     seen: Vec<Value>,
 }
@@ -16,7 +19,8 @@ impl TextScript {
     pub(super) fn new(keys: u16, mix: [u32; 4], value_bytes: usize) -> Self {
         Self {
             mix,
-            value_bytes,
+            padding: "-".repeat(value_bytes),
+            buffer: String::new(),
             seen: vec![Value::from(""); usize::from(keys)],
         }
     }
@@ -30,29 +34,31 @@ impl TextScript {
         let key = key(self.keys(), ctx);
         let total = u64::from(read) + u64::from(write) + u64::from(cas) + u64::from(append);
         let draw = ctx.range(0, total - 1) as u32;
-        let unique = format!("{}.{}", unique.client, unique.number);
-        let padded = |mut text: String| {
-            let missing = self.value_bytes.saturating_sub(text.len());
-            text.push_str(&"-".repeat(missing));
-            Value::from(text)
+        let mut text = |prefix: &str, bytes: usize| {
+            let text = &mut self.buffer;
+            text.clear();
+            text.extend([prefix, "c", itoa::Buffer::new().format(unique.client.0), "."]);
+            text.push_str(itoa::Buffer::new().format(unique.number));
+            text.push_str(&self.padding[..bytes.saturating_sub(text.len())]);
+            Value::from(text.as_str())
         };
         if draw < read {
             Operation::Read { key }
         } else if draw < read + write {
             Operation::Write {
                 key,
-                value: padded(unique),
+                value: text("", self.padding.len()),
             }
         } else if draw < read + write + cas {
             Operation::Cas {
                 key,
                 from: self.seen[usize::from(key)].clone(),
-                to: padded(unique),
+                to: text("", self.padding.len()),
             }
         } else {
             Operation::Append {
                 key,
-                value: format!("+{unique}").into(),
+                value: text("+", 0),
             }
         }
     }

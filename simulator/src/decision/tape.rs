@@ -1,0 +1,145 @@
+//! Recording and replaying decisions. Shrinking replays thousands of runs, so a decision costs one hash lookup.
+
+use super::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
+use std::sync::Arc;
+
+/// The subject currently being decided, and the position within its decisions.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Occasion {
+    about: Subject,
+    /// The position of the next decision. `None` until the first decision, which assigns the occasion its number.
+    next: Option<DecisionIndex>,
+}
+
+/// Sits between a stream and its callers to record or supply decisions.
+#[derive(Clone, Debug)]
+pub(crate) struct Tape {
+    now: Occasion,
+    /// Indexes into `tracks`. Never iterated.
+    track_of: HashMap<Subject, usize, FxBuildHasher>,
+    tracks: Vec<Track>,
+    given: Option<Arc<Decisions>>,
+}
+
+/// The decisions about one subject.
+#[derive(Clone, Debug)]
+struct Track {
+    subject: Subject,
+    occasions: u32,
+    /// Sorted by position.
+    given: Vec<(DecisionIndex, u64)>,
+    /// The first of `given` that is not before the latest lookup.
+    cursor: usize,
+    recorded: Vec<(DecisionIndex, u64)>,
+}
+
+impl Track {
+    #[cold]
+    fn new(subject: Subject, given: Option<&Decisions>) -> Self {
+        let from_here = given
+            .into_iter()
+            .flat_map(|given| given.0.range((subject, DecisionIndex::default())..));
+        let own = from_here.map_while(|(&(of, place), &value)| (of == subject).then_some((place, value)));
+        Self {
+            subject,
+            occasions: 0,
+            given: own.collect(),
+            cursor: 0,
+            recorded: Vec::new(),
+        }
+    }
+
+    /// Looks a decision up. Positions ascend, except when an interrupted occasion resumes.
+    fn given(&mut self, place: DecisionIndex) -> Option<u64> {
+        while self.cursor > 0 && self.given[self.cursor - 1].0 >= place {
+            self.cursor -= 1;
+        }
+        while self.given.get(self.cursor)?.0 < place {
+            self.cursor += 1;
+        }
+        let (found, value) = self.given[self.cursor];
+        (found == place).then_some(value)
+    }
+}
+
+impl Tape {
+    /// Creates a tape with `about` as its initial subject. Returns `None` if decisions are neither recorded nor
+    /// supplied.
+    pub fn new(chance: &DecisionSource, about: Subject) -> Option<Box<Self>> {
+        let given = match chance {
+            DecisionSource::Drawn => return None,
+            DecisionSource::Recorded => None,
+            DecisionSource::Given(decisions) => Some(Arc::clone(decisions)),
+        };
+        Some(Box::new(Self {
+            now: Occasion { about, next: None },
+            track_of: HashMap::default(),
+            tracks: Vec::new(),
+            given,
+        }))
+    }
+
+    /// Starts a new occasion for the given subject.
+    pub fn about(&mut self, topic: Topic, scope: DecisionScope) {
+        let about = Subject { topic, scope };
+        self.now = Occasion { about, next: None };
+    }
+
+    /// Starts a new occasion for `topic` in the same scope, and returns the interrupted one.
+    pub fn topic(&mut self, topic: Topic) -> Occasion {
+        let before = self.now;
+        self.about(topic, before.about.scope);
+        before
+    }
+
+    /// Resumes an interrupted occasion.
+    pub fn resume(&mut self, occasion: Occasion) {
+        self.now = occasion;
+    }
+
+    pub fn neutral_bits(&self) -> u64 {
+        self.now.about.scope.neutral_bits()
+    }
+
+    /// Iterates over the decisions made so far that were not neutral.
+    pub fn recorded(&self) -> impl Iterator<Item = (Subject, DecisionIndex, u64)> {
+        self.tracks.iter().flat_map(|track| {
+            track
+                .recorded
+                .iter()
+                .map(|&(place, value)| (track.subject, place, value))
+        })
+    }
+
+    /// Returns the next supplied or neutral decision of the current occasion. If the decision must be drawn instead,
+    /// returns `Err` with the key to record it under.
+    pub fn next(&mut self, neutral: u64) -> Result<u64, (usize, DecisionIndex)> {
+        let Occasion { about, next } = self.now;
+        let at = *self.track_of.entry(about).or_insert_with(|| {
+            self.tracks.push(Track::new(about, self.given.as_deref()));
+            self.tracks.len() - 1
+        });
+        let track = &mut self.tracks[at];
+        let place = next.unwrap_or_else(|| {
+            let number = track.occasions;
+            track.occasions = number.saturating_add(1);
+            number.into()
+        });
+        let index = place.index.saturating_add(1);
+        self.now.next = Some(DecisionIndex { index, ..place });
+        if self.given.is_none() {
+            return Err((at, place));
+        }
+        let value = track.given(place).unwrap_or(neutral);
+        if value != neutral {
+            track.recorded.push((place, value));
+        }
+        Ok(value)
+    }
+
+    pub fn record(&mut self, (track, place): (usize, DecisionIndex), value: u64) {
+        self.tracks[track].recorded.push((place, value));
+    }
+}
