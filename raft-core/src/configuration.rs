@@ -54,7 +54,9 @@ impl Configuration {
     #[must_use]
     #[inline]
     pub fn is_voter(&self, id: NodeId) -> bool {
-        self.voters.contains(&id) || self.outgoing.contains(&id)
+        // No early exit: a node's position in the list would be a mispredicted branch, several times per event.
+        let is_in = |list: &[NodeId]| list.iter().fold(false, |found, voter| found | (*voter == id));
+        is_in(&self.voters) || is_in(&self.outgoing)
     }
 
     /// Returns all members, without duplicates.

@@ -130,7 +130,7 @@ impl Raft {
 
     /// Replaces the contents of `outputs` with everything that [`poll_output`](Self::poll_output) would return. The core
     /// and the caller swap buffers, so no output is copied.
-    #[inline]
+    #[inline(always)]
     pub fn poll_outputs(&mut self, outputs: &mut Vec<Output>) {
         self.flush();
         outputs.clear();
@@ -283,6 +283,7 @@ impl Raft {
 impl Server {
     /// After a failed write, refuses requests and ignores all other inputs except those from the disk and the state
     /// machine. Returns whether `input` was consumed.
+    #[inline(always)]
     fn is_cut_off_from(&mut self, input: &Input) -> bool {
         if !self.storage.has_failed() {
             return false;

@@ -41,6 +41,7 @@ impl Leader {
 
     /// Sends each follower as many entries as flow control allows. This runs after the driver has fetched all other
     /// outputs, so that everything proposed until then is batched.
+    #[inline]
     pub(crate) fn send_appends(&mut self, server: &mut Server) {
         let last_index = server.storage.log().last_index();
         let window = Window {
@@ -173,6 +174,7 @@ impl Server {
 
     /// Merges `entries`, which follow `prev_index`; the logs must agree up to there. Returns the index up to which they
     /// now agree.
+    #[inline]
     pub(crate) fn take_over(&mut self, prev_index: Index, entries: Vec<Entry>) -> Index {
         let verified = prev_index + entries.len() as Index;
         if let Some(from) = self.storage.merge(prev_index, entries).truncated {

@@ -163,6 +163,7 @@ impl Storage {
     }
 
     /// Whether the node votes in a configuration that may still decide when entries up to `commit` are committed.
+    #[inline]
     pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
         self.configurations.may_be_voter(id, commit)
     }

@@ -335,6 +335,12 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     /// Schedules an event, or halts the world when the queue is full.
     #[inline(always)]
     pub fn schedule(&mut self, at: Time, event: Event<M, Q, R>) {
+        self.schedule_with(at, || event);
+    }
+
+    /// Like [`schedule`](Self::schedule), but saves copying a large event.
+    #[inline(always)]
+    fn schedule_with(&mut self, at: Time, event: impl FnOnce() -> Event<M, Q, R>) {
         if !self.queue.push(at, event) && self.halt.is_none() {
             self.halt = Some(Halt::QueueFull {
                 at: self.now,

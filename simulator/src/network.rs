@@ -528,8 +528,15 @@ impl Network {
 /// With probability `ratio`, returns a duration of up to `max`. This is a single decision.
 #[inline(always)]
 fn maybe_delay(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
-    let more = stream.decide(0, |stream| {
-        let span = stream.chance(ratio).then(|| stream.duration(Duration::ZERO, max));
+    #[inline(always)]
+    fn draw(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
+        stream.chance(ratio).then(|| stream.duration(Duration::ZERO, max))
+    }
+    if !stream.is_taped() {
+        return draw(stream, ratio, max);
+    }
+    let more = stream.decide(0, move |stream| {
+        let span = draw(stream, ratio, max);
         span.map_or(0, |span| span.0.saturating_add(1))
     });
     more.checked_sub(1).map(Duration)

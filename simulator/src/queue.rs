@@ -51,13 +51,13 @@ impl<T> Queue<T> {
         self.calendar.next_time()
     }
 
-    /// Schedules an event. Returns false and does nothing if the queue is full.
+    /// Schedules an event, which is built directly in its slot. Returns false and does nothing if the queue is full.
     #[inline(always)]
-    pub fn push(&mut self, time: Time, event: T) -> bool {
+    pub fn push(&mut self, time: Time, event: impl FnOnce() -> T) -> bool {
         let Some(slot) = self.free.pop().or_else(|| self.grow()) else {
             return false;
         };
-        self.slots[slot as usize].get_or_insert(event);
+        self.slots[slot as usize].get_or_insert_with(event);
         self.calendar.insert(time, self.next_ticket, slot);
         self.next_ticket += 1;
         true
@@ -68,6 +68,14 @@ impl<T> Queue<T> {
     #[inline(always)]
     pub fn pop_until(&mut self, until: Time) -> Option<Due> {
         self.calendar.pop_until(until)
+    }
+
+    /// Returns the event that [`pop_until`](Self::pop_until) found.
+    #[inline(always)]
+    pub fn get(&self, due: Due) -> &T {
+        self.slots[due.slot as usize]
+            .as_ref()
+            .expect("queue: a due event is in its slot")
     }
 
     /// Removes the event that [`pop_until`](Self::pop_until) found.
@@ -101,19 +109,19 @@ mod tests {
     #[test]
     fn a_full_queue_refuses_and_keeps_what_it_has() {
         let mut queue = Queue::new(2);
-        assert!(queue.push(Time(2), 'a') && queue.push(Time(1), 'b'));
-        assert!(!queue.push(Time(0), 'c'));
+        assert!(queue.push(Time(2), || 'a') && queue.push(Time(1), || 'b'));
+        assert!(!queue.push(Time(0), || 'c'));
         assert_eq!((queue.len(), queue.next_time()), (2, Some(Time(1))));
         assert_eq!(pop(&mut queue, 9), Some((1, 'b')));
-        assert!(queue.push(Time(3), 'd'));
+        assert!(queue.push(Time(3), || 'd'));
     }
 
     #[test]
     fn slots_are_reused() {
         let mut queue = Queue::new(100);
         for round in 0..1_000 {
-            queue.push(Time(round), round);
-            queue.push(Time(round), round);
+            queue.push(Time(round), || round);
+            queue.push(Time(round), || round);
             pop(&mut queue, round);
             pop(&mut queue, round);
         }
@@ -136,7 +144,7 @@ mod tests {
                     prop_assert_eq!(pop(&mut queue, time), expected);
                     now = expected.map_or(time, |(time, _)| time);
                 } else {
-                    queue.push(Time(time), number);
+                    queue.push(Time(time), || number);
                     model.insert((time, number));
                 }
                 prop_assert_eq!(queue.next_time(), model.first().map(|(time, _)| Time(*time)));

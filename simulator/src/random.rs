@@ -218,7 +218,9 @@ impl Stream {
         assert!(bound > 0, "random: no number is below zero");
         if self.tape.is_some() {
             // A supplied decision may have been recorded with different bounds.
-            return self.decide_on_tape(0, |stream| stream.draw_below(bound)).min(bound - 1);
+            return self
+                .decide_on_tape(0, move |stream| stream.draw_below(bound))
+                .min(bound - 1);
         }
         self.draw_below(bound)
     }
@@ -265,7 +267,7 @@ impl Stream {
     #[inline(always)]
     pub fn chance(&mut self, ratio: Ratio) -> bool {
         if self.tape.is_some() {
-            return self.decide_on_tape(0, |stream| stream.chance(ratio).into()) != 0;
+            return self.decide_on_tape(0, move |stream| stream.chance(ratio).into()) != 0;
         }
         self.draw_below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
     }

@@ -157,8 +157,18 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 return None;
             };
             self.enter(due.time, due.ticket);
-            let event = self.kernel.queue.take(due);
-            let step = self.take(event);
+            let step = match self.kernel.queue.get(due) {
+                Event::Message(in_flight) if self.is_unhindered(in_flight) => {
+                    let Event::Message(in_flight) = self.kernel.queue.take(due) else {
+                        unreachable!("it was just seen")
+                    };
+                    Some(self.handle_message(in_flight))
+                }
+                _ => {
+                    let event = self.kernel.queue.take(due);
+                    self.take(event)
+                }
+            };
             self.kernel.current = 0;
             if step.is_some() {
                 self.steps += 1;
@@ -201,10 +211,9 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Dispatches a popped event. Returns `None` if the event is stale or must wait.
-    #[inline(always)]
+    #[inline(never)]
     fn take(&mut self, event: EventOf<P>) -> Option<Step> {
         match event {
-            Event::Message(in_flight) if self.is_unhindered(&in_flight) => Some(self.handle_message(in_flight)),
             Event::Message(in_flight) => self.take_message(in_flight),
             Event::LateMessage { link, number } => {
                 let in_flight = self.kernel.late.take(link, number)?;
@@ -297,14 +306,14 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Returns whether a node can handle an event immediately.
-    #[inline]
+    #[inline(always)]
     fn is_ready(&self, node: NodeId) -> bool {
         let state = &self.kernel.nodes[node.index()];
         !state.exiting && !state.paused && state.waiting.is_empty()
     }
 
     /// Handles a node's event, or adds it to the backlog if the node is paused or still catching up.
-    #[inline]
+    #[inline(never)]
     fn admit(&mut self, node: NodeId, event: NodeEventOf<P>) -> Option<Step> {
         if self.is_ready(node) {
             return self.handle(node, event);
@@ -318,6 +327,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Handles the first event in a node's backlog, and schedules the next.
+    #[inline(never)]
     fn drain(&mut self, node: NodeId) -> Option<Step> {
         let state = &mut self.kernel.nodes[node.index()];
         if state.paused || state.exiting {
@@ -330,7 +340,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.handle(node, event)
     }
 
-    #[inline]
+    #[inline(never)]
     fn handle(&mut self, node: NodeId, event: NodeEventOf<P>) -> Option<Step> {
         match event {
             NodeEvent::Message(in_flight) => Some(self.handle_message(in_flight)),
@@ -340,7 +350,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn handle_message(&mut self, in_flight: InFlightMessageOf<P>) -> Step {
         let InFlightMessage {
             message,
@@ -440,7 +450,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         seq
     }
 
-    #[inline]
+    #[inline(always)]
     fn step_at(&self, seq: u64, node: Option<NodeId>, kind: StepKind) -> Step {
         Step {
             time: self.kernel.now,

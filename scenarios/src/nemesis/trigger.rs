@@ -213,11 +213,13 @@ impl<'a> Triggers<'a> {
     }
 
     /// Returns the time at which the next action is due.
+    #[inline]
     pub fn next(&self) -> Option<Time> {
         self.coming.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// Pops the next action if it is due, given that `events` events have already run at `now`.
+    #[inline]
     pub fn due(&mut self, now: Time, events: u64) -> Option<PendingAction> {
         let ((at, _), strike) = self.coming.first_key_value()?;
         let is_due = *at < now || *at == now && strike.after <= events;

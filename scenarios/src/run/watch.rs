@@ -60,10 +60,12 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Checks that no situation in `[expect] never` has been reached.
+    #[inline(always)]
     fn nothing_forbidden(&self, step: &Step) -> Checked {
         let Some((situation, node)) = self.watcher.broken() else {
             return Ok(());
         };
+        std::hint::cold_path();
         let message = format!(
             "`{}` was reached ({}), which `[expect] never` rules out",
             situation.name(),
@@ -125,6 +127,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Stops a run that exceeds its event or time limit.
+    #[inline(always)]
     fn within_limits(&self, step: &Step) -> Checked {
         let timing = &self.scenario.time;
         let steps = self.world.steps();
@@ -144,6 +147,7 @@ impl<S: System> Run<'_, S> {
         } else {
             return Ok(());
         };
+        std::hint::cold_path();
         Err(Box::new(Failure::new(FailureKind::Inconclusive, "run", place, message)))
     }
 

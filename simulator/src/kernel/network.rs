@@ -72,15 +72,15 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 } else {
                     MessageTag::Plain
                 };
-                let in_flight = InFlightMessage {
+                let in_flight = move || InFlightMessage {
                     message,
                     cause,
                     order,
                     tag,
                 };
                 match (late, copy) {
-                    (None, None) => self.schedule(arrival, Event::Message(in_flight)),
-                    _ => self.schedule_late_or_twice(in_flight, arrival, late, copy),
+                    (None, None) => self.schedule_with(arrival, || Event::Message(in_flight())),
+                    _ => self.schedule_late_or_twice(in_flight(), arrival, late, copy),
                 }
             }
         }

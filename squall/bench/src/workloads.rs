@@ -77,8 +77,10 @@ impl Workload {
 /// Measures `work`, which returns what it did by unit.
 pub fn timed<const N: usize>(work: impl FnOnce() -> [(&'static str, u64); N]) -> Sample {
     let cpu_ns = || {
-        let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-        time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
+        let time = nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID
+            .now()
+            .expect("the system counts CPU time");
+        std::time::Duration::from(time).as_nanos() as u64
     };
     let start = cpu_ns();
     let counts = work().map(|(unit, count)| (unit.to_owned(), count));

@@ -57,7 +57,11 @@ impl Network {
                 message = Message::parse_from_bytes(&bytes).expect("the bytes are intact");
             }
             let at = self.now + self.latencies.gen_range(MILLISECOND..=10 * MILLISECOND);
-            self.events.push(Event { at, node: message.to as usize - 1, message: Some(Box::new(message)) });
+            self.events.push(Event {
+                at,
+                node: message.to as usize - 1,
+                message: Some(Box::new(message)),
+            });
         }
     }
 }
@@ -70,10 +74,19 @@ struct Node {
 
 impl Node {
     fn new(id: u64, nodes: u64) -> Self {
-        let config = Config { election_tick: 15, heartbeat_tick: 5, max_size_per_msg: 1 << 20, ..Config::new(id) };
+        let config = Config {
+            election_tick: 15,
+            heartbeat_tick: 5,
+            max_size_per_msg: 1 << 20,
+            ..Config::new(id)
+        };
         let storage = MemStorage::new_with_conf_state((1..=nodes, []));
         let core = RawNode::new(&config, storage, &slog::Logger::root(slog::Discard, slog::o!()));
-        Self { core: core.expect("a valid configuration"), proposed: 0, applied: 0 }
+        Self {
+            core: core.expect("a valid configuration"),
+            proposed: 0,
+            applied: 0,
+        }
     }
 
     /// Executes the core's outputs and, on the leader, keeps `outstanding` proposals in flight.
@@ -81,7 +94,11 @@ impl Node {
         let commands = |entries: &[Entry]| entries.iter().filter(|entry| !entry.data.is_empty()).count() as u64;
         while self.core.has_ready() {
             let mut ready = self.core.ready();
-            self.core.store().wl().append(ready.entries()).expect("entries follow the log");
+            self.core
+                .store()
+                .wl()
+                .append(ready.entries())
+                .expect("entries follow the log");
             network.send(ready.take_messages());
             network.send(ready.take_persisted_messages());
             self.applied += commands(ready.committed_entries());
@@ -90,7 +107,9 @@ impl Node {
             self.applied += commands(rest.committed_entries());
             self.core.advance_apply();
             while self.core.raft.state == StateRole::Leader && self.proposed < self.applied + outstanding {
-                self.core.propose(Vec::new(), vec![7; 64]).expect("a leader accepts proposals");
+                self.core
+                    .propose(Vec::new(), vec![7; 64])
+                    .expect("a leader accepts proposals");
                 self.proposed += 1;
             }
         }
@@ -100,9 +119,20 @@ impl Node {
 /// Runs a cluster and returns its counts as the members of a JSON object.
 fn run(size: u64, outstanding: u64, encodes: bool, seconds: u64) -> String {
     let mut nodes: Vec<Node> = (1..=size).map(|id| Node::new(id, size)).collect();
-    let tick = |node, at| Event { at, node, message: None };
-    let events = (0..nodes.len()).map(|node| tick(node, node as u64 * MILLISECOND)).collect();
-    let mut network = Network { now: 0, events, latencies: SmallRng::seed_from_u64(1), encodes };
+    let tick = |node, at| Event {
+        at,
+        node,
+        message: None,
+    };
+    let events = (0..nodes.len())
+        .map(|node| tick(node, node as u64 * MILLISECOND))
+        .collect();
+    let mut network = Network {
+        now: 0,
+        events,
+        latencies: SmallRng::seed_from_u64(1),
+        encodes,
+    };
     let mut messages = 0;
     while network.now < seconds * 1_000 * MILLISECOND {
         let Event { at, node, message } = network.events.pop().expect("nodes keep ticking");
@@ -134,6 +164,9 @@ fn main() -> ExitCode {
         _ => String::new(),
     };
     let cpu = clock_gettime(ClockId::ProcessCPUTime);
-    println!(r#"{{"cpu_ns": {}, "counts": {{{counts}}}}}"#, cpu.tv_sec * 1_000_000_000 + cpu.tv_nsec);
+    println!(
+        r#"{{"cpu_ns": {}, "counts": {{{counts}}}}}"#,
+        cpu.tv_sec * 1_000_000_000 + cpu.tv_nsec
+    );
     ExitCode::SUCCESS
 }

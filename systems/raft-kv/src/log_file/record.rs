@@ -208,14 +208,15 @@ struct Framed<'a> {
 
 impl<'a> Framed<'a> {
     fn at(file: FileBytes<'a>, position: u64) -> Option<Self> {
-        let (header, rest) = file.from(position)?.split_at_checked(HEADER_BYTES)?;
+        let bytes = file.from(position)?;
+        let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
         let length = word(header, 4) as usize;
         let has_magic = header[..4] == MAGIC_WHOLE || header[..4] == MAGIC;
         if !has_magic || length == 0 || length > BODY_BYTES_MAX {
             return None;
         }
         let body = rest.get(..length)?;
-        let checksum = crc32c::crc32c_append(crc32c::crc32c(&header[CHECKED_FROM..]), body);
+        let checksum = crc32c::crc32c(&bytes[CHECKED_FROM..HEADER_BYTES + length]);
         Some(Self { header, body, checksum })
     }
 
