@@ -50,7 +50,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
             "kind: disk-lie [for], with crashes; disk.distrust (false); budget.damage (\"minority\"; \"unlimited\")"
         }
         FaultClass::BitRot => {
-            "kind: disk-rot [how = \"any\", \"bits\" or \"sector\"]; disk.rot_age (duration, 1s); budget.damage"
+            "kind: disk-rot [how = \"any\", \"bits\", \"tail\" or \"sector\"]; disk.rot_age (duration, 1s); budget.damage"
         }
         FaultClass::UnreadableSector => "as bit-rot",
         FaultClass::MisdirectedWrite => "kind: disk-misdirect; disk.rot_age (duration, 1s); budget.damage",

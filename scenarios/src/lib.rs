@@ -99,6 +99,7 @@ pub mod expectation;
 pub mod explain;
 pub mod explore;
 pub mod export;
+pub mod features;
 pub mod knobs;
 pub mod logbook;
 pub mod nemesis;

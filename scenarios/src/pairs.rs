@@ -1,99 +1,216 @@
-//! Pairwise coverage: which features ran together, and under which faults.
+//! Pairwise coverage: how many runs had each [`Feature`] together with another feature, a fault class or a situation, and
+//! with two other features.
 //!
-//! A feature is a setting of the system that a run has changed from its default for the whole cluster. Many bugs need
-//! two at once, so a pair that no run had is a gap in what a sweep has tested. Settings of single nodes, and those that
-//! an upgrade flips in the middle of a run, are not counted.
+//! Many bugs need two things at once, so a pair that no run had is a gap in what a sweep has tested. A feature counts if
+//! the run was configured with it, a fault class if it had an effect, and a situation if it was reached.
 
-use crate::scenario::{Scenario, Setting, SettingValue};
+#[cfg(test)]
+mod tests;
+
+use crate::features::Feature;
+use crate::run::RunReport;
+use crate::scenario::Scenario;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use simulator::Exposure;
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 
-/// Run counts per feature, keyed by names such as `pre_vote off`, `codec lz4` and `max_inflight lowered`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Pairs(BTreeMap<String, Feature>);
+type Name = Cow<'static, str>;
 
-/// The runs that had one feature.
+/// What a feature is paired with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// Another feature.
+    Feature,
+    /// A fault class.
+    Fault,
+    /// A situation.
+    Situation,
+}
+
+impl Kind {
+    /// All kinds, in the order of their columns.
+    pub const ALL: [Self; 3] = [Self::Feature, Self::Fault, Self::Situation];
+
+    /// Returns the plural noun for reports.
+    pub fn plural(self) -> &'static str {
+        ["features", "fault classes", "situations"][self as usize]
+    }
+}
+
+/// Run counts of pairs and triples. They carry their own names, so counts of different systems and versions can be merged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Feature {
-    /// The number of runs with this feature.
-    pub runs: u64,
-    /// How many of them had each feature whose name sorts after this one's.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    features: BTreeMap<String, u64>,
-    /// The number of these runs in which each fault class fired.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub faults: BTreeMap<String, u64>,
+#[serde(try_from = "PairCounts")]
+pub struct Pairs(PairCounts);
+
+/// Run counts of pairs and triples.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+struct PairCounts {
+    /// The number of runs counted.
+    runs: u64,
+    /// The features, the fault classes and the situations that occurred, each list sorted.
+    names: [Vec<Name>; 3],
+    /// One row for each feature, concatenated. A row has a count for each name in the three lists.
+    pairs: Vec<u64>,
+    /// A count for every three features with indexes a > b > c, ordered by a, then b, then c.
+    triples: Vec<u64>,
+}
+
+impl TryFrom<PairCounts> for Pairs {
+    type Error = &'static str;
+
+    fn try_from(counts: PairCounts) -> Result<Self, Self::Error> {
+        let features = counts.names[0].len();
+        let fits = counts
+            .names
+            .iter()
+            .all(|names| names.is_sorted_by(|one, next| one < next))
+            && counts.pairs.len() == features * counts.width()
+            && counts.triples.len() == triple_index(features, 0, 0);
+        fits.then_some(Self(counts))
+            .ok_or("the counts of pairs do not match their names")
+    }
+}
+
+impl PairCounts {
+    /// Counts `runs` runs that each had all of `names`.
+    fn uniform(mut names: [Vec<Name>; 3], runs: u64) -> Self {
+        for names in &mut names {
+            names.sort_unstable();
+            names.dedup();
+        }
+        let features = names[0].len();
+        let mut counts = Self {
+            runs,
+            names,
+            pairs: Vec::new(),
+            triples: vec![runs; triple_index(features, 0, 0)],
+        };
+        counts.pairs = vec![runs; features * counts.width()];
+        counts
+    }
+
+    fn width(&self) -> usize {
+        self.names.iter().map(Vec::len).sum()
+    }
+
+    /// Returns this table's column for each column of `other`, or `None` if it lacks one.
+    fn columns_of(&self, other: &Self) -> Option<Vec<usize>> {
+        let (mut columns, mut first) = (Vec::with_capacity(other.width()), 0);
+        for (own, others) in self.names.iter().zip(&other.names) {
+            let mut rest = own.iter().zip(first..);
+            for name in others {
+                columns.push(rest.find(|(own, _)| *own == name)?.1);
+            }
+            first += own.len();
+        }
+        Some(columns)
+    }
+
+    fn merge(&mut self, other: &Self) {
+        let Some(columns) = self.columns_of(other) else {
+            let names = std::array::from_fn(|kind| [&self.names[kind][..], &other.names[kind]].concat());
+            let narrow = std::mem::replace(self, Self::uniform(names, 0));
+            self.merge(&narrow);
+            return self.merge(other);
+        };
+        let add = |count: &mut u64, more: u64| *count = count.saturating_add(more);
+        add(&mut self.runs, other.runs);
+        let (rows, width) = (&columns[..other.names[0].len()], self.width());
+        for (row, counts) in rows.iter().zip(other.pairs.chunks(columns.len().max(1))) {
+            for (column, more) in columns.iter().zip(counts) {
+                add(&mut self.pairs[row * width + column], *more);
+            }
+        }
+        for ([a, b, c], more) in triples(rows.len()).zip(&other.triples) {
+            add(&mut self.triples[triple_index(rows[a], rows[b], rows[c])], *more);
+        }
+    }
 }
 
 impl Pairs {
-    /// Counts one run of a scenario whose lists and swarm have been drawn.
-    pub fn of(scenario: &Scenario, exposure: &Exposure) -> Self {
-        let settings = scenario.settings.each(&scenario.known);
-        let names: Vec<String> = settings
-            .filter_map(|(_, setting, value)| name(setting, value))
-            .collect();
-        let feature = |name: &String| {
-            let later = names.iter().filter(|other| *other > name);
-            let fired = exposure.iter().filter(|(_, count)| *count > 0);
-            Feature {
-                runs: 1,
-                features: later.map(|other| (other.clone(), 1)).collect(),
-                faults: fired.map(|(class, _)| (class.name().to_owned(), 1)).collect(),
-            }
-        };
-        Self(names.iter().map(|name| (name.clone(), feature(name))).collect())
+    /// Counts one run of `scenario`.
+    pub fn of(scenario: &Scenario, report: &RunReport) -> Self {
+        let features = Feature::of_run(report.resolved.as_deref().unwrap_or(scenario), &report.draw);
+        let fired = report.exposure.iter().filter(|(_, count)| *count > 0);
+        let reached = report.situations.iter().filter(|(_, count)| *count > 0);
+        let names = [
+            features.into_iter().map(|feature| feature.name().into()).collect(),
+            fired.map(|(class, _)| class.name().into()).collect(),
+            reached.map(|(situation, _)| situation.name().into()).collect(),
+        ];
+        Self(PairCounts::uniform(names, 1))
+    }
+
+    /// Returns zero counts for the given features, fault classes and situations. Merging them into other counts makes
+    /// those list what never occurred.
+    pub fn none_of(names: [Vec<String>; 3]) -> Self {
+        Self(PairCounts::uniform(
+            names.map(|names| names.into_iter().map(Name::from).collect()),
+            0,
+        ))
     }
 
     /// Adds the counts of other runs.
     pub fn merge(&mut self, other: &Self) {
-        for (name, more) in &other.0 {
-            let feature = self.0.entry(name.clone()).or_default();
-            feature.runs += more.runs;
-            for (counts, more) in [
-                (&mut feature.features, &more.features),
-                (&mut feature.faults, &more.faults),
-            ] {
-                for (name, runs) in more {
-                    *counts.entry(name.clone()).or_default() += runs;
-                }
-            }
-        }
+        self.0.merge(&other.0);
     }
 
-    /// Whether every run had the default settings.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    /// Returns the number of runs counted.
+    pub fn runs(&self) -> u64 {
+        self.0.runs
     }
 
-    /// The features that some run had, in the order of their names.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &Feature)> {
-        self.0.iter().map(|(name, feature)| (name.as_str(), feature))
+    /// Scales a number of runs to a million runs counted, rounding up.
+    pub fn per_million(&self, runs: u64) -> u64 {
+        runs.saturating_mul(1_000_000).div_ceil(self.runs().max(1))
     }
 
-    /// How many runs had both features; `None` if both are values of the same setting.
-    pub fn together(&self, one: &str, other: &str) -> Option<u64> {
-        let first = self.0.get(one.min(other));
-        let runs = first.and_then(|first| first.features.get(one.max(other)));
-        (one.split(' ').next() != other.split(' ').next()).then(|| runs.copied().unwrap_or(0))
+    /// Returns the names of one kind, sorted.
+    pub fn names(&self, kind: Kind) -> impl ExactSizeIterator<Item = &str> {
+        self.0.names[kind as usize].iter().map(AsRef::as_ref)
     }
 
-    /// Returns the number of feature pairs that occurred together in some run.
+    /// Returns how many runs had both `feature` and `other`. Pairing a feature with itself gives its number of runs.
+    pub fn together(&self, feature: &str, kind: Kind, other: &str) -> u64 {
+        let column = |kind: Kind, name: &str| {
+            let first: usize = self.0.names[..kind as usize].iter().map(Vec::len).sum();
+            let at = self.0.names[kind as usize].binary_search_by(|own| own.as_ref().cmp(name));
+            at.ok().map(|at| first + at)
+        };
+        let cell = column(Kind::Feature, feature).zip(column(kind, other));
+        cell.map_or(0, |(row, column)| self.0.pairs[row * self.0.width() + column])
+    }
+
+    /// Returns each pair of a feature and a name of `kind` once, with its number of runs.
+    pub fn pairs(&self, kind: Kind) -> impl Iterator<Item = ([&str; 2], u64)> {
+        self.names(Kind::Feature).flat_map(move |feature| {
+            let others = self
+                .names(kind)
+                .filter(move |other| kind != Kind::Feature || *other > feature);
+            others.map(move |other| ([feature, other], self.together(feature, kind, other)))
+        })
+    }
+
+    /// Returns each triple of features once, with its number of runs.
+    pub fn triples(&self) -> impl Iterator<Item = ([&str; 3], u64)> {
+        let features = &self.0.names[0];
+        let named = triples(features.len()).map(|[a, b, c]| [c, b, a].map(|at| features[at].as_ref()));
+        named.zip(self.0.triples.iter().copied())
+    }
+
+    /// Returns the number of pairs of features that some run had.
     pub fn reached(&self) -> usize {
-        self.0.values().map(|feature| feature.features.len()).sum()
+        self.pairs(Kind::Feature).filter(|(_, runs)| *runs > 0).count()
     }
 }
 
-/// Returns the feature name for a setting's value, or `None` for the default value.
-fn name(setting: &Setting, value: SettingValue) -> Option<String> {
-    let how = match (value, setting.default()) {
-        (value, default) if value == default => return None,
-        (SettingValue::Flag(false) | SettingValue::Off, _) => "off",
-        (SettingValue::Word(word), _) => word,
-        (SettingValue::Number(value), SettingValue::Number(default)) if value < default => "lowered",
-        (SettingValue::Number(_), SettingValue::Number(_)) => "raised",
-        (SettingValue::Flag(true) | SettingValue::Number(_), _) => "on",
-    };
-    Some(format!("{} {how}", setting.name))
+/// Returns every `[a, b, c]` with `count > a > b > c`, in the order of [`triple_index`].
+fn triples(count: usize) -> impl Iterator<Item = [usize; 3]> {
+    (0..count).flat_map(|a| (0..a).flat_map(move |b| (0..b).map(move |c| [a, b, c])))
+}
+
+/// Returns the number of triples before `[a, b, c]` (the combinatorial number system).
+fn triple_index(a: usize, b: usize, c: usize) -> usize {
+    a * a.saturating_sub(1) * a.saturating_sub(2) / 6 + b * b.saturating_sub(1) / 2 + c
 }

@@ -139,7 +139,11 @@ pub fn ends_a_fault(action: &FaultAction) -> bool {
         | FaultAction::ClockThaw { .. }
         | FaultAction::MendDisk { .. }
         | FaultAction::Heal => true,
-        FaultAction::ClockDrift { ppm: 0, target } => matches!(target, Target::Node(_)),
+        FaultAction::ClockDrift {
+            ppm: 0,
+            target,
+            lasts: None,
+        } => matches!(target, Target::Node(_)),
         _ => false,
     }
 }

@@ -393,7 +393,7 @@ fn job(sweep: &Sweep<'_>, index: u64) -> JobOutcome {
     let report = guarded(scenario, seed, options);
     let mut tally = Tally::of(&report);
     if report.events > 0 {
-        tally.pairs = Pairs::of(report.resolved.as_deref().unwrap_or(scenario), &report.exposure);
+        tally.pairs = Pairs::of(scenario, &report);
     }
     if scenario.swarm.is_some() {
         // Each seed draws different faults, so per-fault counts cannot be summed.

@@ -129,6 +129,7 @@ pub(crate) enum Entry {
     Discard = 27,
     File = 28,
     Rename = 29,
+    DriftOver = 30,
 }
 
 /// The running digest of a world.

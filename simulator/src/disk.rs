@@ -416,6 +416,21 @@ impl Disk {
     /// found.
     pub fn rot(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
         let first = self.settled_place(1, config, stream, now)?.start;
+        self.flip_bits(first, config, stream, now);
+        Some(first)
+    }
+
+    /// Like [`Self::rot`], but searches backwards from the end of the file, in steps that grow by a quarter.
+    pub fn rot_tail(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
+        let (start, end) = (self.durable.start(), self.durable.len());
+        let distances = std::iter::successors(Some(stream.range(4, 64)), |back| back.checked_add(back / 4));
+        let mut places = distances.map_while(|back| end.checked_sub(back).filter(|place| *place >= start));
+        let first = places.find(|place| self.has_settled(&(*place..place + 1), config, now))?;
+        self.flip_bits(first, config, stream, now);
+        Some(first)
+    }
+
+    fn flip_bits(&mut self, first: u64, config: &DiskConfig, stream: &mut Stream, now: Time) {
         let mut offset = first;
         for _ in 0..stream.range(1, 8) {
             self.durable.flip(offset, stream.below(8) as u8);
@@ -425,7 +440,6 @@ impl Disk {
             }
         }
         self.broken_promises += 1;
-        Some(first)
     }
 
     /// Makes a settled sector unreadable. Returns its offset, or `None` if no settled sector was found.

@@ -198,6 +198,10 @@ pub(crate) enum Event<M, Q, R> {
         freezes: u32,
         leap: bool,
     },
+    /// A temporary clock drift ends, unless it has been replaced since.
+    DriftOver {
+        node: NodeId,
+    },
     /// A piece of background work finishes, unless the process has crashed since.
     Worked {
         node: NodeId,

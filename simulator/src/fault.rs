@@ -256,6 +256,10 @@ pub enum FaultAction {
         target: Target,
         /// The new drift in parts per million, at most 500,000 in either direction.
         ppm: i32,
+        /// How long the drift lasts. Where several overlap on one clock, the latest applies. With `None`, it replaces
+        /// them all and becomes the rate that later ones return to.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        lasts: Option<Duration>,
     },
     /// Freezes a node's clock. Skipped if it is already frozen.
     ClockFreeze {

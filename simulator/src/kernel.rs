@@ -75,6 +75,8 @@ pub(crate) struct NodeState<M, Q, R> {
     pub booted_version: u32,
     /// The clock freeze generation, used to ignore the end of an earlier freeze.
     pub freezes: u32,
+    /// The end and rate of each temporary clock drift, oldest first, on top of the lasting rate, which has no end.
+    pub drifts: Vec<(Option<Time>, i32)>,
     /// The time at which the latest piece of background work finishes.
     work_until: Time,
 }
@@ -215,6 +217,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 version: 0,
                 booted_version: 0,
                 freezes: 0,
+                drifts: Vec::new(),
                 work_until: Time::ZERO,
             }
         };

@@ -222,6 +222,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             Event::Drain { node } => self.drain(node),
             Event::Planned { index } => self.take_planned(index),
             Event::LoopCrash { node, incarnation } => self.take_loop_crash(node, incarnation),
+            Event::DriftOver { node } => self.take_drift_end(node),
             Event::Thaw { node, freezes, leap } => self.take_thaw(node, freezes, leap),
             Event::Worked {
                 node,

@@ -19,6 +19,7 @@ pub use report::{BugReport, Quantile, median_of_medians};
 
 use crate::clock::ThreadStopwatch;
 use crate::explore::{self, Strategy};
+use crate::recovery::RECOVERS;
 use crate::run::{LINEARIZABLE, RunOptions};
 use crate::scenario::Scenario;
 use crate::sweep::threads;
@@ -33,6 +34,8 @@ use std::time::Duration;
 
 /// The number of seeds in each range.
 pub const RANGE: u64 = 1 << 32;
+/// The largest recovery deadline that a scenario can have, in election timeouts.
+const UNBOUNDED: u32 = 100_000;
 /// How often the observer is called while no trial finishes.
 const TICK: Duration = Duration::from_millis(200);
 
@@ -207,10 +210,14 @@ fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
     tasks
 }
 
-/// Returns a copy of the scenario that checks only client-visible behaviour.
+/// Returns a copy of the scenario that checks only client-visible behaviour: the history, and whether service resumes.
+/// Clients know nothing of elections or convergence, so the only deadline is `time.settle`.
 fn blinded(scenario: &Scenario) -> Scenario {
     let mut blind = scenario.clone();
-    blind.expect.properties = vec![LINEARIZABLE.to_owned()];
+    blind.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
+    blind.expect.never.clear();
+    let recovery = &mut blind.recovery;
+    [recovery.elect, recovery.converge, recovery.serve, recovery.durable] = [UNBOUNDED; 4];
     blind
 }
 
@@ -243,6 +250,8 @@ fn trial(plan: &Plan<'_>, scenarios: &[Scenario], task: TrialKey, interrupted: &
             .failure
             .as_ref()
             .filter(|failure| failure.kind != FailureKind::Inconclusive);
+        // Clients that are served do not notice a member that stays behind.
+        let failure = failure.filter(|failure| !(task.blind && outcome.served && failure.property == RECOVERS));
         if let Some(failure) = failure {
             trial.found = Some(Finding {
                 scenario: scenario.name.clone(),

@@ -100,10 +100,10 @@ impl Shares {
     }
 }
 
-/// Returns a scenario's share. The short swarm finds the most bugs, so it gets about a third of all events.
+/// Returns a scenario's share. The two short swarms find the most bugs, so they get almost half of all events.
 fn share(name: &str) -> u64 {
     match name {
-        "gusts" => 30,
+        "gusts" | "pairwise" => 30,
         "swarm" => 4,
         _ => 1,
     }

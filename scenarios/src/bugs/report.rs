@@ -13,7 +13,7 @@ pub struct BugReport {
     pub bug: &'static PlantedBug,
     /// The trials that checked every property.
     pub trials: Vec<Trial>,
-    /// The trials that checked only linearizability.
+    /// The trials that checked only what clients see.
     pub blind: Vec<Trial>,
 }
 
@@ -52,10 +52,15 @@ impl BugReport {
         found(&self.blind).count()
     }
 
+    /// Returns whether blind trials found the bug, but only by clients that were never served again.
+    pub fn is_only_an_outage(&self) -> bool {
+        self.times_found_blind() > 0 && found(&self.blind).all(|finding| finding.property == RECOVERS)
+    }
+
     /// Returns whether a client could have seen the bug, as a non-linearizable history or a failure to recover.
     pub fn is_visible(&self) -> bool {
         let outside = |finding: &Finding| [LINEARIZABLE, RECOVERS].contains(&finding.property.as_str());
-        found(&self.blind).any(|finding| finding.property == LINEARIZABLE) || found(&self.trials).any(outside)
+        found(&self.blind).any(outside) || found(&self.trials).any(outside)
     }
 
     /// Returns the first finding with the most frequent pair of scenario and property.

@@ -23,6 +23,8 @@ pub struct ListArgs {
     /// What to list
     #[arg(value_enum)]
     what: ListTopic,
+    #[command(flatten)]
+    pairs: super::pairs::PairsArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -41,6 +43,8 @@ enum ListTopic {
     Settings,
     /// The situations that a run may reach, for `[expect] reach` and for a fault's `when` trigger
     Situations,
+    /// The pairs of features, fault classes and situations, and with --from, how often a sweep had each
+    Pairs,
     /// The planted bugs of this build
     Bugs,
     /// The systems under test in this program, default first
@@ -85,7 +89,13 @@ impl Item {
 
 /// Runs `squall list`.
 pub fn list(args: &ListArgs, global: &Global) -> Done {
+    if args.pairs.from.is_some() && !matches!(args.what, ListTopic::Pairs) {
+        return Err(CliError::Usage(
+            "--from applies only to `list pairs`: leave it out".to_owned(),
+        ));
+    }
     let items = match args.what {
+        ListTopic::Pairs => return super::pairs::list(&args.pairs, global),
         ListTopic::Scenarios => super::system()
             .scenarios
             .iter()

@@ -28,6 +28,7 @@ mod merge;
 mod new;
 mod operations;
 mod output;
+mod pairs;
 mod progress;
 mod recording;
 mod replay;

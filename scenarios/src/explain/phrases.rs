@@ -289,6 +289,7 @@ fn disk_fault(fault: Option<&Value>) -> String {
         "stall" => "its disk stalls",
         "lie" => "its disk falsely reports writes as durable",
         "rot" => "bits flip on its disk",
+        "rot-tail" => "bits flip near the end of its file",
         "unreadable" => "a sector of its disk cannot be read any more",
         "misdirect" => "its disk will put the next write in the wrong place",
         _ => "its disk has a fault",

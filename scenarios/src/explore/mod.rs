@@ -14,6 +14,7 @@ pub use search::{Candidate, GENERATION, Search, Strategy};
 use crate::clock::Stopwatch;
 use crate::expectation;
 use crate::panics;
+use crate::recovery::Milestone;
 use crate::run::{self, RunOptions, RunReport, Steering};
 use crate::scenario::Scenario;
 use crate::setup::Parameters;
@@ -139,6 +140,8 @@ pub(crate) struct CandidateOutcome {
     /// The failure, after applying the scenario's expectations.
     pub failure: Option<Failure>,
     pub events: u64,
+    /// Whether the clients got all their answers after the faults ended.
+    pub served: bool,
     /// The distinct states that the run visited.
     pub states: Vec<u64>,
 }
@@ -193,6 +196,7 @@ pub(crate) fn attempt(
     states.dedup();
     CandidateOutcome {
         events: report.events,
+        served: report.recovered[Milestone::Durable as usize].is_some(),
         failure: expectation::judged(scenario, report.failure),
         states,
     }

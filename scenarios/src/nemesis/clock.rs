@@ -18,6 +18,7 @@ impl Planner<'_> {
                 FaultAction::ClockDrift {
                     target: Target::Node(NodeId(node as u16)),
                     ppm,
+                    lasts: None,
                 },
             );
         }
@@ -49,16 +50,12 @@ impl Planner<'_> {
                 drift_max_ppm,
                 lasts,
             } => {
-                let ppm = self.drift(drift_max_ppm);
-                self.add(
-                    at,
-                    FaultAction::ClockDrift {
-                        target: aim(target),
-                        ppm,
-                    },
-                );
-                let until = at + self.span(lasts);
-                self.take_drift_back(until);
+                let drift = FaultAction::ClockDrift {
+                    target: aim(target),
+                    ppm: self.drift(drift_max_ppm),
+                    lasts: Some(self.span(lasts)),
+                };
+                self.add(at, drift);
             }
             FaultKind::ClockFreeze { target, lasts, then } => {
                 let leaps = self.stream.below(2) == 0;
@@ -70,19 +67,6 @@ impl Planner<'_> {
                 self.add(at, freeze);
             }
             _ => unreachable!("nemesis: {} is not a clock fault", kind.name()),
-        }
-    }
-
-    /// Restores the baseline drift of every clock, because the affected node is only known at run time.
-    pub(super) fn take_drift_back(&mut self, at: Time) {
-        for (node, ppm) in self.rates.clone().into_iter().enumerate() {
-            self.add_end(
-                at,
-                FaultAction::ClockDrift {
-                    target: Target::Node(NodeId(node as u16)),
-                    ppm,
-                },
-            );
         }
     }
 }

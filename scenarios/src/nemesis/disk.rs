@@ -32,6 +32,7 @@ impl Planner<'_> {
         let bits = self.stream.below(2) == 0;
         match form {
             RotForm::Bits => DiskFault::Rot,
+            RotForm::Tail => DiskFault::RotTail,
             RotForm::Any if bits => DiskFault::Rot,
             RotForm::Any | RotForm::Sector => DiskFault::Unreadable,
         }

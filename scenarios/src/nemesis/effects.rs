@@ -52,7 +52,7 @@ impl EffectEvidence {
                 DiskFault::Stall { .. } => class(FaultClass::DiskStall),
                 DiskFault::Lie { .. } => class(FaultClass::LyingSync),
                 DiskFault::Misdirect => class(FaultClass::MisdirectedWrite),
-                DiskFault::Rot | DiskFault::Unreadable => Self::AtOnce,
+                DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => Self::AtOnce,
             },
             _ => Self::AtOnce,
         }

@@ -53,24 +53,30 @@ fn a_fault_at_the_end_of_a_file_shifts_none_before_it() {
 }
 
 #[test]
-fn a_drift_is_taken_back_to_what_each_clock_had() {
+fn a_drift_ends_by_itself_and_resets_no_other_clock() {
     let drift =
         "[clock]\ndrift = \"100ppm\"\n[[fault]]\nkind = \"clock-drift\"\nat = \"5s\"\nfor = \"1s\"\ndrift = \"5%\"\n";
-    let rates = |plan: &[PlannedFault], at: Time| {
-        let rate = |planned: &PlannedFault| match planned.action {
-            FaultAction::ClockDrift {
-                target: simulator::Target::Node(node),
-                ppm,
-            } if planned.at == at => Some((node, ppm)),
-            _ => None,
-        };
-        plan.iter().filter_map(rate).collect::<Vec<_>>()
-    };
     let plan = plan_of(drift, 2);
-    let start = rates(&plan, Time(0));
-    assert!(!start.is_empty() && start.iter().all(|(_, ppm)| ppm.abs() <= 100));
-    let after = rates(&plan, Time(6_000_000_000));
-    assert!(start.iter().all(|rate| after.contains(rate)), "{after:?}");
+    let (fault, baseline) = plan.split_last().unwrap();
+    assert!(matches!(
+        fault.action,
+        FaultAction::ClockDrift {
+            lasts: Some(simulator::Duration(1_000_000_000)),
+            ..
+        }
+    ));
+    assert!(!baseline.is_empty());
+    for planned in baseline {
+        assert_eq!(planned.at, Time(0));
+        assert!(matches!(
+            planned.action,
+            FaultAction::ClockDrift {
+                ppm: -100..=100,
+                lasts: None,
+                ..
+            }
+        ));
+    }
 }
 
 #[test]

@@ -39,9 +39,16 @@ pub(super) fn end_of(
         FaultAction::ClockFreeze { lasts, leap, .. } => {
             (FaultAction::ClockThaw { node: node?, leap }, lasts.and_then(by_itself))
         }
-        FaultAction::ClockDrift { .. } => {
+        FaultAction::ClockDrift { lasts, .. } => {
             let (target, ppm) = (Target::Node(node?), rates.get(node?.index()).copied()?);
-            (FaultAction::ClockDrift { target, ppm }, None)
+            (
+                FaultAction::ClockDrift {
+                    target,
+                    ppm,
+                    lasts: None,
+                },
+                lasts.and_then(by_itself),
+            )
         }
         FaultAction::Disk { fault, .. } => (FaultAction::MendDisk { node: node? }, fault.lasts().and_then(by_itself)),
         _ => return None,

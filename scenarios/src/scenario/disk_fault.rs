@@ -44,12 +44,14 @@ pub enum DiskKind {
 /// The form of corruption that `disk-rot` causes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RotForm {
-    /// `any`: either form, drawn for each injection.
+    /// `any`: `bits` or `sector`, drawn for each injection.
     Any,
     /// `bits`: up to eight bits flip.
     Bits,
     /// `sector`: a 512-byte sector becomes unreadable.
     Sector,
+    /// `tail`: like `bits`, but as near the end of the file as `disk.rot_age` allows.
+    Tail,
 }
 
 impl DiskKind {

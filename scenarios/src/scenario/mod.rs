@@ -78,7 +78,7 @@ pub use node_overrides::NodeOverrides;
 pub use pace::Pace;
 pub use quantity::QuantityError;
 pub use rate::{Expected, Rate};
-pub use read_cluster::CLUSTER_KEYS;
+pub use read_cluster::{CLUSTER_KEYS, MAX_NODES};
 pub use schema::{Form, SchemaKey, json_schema, keys};
 pub(crate) use section::numbered;
 pub use setting::{Setting, SettingValue, Settings};

@@ -369,12 +369,28 @@ pub fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swarm>> {
         return Ok(None);
     }
     let section = top.child("swarm", "swarm.", "[swarm]")?;
-    section.only(&["share", "classes"])?;
-    Ok(Some(Swarm {
+    section.only(&["share", "classes", "pairwise", "favour"])?;
+    let settings = known
+        .settings
+        .iter()
+        .filter(|setting| !setting.drawn_values().is_empty());
+    let mut drawn = known.swarm_classes.to_vec();
+    drawn.extend(settings.map(|setting| setting.name));
+    let swarm = Swarm {
         share_ppm: section.ratio("share", 400_000, 1..=WHOLE)?,
         classes: named(&section, "classes", known.swarm_classes, "[\"crash\", \"loss\"]")?,
+        pairwise: section.flag("pairwise", false)?,
+        favour: named(&section, "favour", &drawn, "[\"crash\"]")?.unwrap_or_default(),
         overrides: Vec::new(),
-    }))
+    };
+    if !swarm.pairwise && !swarm.favour.is_empty() {
+        return Err(ReadError::unfit(
+            section.mark_of(&["favour"]),
+            "`swarm.favour` applies only to a pairwise swarm",
+            "write pairwise = true, or remove `favour`",
+        ));
+    }
+    Ok(Some(swarm))
 }
 
 /// Reads a list of names, each of which must be in `known`.

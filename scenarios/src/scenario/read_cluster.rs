@@ -7,7 +7,7 @@ use super::spec::Cluster;
 use super::{LogRules, Result};
 
 /// The maximum number of nodes in a cluster, including spares.
-pub(super) const MAX_NODES: u32 = 10;
+pub const MAX_NODES: u32 = 10;
 
 /// The keys of `[cluster]` that every system has.
 pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];

@@ -15,7 +15,11 @@ const CLASSES_TOGETHER: u32 = 3;
 pub(super) fn rerate(scenario: &mut Scenario, of_file: Option<&Swarm>, overrides: &[(String, String)]) {
     let Some(swarm) = &scenario.swarm else { return };
     let factor = match of_file {
-        Some(file) if file.classes == swarm.classes => factor(file.share_ppm, swarm.share_ppm),
+        Some(file)
+            if (&file.classes, file.pairwise, &file.favour) == (&swarm.classes, swarm.pairwise, &swarm.favour) =>
+        {
+            factor(file.share_ppm, swarm.share_ppm)
+        }
         _ => (0, 1),
     };
     if factor.0 == factor.1 {

@@ -122,8 +122,14 @@ pub enum PermanentLoss {
 pub struct Swarm {
     /// `share`: the probability that each fault class is enabled (ppm); 1 ppm to 100%; default 40%.
     pub share_ppm: u32,
-    /// `classes`: the classes that may be enabled. The default, `None`, allows all except the opt-in class `impair`.
+    /// `classes`: the classes that may be enabled. The default, `None`, allows all in a pairwise swarm, and all
+    /// except the opt-in classes otherwise.
     pub classes: Option<Vec<String>>,
+    /// `pairwise`: whether seeds follow a covering design, in which every two features or classes meet; default false.
+    /// `share` then applies only to what `favour` names.
+    pub pairwise: bool,
+    /// `favour`: the classes and settings that a pairwise swarm also enables at random; default none.
+    pub favour: Vec<String>,
     /// The overrides passed to [`parse`](super::parse), except those for `[swarm]`. They apply to the drawn scenario.
     pub overrides: Vec<(String, String)>,
 }

@@ -47,6 +47,10 @@ impl Scenario {
             if let Some(classes) = &swarm.classes {
                 out.texts("classes", classes);
             }
+            if swarm.pairwise {
+                out.raw("pairwise", true);
+                out.texts("favour", &swarm.favour);
+            }
         }
         out.section("[expect]");
         out.texts("properties", &self.expect.properties);

@@ -2,11 +2,13 @@
 //!
 //! This module holds the list, the original classes and shared helpers. The remaining classes are in submodules.
 
+mod aimed;
 mod disk;
 mod network;
 mod process;
 
 use super::draws::Draws;
+use super::scales::around;
 use crate::scenario::{
     Direction, DurationRange, Fault, FaultKind, Fires, OffsetRange, Operator, OrderMix, Scenario, Split, Target,
     Trigger, When,
@@ -21,6 +23,13 @@ pub struct Class {
     /// A one-line description.
     pub about: &'static str,
     pub(super) apply: fn(&mut Scenario, &mut Draws),
+}
+
+impl Class {
+    /// Returns whether a swarm draws this class only if it is pairwise or lists the class.
+    pub fn is_opt_in(&self) -> bool {
+        ONLY_NAMED.contains(&self.name)
+    }
 }
 
 /// All fault classes. Append new ones, so that existing classes keep their random streams.
@@ -318,11 +327,31 @@ pub const CLASSES: &[Class] = &[
     process::SLOW_APPLY,
     process::CODEC,
     network::IMPAIR,
+    aimed::LATE_MESSAGES,
+    aimed::LATE_COPIES,
+    aimed::OVERTAKEN,
+    aimed::SHORT_LIVES,
+    aimed::SHORT_REIGNS,
+    aimed::DUEL,
+    aimed::FRESH_WRITE,
+    aimed::TAIL_ROT,
+    aimed::AMBUSH,
 ];
 
-/// Classes that a swarm draws only if they are listed explicitly. They were added later, and enabling them by default
-/// would change existing seeds.
-pub(super) const ONLY_NAMED: &[&str] = &["impair"];
+/// Classes that a swarm draws only if it is pairwise or lists them. They were added later, and enabling them by
+/// default would change existing seeds.
+const ONLY_NAMED: &[&str] = &[
+    "impair",
+    "late-messages",
+    "late-copies",
+    "overtaken",
+    "short-lives",
+    "short-reigns",
+    "duel",
+    "fresh-write",
+    "tail-rot",
+    "ambush",
+];
 
 fn partition(scenario: &mut Scenario, draws: &mut Draws, split: Split) {
     let kind = FaultKind::Partition {
@@ -388,8 +417,14 @@ fn when(scenario: &mut Scenario, draws: &mut Draws, situation: &'static str, usu
 }
 
 /// Adds `mix` to the operator's commands, creating the operator if necessary.
-fn order(scenario: &mut Scenario, draws: &mut Draws, mix: OrderMix) {
-    let every = draws.around(200, 1_500);
+pub(super) fn order(scenario: &mut Scenario, draws: &mut Draws, mix: OrderMix) {
+    let (every, timeout_ns) = match draws.mask.scales {
+        Some(scales) => (
+            around(draws.of(&[scales.heartbeat, scales.timeout, scales.election])),
+            scales.timeout,
+        ),
+        None => (draws.around(200, 1_500), 1_500 * MILLISECOND),
+    };
     let all = scenario.cluster.nodes.smallest() + scenario.cluster.spares.smallest();
     // With fewer than three voters there is no minority whose disks may be damaged.
     let min_voters = draws.of(&[1, 1, 3]).min(all);
@@ -397,7 +432,7 @@ fn order(scenario: &mut Scenario, draws: &mut Draws, mix: OrderMix) {
         every,
         mix,
         min_voters,
-        timeout_ns: 1_500 * MILLISECOND,
+        timeout_ns,
     });
     operator.min_voters = operator.min_voters.min(min_voters);
     let so_far = operator.mix;

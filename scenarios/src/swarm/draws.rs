@@ -2,7 +2,7 @@
 
 use super::masks::SwarmMask;
 use crate::scenario::DurationRange;
-use simulator::Stream;
+use simulator::{Ratio, Stream};
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -24,6 +24,10 @@ impl Draws {
     /// Picks one of `items` uniformly.
     pub fn of<T: Copy>(&mut self, items: &[T]) -> T {
         *self.stream.pick(items).expect("a draw is among something")
+    }
+
+    pub fn chance(&mut self, ppm: u32) -> bool {
+        self.stream.chance(Ratio::from_ppm(ppm))
     }
 
     pub fn flag(&mut self) -> bool {
@@ -52,12 +56,18 @@ impl Draws {
 
     /// Draws the interval between injections. Faults are either frequent and short, or rare and long.
     pub fn every(&mut self) -> DurationRange {
+        if let Some(scales) = self.mask.scales {
+            return scales.interval(self);
+        }
         let (min, max) = if self.mask.many { (300, 1_500) } else { (1_500, 4_000) };
         self.around(min, max)
     }
 
     /// Draws the duration of a fault.
     pub fn lasts(&mut self) -> DurationRange {
+        if let Some(scales) = self.mask.scales {
+            return scales.any(self);
+        }
         let (min, max) = if self.mask.many { (20, 400) } else { (400, 2_500) };
         self.around(min, max)
     }

@@ -1,15 +1,14 @@
 //! A swarm's masks: settings and client behaviour that expose bugs which the defaults hide.
 
 use super::draws::Draws;
+use super::scales::Scales;
+use crate::features::LEASE_PPM;
 use crate::scenario::{Choice, DurationRange, PermanentLoss, Scenario, SettingValue, log};
 
 const MILLISECOND: u64 = 1_000_000;
-/// The drift bounds for leases, in parts per million. One is realistic, and the other is so large that a lease that
-/// ignored it would outlive an election.
-const LEASE_PPM: [u32; 2] = [20_000, 200_000];
 
 /// The size of a large value, in bytes.
-const LARGE: u64 = 16 << 10;
+pub(super) const LARGE: u64 = 16 << 10;
 
 /// The mask choices that fault classes depend on.
 #[derive(Clone, Copy, Default)]
@@ -20,6 +19,8 @@ pub(super) struct SwarmMask {
     pub lease: bool,
     /// The clock drift bound that leases assume, in parts per million.
     pub lease_ppm: u32,
+    /// The time scales that faults follow, in place of `many`.
+    pub scales: Option<Scales>,
 }
 
 /// Draws the masks, given the enabled fault classes. Masks added later use the separate stream `late`, so that they do
@@ -31,6 +32,7 @@ pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, lat
         // Stepped, frozen or freely drifting clocks violate any drift bound that a lease could assume.
         lease: draws.flag() && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
         lease_ppm: late.of(&LEASE_PPM),
+        scales: None,
     };
     cluster(scenario, on, mask, draws);
     workload(scenario, draws);
@@ -83,6 +85,10 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Dr
     } else {
         scenario.set(&log::LEASE, SettingValue::Off);
     }
+    sync_times(scenario, draws);
+}
+
+pub(super) fn sync_times(scenario: &mut Scenario, draws: &mut Draws) {
     scenario.disk.sync = draws.up_to(1, 30);
     // The tail's upper bound must be at least the longest normal sync time.
     scenario.disk.slow_max_ns = scenario.disk.slow_max_ns.max(scenario.disk.sync.max_ns);

@@ -6,12 +6,19 @@
 //! bugs which the defaults hide. The result is an ordinary scenario without `[swarm]`. It is printed and stored in the
 //! trace, and overrides are applied to it last.
 //!
+//! A *pairwise* swarm does not leave combinations to chance. Its seeds go through a covering `design` of features and
+//! classes (`ingredients`, `pairwise`), and its faults follow the protocol's time `scales`.
+//!
 //! Each class and the masks draw from separate streams, so adding a class does not shift the others. Combinations
 //! outside Raft's guarantees are never drawn; a comment at each exclusion explains why.
 
 mod classes;
+mod design;
 mod draws;
+mod ingredients;
 mod masks;
+mod pairwise;
+mod scales;
 #[cfg(test)]
 mod tests;
 
@@ -71,38 +78,48 @@ fn keep_removals_harmless(drawn: &mut Scenario, overrides: &[(String, String)]) 
 fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
-    let mut on: Vec<&str> = Vec::new();
-    for (index, class) in CLASSES.iter().enumerate() {
-        let allowed = swarm
-            .classes
-            .as_ref()
-            .map_or(!classes::ONLY_NAMED.contains(&class.name), |listed| {
-                listed.iter().any(|name| name == class.name)
-            });
-        let is_drawn = Stream::new(seed, "swarm-class", index as u64).chance(Ratio::from_ppm(swarm.share_ppm));
-        if allowed && is_drawn {
-            on.push(class.name);
-        }
+    if swarm.pairwise {
+        pairwise::draw(&mut drawn, swarm, seed);
+    } else {
+        draw_independently(&mut drawn, swarm, seed);
     }
-    let mut draws = Draws::new(seed, "swarm-masks", 0);
-    let mask = masks::apply(&mut drawn, &on, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
-    for (index, class) in CLASSES.iter().enumerate().filter(|(_, class)| on.contains(&class.name)) {
-        let mut draws = Draws::new(seed, "swarm", index as u64);
-        draws.mask = mask;
-        (class.apply)(&mut drawn, &mut draws);
-    }
-    let known = drawn.known;
     let nodes = drawn.cluster.nodes.largest() + drawn.cluster.spares.largest();
     drawn.apart.retain_mut(|apart| {
         apart.nodes.retain(|node| u32::from(*node) < nodes);
         !apart.nodes.is_empty()
     });
+    drawn
+}
+
+/// Draws each class and each setting regardless of the others.
+fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
+    let mut on: Vec<&str> = Vec::new();
+    for (index, class) in CLASSES.iter().enumerate() {
+        let allowed = swarm.classes.as_ref().map_or(!class.is_opt_in(), |listed| {
+            listed.iter().any(|name| name == class.name)
+        });
+        let is_drawn = || Stream::new(seed, "swarm-class", index as u64).chance(Ratio::from_ppm(swarm.share_ppm));
+        if allowed && is_drawn() {
+            on.push(class.name);
+        }
+    }
+    let mut draws = Draws::new(seed, "swarm-masks", 0);
+    let mask = masks::apply(drawn, &on, &mut draws, &mut Draws::new(seed, "swarm-masks", 1));
+    apply_classes(drawn, &on, mask, seed);
+    let known = drawn.known;
     for setting in known.settings.iter().filter(|setting| !setting.is_in_cluster()) {
         if let Some(value) = setting.draw(seed) {
             drawn.set(setting, value);
         }
     }
-    drawn
+}
+
+fn apply_classes(drawn: &mut Scenario, on: &[&str], mask: masks::SwarmMask, seed: u64) {
+    for (index, class) in CLASSES.iter().enumerate().filter(|(_, class)| on.contains(&class.name)) {
+        let mut draws = Draws::new(seed, "swarm", index as u64);
+        draws.mask = mask;
+        (class.apply)(drawn, &mut draws);
+    }
 }
 
 /// Describes what a seed drew: one line per setting that differs from `base` and, for a swarm, one line per fault.

@@ -142,3 +142,50 @@ fn of_lists_only_what_they_drew_is_told() {
     let told = difference(&scenario, &resolve(&scenario, 3).unwrap());
     assert_eq!(told, ["cluster.max_inflight = 1", "fault.1.messages = 7"]);
 }
+
+fn pairwise() -> Scenario {
+    parse(
+        "pairwise",
+        find("pairwise").unwrap().text,
+        &[],
+        &crate::raft_kv::known(),
+    )
+    .unwrap()
+}
+
+#[test]
+fn a_pairwise_draw_is_a_scenario_like_any_other() {
+    let scenario = pairwise();
+    for seed in 0..300 {
+        let drawn = drawn(&scenario, seed);
+        let again = parse("drawn", &drawn.to_toml(), &[], &crate::raft_kv::known());
+        assert_eq!(again.as_ref(), Ok(&drawn), "seed {seed}");
+    }
+}
+
+#[test]
+fn every_two_ingredients_that_do_not_conflict_meet_in_a_few_rounds() {
+    let scenario = pairwise();
+    let swarm = scenario.swarm.as_ref().unwrap();
+    let all = ingredients::all(&scenario.known, swarm);
+    let mut met = vec![vec![false; all.len()]; all.len()];
+    for seed in 0..1_000 {
+        let drawn = drawn(&scenario, seed);
+        let features = crate::features::Feature::of_run(&drawn, &crate::parameters::Parameters::new(&drawn, seed));
+        let chosen = ingredients::choose(&all, swarm, seed);
+        // A feature counts only if the drawn scenario really has it.
+        let is_on = |at: &usize| match all[*at].feature {
+            Some(feature) => features.contains(&feature),
+            None => ingredients::has_any(&chosen, &[&all[*at].name]),
+        };
+        let on: Vec<usize> = (0..all.len()).filter(is_on).collect();
+        on.iter()
+            .for_each(|one| on.iter().for_each(|other| met[*one][*other] = true));
+    }
+    for (at, one) in all.iter().enumerate() {
+        for (other, met) in all[..at].iter().zip(&met[at]) {
+            let (one, other) = (&one.name, &other.name);
+            assert_ne!(*met, ingredients::conflict(one, other), "{one} and {other}");
+        }
+    }
+}

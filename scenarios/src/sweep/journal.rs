@@ -197,7 +197,8 @@ struct Counted {
     runs_with_fault: BTreeMap<String, u64>,
     runs_with_situation: BTreeMap<String, u64>,
     runs_with_effect: Vec<u64>,
-    #[serde(default, skip_serializing_if = "Pairs::is_empty")]
+    // Older ledgers have a different table under `pairs`, which is ignored.
+    #[serde(default, rename = "pair_counts")]
     pairs: Pairs,
 }
 

@@ -31,6 +31,8 @@ pub enum DiskFault {
     },
     /// A few bits flip in settled data (see [`crate::DiskConfig::settle_age`]). Violates durability.
     Rot,
+    /// Like [`Self::Rot`], but near the end of the settled data, where a log keeps what was written last.
+    RotTail,
     /// A settled sector becomes unreadable until it is rewritten. Violates durability.
     Unreadable,
     /// The next write to become durable overwrites settled bytes elsewhere and leaves its intended range unchanged.
@@ -47,6 +49,7 @@ impl DiskFault {
             Self::Stall { .. } => "stall",
             Self::Lie { .. } => "lie",
             Self::Rot => "rot",
+            Self::RotTail => "rot-tail",
             Self::Unreadable => "unreadable",
             Self::Misdirect => "misdirect",
         }
@@ -55,14 +58,17 @@ impl DiskFault {
     /// Returns whether the fault can lose or change synced data. No protocol survives that on a majority of its nodes,
     /// so a plan must name the affected nodes.
     pub const fn destroys(self) -> bool {
-        matches!(self, Self::Lie { .. } | Self::Rot | Self::Unreadable | Self::Misdirect)
+        matches!(
+            self,
+            Self::Lie { .. } | Self::Rot | Self::RotTail | Self::Unreadable | Self::Misdirect
+        )
     }
 
     /// Returns the duration, or `None` for a one-shot fault.
     pub const fn lasts(self) -> Option<Duration> {
         match self {
             Self::Error { lasts } | Self::Full { lasts } | Self::Stall { lasts } | Self::Lie { lasts } => Some(lasts),
-            Self::Rot | Self::Unreadable | Self::Misdirect => None,
+            Self::Rot | Self::RotTail | Self::Unreadable | Self::Misdirect => None,
         }
     }
 

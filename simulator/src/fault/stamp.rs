@@ -122,7 +122,12 @@ impl FaultAction {
                 stamp.bool(*leap);
             }
             Self::ClockStep { by, .. } => stamp.u64(*by as u64),
-            Self::ClockDrift { ppm, .. } => stamp.u32(*ppm as u32),
+            Self::ClockDrift { ppm, lasts, .. } => {
+                stamp.u32(*ppm as u32);
+                if let Some(lasts) = lasts {
+                    stamp.u64(lasts.as_nanos());
+                }
+            }
             Self::Network { config } => stamp_network(config, stamp),
             Self::Disk { fault, .. } => fault.stamp(stamp),
             Self::Heal => {}

@@ -40,7 +40,11 @@ fn samples() -> Vec<FaultAction> {
             target: Target::Node(NodeId(2)),
             by: -5,
         },
-        FaultAction::ClockDrift { target, ppm: -100 },
+        FaultAction::ClockDrift {
+            target,
+            ppm: -100,
+            lasts: None,
+        },
         FaultAction::Network { config: network },
         FaultAction::Hold {
             id,
@@ -166,7 +170,8 @@ fn actions_that_do_not_fit_the_world_are_refused() {
     assert!(
         FaultAction::ClockDrift {
             target: Target::Random,
-            ppm: i32::MIN
+            ppm: i32::MIN,
+            lasts: None
         }
         .check(3, 2)
         .is_err()

@@ -197,10 +197,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             (FaultAction::ClockFreeze { lasts, leap, .. }, Some(node)) => {
                 self.freeze_clock(node, *lasts, *leap, action)
             }
-            (FaultAction::ClockDrift { ppm, .. }, Some(node)) => {
-                self.kernel.change_clock(node, |clock, now| clock.set_drift(now, *ppm));
-                self.record(Some(node), "clock", StepKind::ClockChanged, || describe(action))
-            }
+            (FaultAction::ClockDrift { ppm, lasts, .. }, Some(node)) => self.drift_clock(node, *ppm, *lasts, action),
             (FaultAction::Network { config }, _) => {
                 self.kernel.network.configure(*config);
                 self.record(None, "network", StepKind::NetworkChanged, || describe(action))
@@ -311,6 +308,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.work = Latency::default();
         for node in self.nodes() {
             self.kernel.nodes[node.index()].crash_loop = None;
+            self.kernel.nodes[node.index()].drifts.clear();
             if self.clock(node).is_frozen() {
                 self.kernel.change_clock(node, |clock, now| clock.thaw(now, false));
             }

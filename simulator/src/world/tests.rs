@@ -485,7 +485,11 @@ fn stormy(seed: u64) -> WorldConfig {
         plan(
             &mut config,
             start + 90,
-            FaultAction::ClockDrift { target: one, ppm: 300 },
+            FaultAction::ClockDrift {
+                target: one,
+                ppm: 300,
+                lasts: None,
+            },
         );
     }
     config

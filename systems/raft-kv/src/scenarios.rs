@@ -72,6 +72,7 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "lock-fencing",
     "orders-transitions",
     "gusts",
+    "pairwise",
     "storm",
     "swarm",
 ];

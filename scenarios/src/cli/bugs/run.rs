@@ -33,7 +33,7 @@ pub struct BugsRunArgs {
     /// Choose runs as `squall explore` does, instead of by scenario share
     #[arg(long, value_name = "STRATEGY", value_parser = super::super::explore::parse_strategy)]
     strategy: Option<Strategy>,
-    /// Skip the blind trials, which check only linearizability
+    /// Skip the blind trials, which check only what clients see
     #[arg(long)]
     no_blind: bool,
     /// Exit with 98 if any bug is never found
@@ -253,6 +253,10 @@ impl BugsResult {
                 "; {seen} found within {} by what clients see alone",
                 output::span(u128::from(blind) * 1000)
             );
+            let outages = harmful().filter(|row| row.report.is_only_an_outage()).count();
+            if outages > 0 {
+                let _ = write!(text, " ({outages} of them only as an outage)");
+            }
         }
         if !missed.is_empty() {
             let _ = write!(text, "; not found: {}", missed.join(" "));

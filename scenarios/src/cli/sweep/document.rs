@@ -48,7 +48,7 @@ pub struct SweepResult {
     pub(super) missing: Vec<String>,
     /// The totals over all scenarios.
     pub(super) total: ScenarioRow,
-    /// The pairs of changed settings, and of settings and faults, that occurred in the same run.
+    /// How many runs had each feature together with others, with fault classes and with situations.
     pub(super) pairs: Pairs,
     /// The results per scenario.
     pub(super) scenarios: Vec<ScenarioRow>,

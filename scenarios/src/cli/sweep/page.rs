@@ -5,12 +5,12 @@ use super::document::{FailureGroup, ScenarioRow, SweepResult};
 use crate::cli::artifacts;
 use crate::cli::output::{grouped, span};
 use crate::cli::results::Counts;
-use crate::pairs::{Feature, Pairs};
+use crate::features::exclusion;
+use crate::pairs::{Kind, Pairs};
 use crate::plain;
 use crate::recovery::Milestone;
 use crate::tally::{RECOVERY_BOUNDS, Recoveries};
 use crate::view::{escaped, hash_of};
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::io::Read;
 use std::path::Path;
@@ -204,60 +204,56 @@ impl SweepResult {
     }
 }
 
-/// Two heat maps: features against each other, and against classes of faults.
+/// Three heat maps: features against each other, against fault classes and against situations.
 pub fn pair_map(pairs: &Pairs) -> String {
-    if pairs.is_empty() {
-        return String::new();
+    let tables = Kind::ALL.map(|kind| pair_table(pairs, kind)).concat();
+    if tables.is_empty() {
+        return tables;
     }
-    let features = pairs.iter().map(|(name, _)| name).collect();
-    let faults = pairs
-        .iter()
-        .flat_map(|(_, feature)| feature.faults.keys().map(String::as_str))
-        .collect();
     format!(
-        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a setting that a run has changed from its default.</p>\n\
-         <p class=\"soft key\">The share of a feature's runs that also had another, or a fault:{SHADES}\
-         <span class=\"never\"></span>none</p>\n{}{}",
-        pair_table(pairs, &features, |name, _, other| pairs.together(name, other)),
-        pair_table(pairs, &faults, |_, feature, fault| Some(
-            feature.faults.get(fault).copied().unwrap_or(0)
-        ))
+        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a changed setting, or a kind of cluster, operator or client. \
+         Only what occurred in some run is shown.</p>\n\
+         <p class=\"soft key\">Runs with both, per million:<span class=\"h1\"></span>any<span class=\"h2\"></span>100\
+         <span class=\"h3\"></span>1,000<span class=\"h4\"></span>10,000<span class=\"h5\"></span>100,000\
+         <span class=\"never\"></span>none<span class=\"excluded\"></span>excluded</p>\n{tables}"
     )
 }
 
-/// A row for each feature. `together` counts the runs of a cell, or leaves it blank.
-fn pair_table(
-    pairs: &Pairs,
-    columns: &BTreeSet<&str>,
-    together: impl Fn(&str, &Feature, &str) -> Option<u64>,
-) -> String {
-    if columns.is_empty() {
+/// A row for each feature, and a column for each name of `kind`.
+fn pair_table(pairs: &Pairs, kind: Kind) -> String {
+    let all = pairs.pairs(kind).count();
+    if all == 0 {
         return String::new();
     }
-    let mut page = "<div class=\"wide\"><table class=\"heat\"><thead><tr><th>feature</th>".to_owned();
-    page.extend(columns.iter().map(|column| format!("<th>{}</th>", text(column))));
+    let reached = pairs.pairs(kind).filter(|(_, runs)| *runs > 0).count();
+    let mut page = format!(
+        "<div class=\"wide\"><table class=\"heat\"><thead><tr><th>with {}:<br>{} of {} pairs</th>",
+        kind.plural(),
+        grouped(reached as u64),
+        grouped(all as u64)
+    );
+    page.extend(pairs.names(kind).map(|column| format!("<th>{}</th>", text(column))));
     page += "</tr></thead>\n";
-    for (name, feature) in pairs.iter() {
-        let _ = write!(page, "<tr><th>{}</th>", text(name));
-        for column in columns {
-            let Some(runs) = together(name, feature, column) else {
-                page += "<td></td>";
-                continue;
-            };
-            let class = if runs == 0 {
-                "never".to_owned()
-            } else {
-                format!("h{}", shade(runs, feature.runs))
-            };
-            let (column, all) = (text(column), feature.runs);
-            let _ = write!(
-                page,
-                "<td class=\"{class}\" title=\"{column}: in {runs} of {all} runs\"></td>"
-            );
-        }
+    for feature in pairs.names(Kind::Feature) {
+        let _ = write!(page, "<tr><th>{}</th>", text(feature));
+        page.extend(pairs.names(kind).map(|other| pair_cell(pairs, feature, kind, other)));
         page += "</tr>\n";
     }
     page + "</table></div>\n"
+}
+
+fn pair_cell(pairs: &Pairs, feature: &str, kind: Kind, other: &str) -> String {
+    let (runs, all) = (
+        pairs.together(feature, kind, other),
+        pairs.together(feature, Kind::Feature, feature),
+    );
+    let title = text(other);
+    let class = match (runs, exclusion(feature, other)) {
+        (0, Some(reason)) => return format!("<td class=\"excluded\" title=\"{title}: {reason}\"></td>"),
+        (0, None) => "never".to_owned(),
+        _ => format!("h{}", pairs.per_million(runs).clamp(10, 100_000).ilog10()),
+    };
+    format!("<td class=\"{class}\" title=\"{title}: in {runs} of {all} runs\"></td>")
 }
 
 impl FailureGroup {

@@ -16,10 +16,11 @@ pub const KINDS: [Kind; 6] = [
     ("disk-misdirect", &["kind", "at", "every"]),
 ];
 
-pub const ROT_FORMS: [(&str, RotForm); 3] = [
+pub const ROT_FORMS: [(&str, RotForm); 4] = [
     ("any", RotForm::Any),
     ("bits", RotForm::Bits),
     ("sector", RotForm::Sector),
+    ("tail", RotForm::Tail),
 ];
 
 /// Reads the settings of `kind`, or returns `None` if it is not a disk fault.

@@ -52,7 +52,7 @@ pub(super) const CORRUPT: Class = Class {
 
 pub(super) const IMPAIR: Class = Class {
     name: "impair",
-    about: "the links of a node lose, delay and queue more than usual for a while (only where `[swarm] classes` names it)",
+    about: "the links of a node lose, delay and queue more than usual for a while",
     apply: |scenario, draws| {
         let by = Impairment {
             loss_ppm: draws.of(&[0, 20_000, 200_000, 800_000]),

@@ -68,10 +68,12 @@ pub(super) const UPGRADE: Class = Class {
         let has_lease = scenario.log_rules().lease;
         // Pre-vote must stay on if the membership changes, and check-quorum must stay on if leases are enabled.
         let has_changes = scenario.cluster.spares.largest() > 0;
+        // A pairwise swarm also changes the membership under check-quorum alone.
+        let needs_check = has_lease || has_changes && !scenario.log_rules().pre_vote;
         let is_drawn: [bool; 4] = std::array::from_fn(|_| draws.flag());
         let picks = |flip| match flip {
             Flip::PreVote => is_drawn[0] && !has_changes,
-            Flip::CheckQuorum => is_drawn[1] && !has_lease,
+            Flip::CheckQuorum => is_drawn[1] && !needs_check,
             Flip::Batches => is_drawn[2],
             Flip::Window => is_drawn[3],
             Flip::Compression => true,

@@ -1,8 +1,9 @@
 //! Locks with fencing tokens.
 //!
 //! A client acquires the lock, uses the resource and releases the lock. If the reply is lost, it holds the lock without
-//! knowing. A client that waits too long presumes the holder dead and tries to release the lock with the token after
-//! the highest it has seen. Clients occasionally use a stale token.
+//! knowing. A client that waits too long presumes the holder dead and tries to release the lock by guessing a token
+//! above the last one it knows. After each wrong guess it tries to acquire the lock again. Clients
+//! occasionally use a stale token.
 
 use super::{Ctx, call, key};
 use crate::operation::objects::{Call, CallResult, Datum, LockCall};
@@ -22,10 +23,34 @@ pub struct LockScript {
 struct LockView {
     /// The token that the client believes it holds.
     held: Option<i64>,
-    /// The highest token that the client has held or found not to be held.
+    /// The highest token that the client has held or released.
     latest: i64,
     /// The number of failed acquisitions since the client last held the lock.
     refused: u32,
+    /// The number of wrong guesses since then.
+    guesses: u32,
+}
+
+impl LockView {
+    /// Guesses the holder's token. The search starts over after 1, 2, 4, … guesses, because a guess that was too high
+    /// may have become right since.
+    fn guess(self) -> i64 {
+        let count = self.guesses + 1;
+        self.latest + 1 + i64::from(count - (1 << count.ilog2()))
+    }
+
+    /// Records the answer to a release of `token`.
+    fn released(&mut self, token: i64, succeeded: bool) {
+        if succeeded || self.held.is_some() {
+            *self = Self {
+                latest: self.latest.max(token),
+                ..Self::default()
+            };
+        } else {
+            self.guesses += 1;
+            self.refused = PATIENCE - 1;
+        }
+    }
 }
 
 impl LockScript {
@@ -47,7 +72,7 @@ impl LockScript {
             Some(token) if tenth < 6 => LockCall::Guard(token),
             Some(token) => LockCall::Release(token),
             None if tenth == 0 && view.latest > 0 => LockCall::Guard(view.latest),
-            None if view.refused >= PATIENCE => LockCall::Release(view.latest + 1),
+            None if view.refused >= PATIENCE => LockCall::Release(view.guess()),
             None => LockCall::Acquire,
         };
         call(key, Call::Lock(asked))
@@ -70,26 +95,13 @@ impl LockScript {
                 *view = LockView {
                     held: Some(*token),
                     latest: *token,
-                    refused: 0,
+                    ..LockView::default()
                 };
             }
             (LockCall::Acquire, _) => view.refused += 1,
-            (LockCall::Release(token), _) => {
-                // Either the token has been released, or it was the wrong guess and the next one may be right.
-                view.held = None;
-                view.latest = view.latest.max(*token);
-                view.refused = if *answer == CallResult::Done(true) {
-                    0
-                } else {
-                    view.refused
-                };
-            }
+            (LockCall::Release(token), _) => view.released(*token, *answer == CallResult::Done(true)),
             (LockCall::Guard(token), CallResult::Done(false)) if view.held == Some(*token) => view.held = None,
             (LockCall::Guard(_), _) => {}
-        }
-        // Guessing beyond the issued tokens cannot succeed, so go back to acquiring.
-        if view.refused > 8 * PATIENCE {
-            view.refused = 0;
         }
     }
 
@@ -99,5 +111,26 @@ impl LockScript {
             .into_iter()
             .map(|asked| call(key, Call::Lock(asked)))
             .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrong_guesses_alternate_with_acquiring_and_come_back_to_low_tokens() {
+        let mut view = LockView {
+            latest: 10,
+            ..LockView::default()
+        };
+        let guesses = [(); 8].map(|()| {
+            view.refused = PATIENCE;
+            let guess = view.guess();
+            view.released(guess, false);
+            assert!(view.refused < PATIENCE);
+            guess
+        });
+        assert_eq!(guesses, [11, 11, 12, 11, 12, 13, 14, 11]);
     }
 }

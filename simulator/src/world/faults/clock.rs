@@ -24,6 +24,40 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.record(Some(node), "clock", StepKind::ClockChanged, || describe(action))
     }
 
+    pub(super) fn drift_clock(
+        &mut self,
+        node: NodeId,
+        ppm: i32,
+        lasts: Option<Duration>,
+        action: &FaultAction,
+    ) -> Step {
+        let end = lasts.map(|lasts| self.kernel.now + lasts);
+        let state = &mut self.kernel.nodes[node.index()];
+        if let Some(end) = end {
+            if state.drifts.is_empty() {
+                state.drifts.push((None, state.clock.drift_ppm()));
+            }
+            state.drifts.push((Some(end), ppm));
+            self.kernel.schedule(end, Event::DriftOver { node });
+        } else {
+            state.drifts.clear();
+        }
+        self.kernel.change_clock(node, |clock, now| clock.set_drift(now, ppm));
+        self.record(Some(node), "clock", StepKind::ClockChanged, || describe(action))
+    }
+
+    /// Ends the drift that is due, and returns the clock to the latest one that remains.
+    pub(in crate::world) fn take_drift_end(&mut self, node: NodeId) -> Option<Step> {
+        let now = self.kernel.now;
+        let drifts = &mut self.kernel.nodes[node.index()].drifts;
+        drifts.remove(drifts.iter().position(|(end, _)| *end == Some(now))?);
+        let (_, ppm) = *drifts.last()?;
+        self.fold(Entry::DriftOver, Some(node));
+        self.kernel.change_clock(node, |clock, now| clock.set_drift(now, ppm));
+        let fields = || json!({ "action": "clock-drift", "ppm": ppm });
+        Some(self.record(Some(node), "clock", StepKind::ClockChanged, fields))
+    }
+
     pub(super) fn freeze_clock(
         &mut self,
         node: NodeId,

@@ -24,7 +24,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             DiskFault::Lie { lasts } => faults.lie_until = faults.lie_until.max(now + lasts),
             DiskFault::Stall { lasts } => self.stall_disk(node, lasts),
             DiskFault::Misdirect => self.misdirect(node),
-            DiskFault::Rot | DiskFault::Unreadable => return self.decay(node, fault, action),
+            DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => return self.decay(node, fault, action),
         }
         self.spread_faults(node);
         self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
@@ -88,6 +88,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         kernel.disk_stream.about(Topic::Damage, node);
         let (place, class) = match fault {
             DiskFault::Rot => (disk.rot(&config, &mut kernel.disk_stream, now), FaultClass::BitRot),
+            DiskFault::RotTail => (disk.rot_tail(&config, &mut kernel.disk_stream, now), FaultClass::BitRot),
             _ => (
                 disk.lose_sector(&config, &mut kernel.disk_stream, now),
                 FaultClass::UnreadableSector,
@@ -98,7 +99,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         };
         self.kernel.exposure.add(class);
         let step = self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action));
-        self.kernel.note_damage(node, fault.name(), (name, place));
+        let damage = if fault == DiskFault::RotTail {
+            DiskFault::Rot
+        } else {
+            fault
+        };
+        self.kernel.note_damage(node, damage.name(), (name, place));
         step
     }
 

@@ -269,3 +269,16 @@ fn a_process_may_stop_and_start_again_and_that_is_no_fault() {
     assert_eq!((world.now(), world.exposure().count(FaultClass::Crash)), (at(15), 0));
     assert!(world.process(NodeId(0)).unwrap().booted_from.is_empty());
 }
+
+#[test]
+fn rot_of_the_tail_hits_what_has_settled_last() {
+    for now in [60, 80, 100] {
+        let mut world = busy(100, &[(now, strike(DiskFault::RotTail))], |_| {});
+        world.run_until(at(200));
+        let first = (0..100).find(|place| numbers(&world)[*place as usize] != *place as u32 + 1);
+        assert!(
+            first.is_some_and(|place| (now - 25..now - 10).contains(&place)),
+            "{first:?} at {now}"
+        );
+    }
+}

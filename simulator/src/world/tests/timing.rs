@@ -69,7 +69,13 @@ fn timers_follow_the_clock_of_their_node() {
             by: millis * 1_000_000,
         })
     };
-    let drift = |ppm| Some(FaultAction::ClockDrift { target, ppm });
+    let drift = |ppm| {
+        Some(FaultAction::ClockDrift {
+            target,
+            ppm,
+            lasts: None,
+        })
+    };
     assert_eq!(timer_under(None), [at(100)]);
     assert_eq!(timer_under(step(20)), [at(80)]);
     assert_eq!(timer_under(step(70)), [at(50)]);
@@ -127,7 +133,15 @@ fn clock_faults_are_counted_when_they_move_something() {
     let target = Target::Node(NodeId(0));
     let mut config = config(1);
     plan(&mut config, 10, FaultAction::ClockStep { target, by: 0 });
-    plan(&mut config, 10, FaultAction::ClockDrift { target, ppm: 5 });
+    plan(
+        &mut config,
+        10,
+        FaultAction::ClockDrift {
+            target,
+            ppm: 5,
+            lasts: None,
+        },
+    );
     let mut world = world(config, 1, &[]);
     world.run_until(at(100));
     assert!(world.exposure().is_zero(), "no reading and no timer was moved");
@@ -180,4 +194,25 @@ fn requests_are_answered_to_their_client() {
     ];
     assert_eq!(kinds, expected);
     assert_eq!(world.client(client).heard, [(at(5), 7)]);
+}
+
+#[test]
+fn overlapping_drifts_each_last_their_own_time() {
+    let mut config = config(1);
+    let drifts = [
+        (1, 0, 7, None),
+        (10, 0, 100, Some(50)),
+        (20, 1, 200, Some(60)),
+        (30, 0, 300, Some(10)),
+    ];
+    for (start, node, ppm, lasts) in drifts {
+        let (target, lasts) = (Target::Node(NodeId(node)), lasts.map(Duration::from_millis));
+        plan(&mut config, start, FaultAction::ClockDrift { target, ppm, lasts });
+    }
+    let mut world = world(config, 2, &[]);
+    let rates = [35, 45, 65, 85].map(|millis| {
+        world.run_until(at(millis));
+        [0, 1].map(|node| world.clock(NodeId(node)).drift_ppm())
+    });
+    assert_eq!(rates, [[300, 200], [100, 200], [7, 200], [7, 0]]);
 }
