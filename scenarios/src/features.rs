@@ -35,6 +35,8 @@ pub enum Feature {
     StickyClients,
     /// Clients may pause for two election timeouts or longer.
     LightLoad,
+    /// At least four in five operations are reads, so clients seldom get stuck in a write to a deposed leader.
+    MostlyReads,
     /// Clients write values of 512 bytes or more.
     LargeValues,
     /// Clients use a data type other than strings.
@@ -44,7 +46,7 @@ pub enum Feature {
 }
 
 /// The features that are not settings, with their names.
-const FIXED: [(Feature, &str); 13] = [
+const FIXED: [(Feature, &str); 14] = [
     (Feature::OneNode, "nodes one"),
     (Feature::EvenNodes, "nodes even"),
     (Feature::ManyNodes, "nodes many"),
@@ -55,6 +57,7 @@ const FIXED: [(Feature, &str); 13] = [
     (Feature::Campaigns, "campaigns ordered"),
     (Feature::StickyClients, "clients sticky"),
     (Feature::LightLoad, "load light"),
+    (Feature::MostlyReads, "mix reads"),
     (Feature::LargeValues, "values large"),
     (Feature::Objects, "values objects"),
     (Feature::LastingLoss, "minority lost"),
@@ -122,7 +125,7 @@ impl Feature {
             Self::Learners => reaches("learner-promoted"),
             Self::Swaps | Self::SingleChanges => reaches("joint-configuration"),
             Self::Transfers | Self::Campaigns => reaches("transfer-started"),
-            Self::LargeValues => known.models.iter().any(|model| model.stores_strings()),
+            Self::LargeValues | Self::MostlyReads => known.models.iter().any(|model| model.stores_strings()),
             Self::Objects => known.models.iter().any(|model| !model.stores_strings()),
             _ => true,
         }
@@ -154,6 +157,10 @@ impl Feature {
             Self::Campaigns => ordered(|mix| mix.campaign, |order| matches!(order, Order::Campaign(_))),
             Self::StickyClients => draw.sticky,
             Self::LightLoad => scenario.workload.think.max_ns >= 2 * scenario.cluster.election.max_ns,
+            Self::MostlyReads => {
+                let mix = scenario.workload.mix;
+                scenario.workload.model.stores_strings() && mix.read * 5 >= mix.total() * 4
+            }
             Self::LargeValues => scenario.workload.model.stores_strings() && draw.value_bytes >= LARGE,
             Self::Objects => !scenario.workload.model.stores_strings(),
             Self::LastingLoss => scenario.recovery.lasting != PermanentLoss::None,
@@ -193,6 +200,28 @@ pub fn exclusion(feature: &str, other: &str) -> Option<&'static str> {
             Some("a scenario with a lease must have check-quorum")
         }
         ("lease on", "clock-step" | "clock-freeze" | "clock-leap") => Some("a lease assumes a bound on clock drift"),
+        ("mix reads", "values objects") | ("values objects", "mix reads") => {
+            Some("`workload.mix` applies only to strings")
+        }
+        ("nodes one", "bit-rot" | "unreadable-sector" | "lying-sync" | "misdirected-write" | "wipe") => {
+            Some("one voter has no minority that may lose data")
+        }
         _ => None,
     }
+}
+
+/// The features and swarm classes that change the membership.
+pub(crate) const CHANGES: [&str; 5] = [
+    "membership",
+    "joint",
+    "learners ordered",
+    "swaps ordered",
+    "single_changes ordered",
+];
+
+/// Returns why three of `names` must not meet, although any two of them may (Raft thesis, section 4.2.3).
+pub fn triple_exclusion(names: &[&str]) -> Option<&'static str> {
+    let has = |name| names.contains(&name);
+    let disrupts = has("pre_vote off") && has("check_quorum off") && CHANGES.into_iter().any(has);
+    disrupts.then_some("a node that missed its removal could disrupt the cluster forever")
 }

@@ -215,6 +215,7 @@ fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
 fn blinded(scenario: &Scenario) -> Scenario {
     let mut blind = scenario.clone();
     blind.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
+    // Clients do not see situations.
     blind.expect.never.clear();
     let recovery = &mut blind.recovery;
     [recovery.elect, recovery.converge, recovery.serve, recovery.durable] = [UNBOUNDED; 4];

@@ -6,7 +6,7 @@
 use super::error::CliError;
 use super::output::{self, BAD, GOOD, Table, counted, grouped, labelled};
 use super::{Done, Global, exit, files};
-use crate::features::{Feature, exclusion};
+use crate::features::{Feature, exclusion, triple_exclusion};
 use crate::pairs::{Kind, Pairs};
 use crate::verdict::FailureKind;
 use clap::Args;
@@ -168,7 +168,10 @@ impl<'a> Combination<'a> {
             names: names.to_vec(),
             runs,
             per_million: pairs.per_million(runs),
-            excluded: (0..names.len()).find_map(with_later).filter(|_| runs == 0),
+            excluded: (0..names.len())
+                .find_map(with_later)
+                .or(triple_exclusion(names))
+                .filter(|_| runs == 0),
         }
     }
 

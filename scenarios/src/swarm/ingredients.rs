@@ -5,7 +5,7 @@
 
 use super::draws::Draws;
 use super::{CLASSES, design};
-use crate::features::{Feature, exclusion};
+use crate::features::{Feature, exclusion, triple_exclusion};
 use crate::scenario::{KnownNames, Swarm};
 
 /// A feature or a fault class.
@@ -17,13 +17,17 @@ pub(super) struct Ingredient {
 }
 
 /// Ingredients that have little or no effect without another one.
-const NEEDS: [(&[&str], &str); 5] = [
+const NEEDS: [(&[&str], &str); 8] = [
     (
         &["snapshot", "snapshot_tail lowered", "snapshot_chunk lowered"],
         "snapshot_threshold raised",
     ),
     (&["quiesce on"], "load light"),
     (&["lease"], "lease on"),
+    (&["lease"], "clock-offset"),
+    // A second leader does harm only if some clients stay with it.
+    (&["lease", "duel"], "clients sticky"),
+    (&["lease"], "mix reads"),
     (&["handover"], "transfers ordered"),
     // What happened to a disk shows only when its node restarts.
     (
@@ -40,18 +44,14 @@ const NEEDS: [(&[&str], &str); 5] = [
     ),
 ];
 
-/// Ingredients that change the membership.
-pub(super) const CHANGES: [&str; 5] = [
-    "membership",
-    "joint",
-    "learners ordered",
-    "swaps ordered",
-    "single_changes ordered",
-];
-
 /// Returns everything that a swarm chooses from.
 pub(super) fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
-    let features = Feature::all(known).into_iter().map(|feature| Ingredient {
+    // These overrides apply last, and would be refused with another data type.
+    let is_of_strings =
+        |(path, _): &(String, String)| path.starts_with("workload.mix") || path == "workload.value_bytes";
+    let mut features = Feature::all(known);
+    features.retain(|feature| *feature != Feature::Objects || !swarm.overrides.iter().any(is_of_strings));
+    let features = features.into_iter().map(|feature| Ingredient {
         name: feature.name(),
         feature: Some(feature),
     });
@@ -111,8 +111,8 @@ fn add<'a>(chosen: &mut Vec<&'a Ingredient>, new: &'a Ingredient) {
         return;
     }
     chosen.push(new);
-    // With neither, a node that missed its removal can disrupt the cluster forever (Raft thesis, section 4.2.3).
-    if has_any(chosen, &["pre_vote off"]) && has_any(chosen, &["check_quorum off"]) && has_any(chosen, &CHANGES) {
+    let names: Vec<&str> = chosen.iter().map(|one| one.name.as_str()).collect();
+    if triple_exclusion(&names).is_some() {
         chosen.pop();
     }
 }

@@ -2,12 +2,14 @@
 //! defaults, so that one tight limit does not keep a run from reaching another.
 
 use super::draws::Draws;
-use super::ingredients::{self, CHANGES, Ingredient, has_any};
+use super::ingredients::{self, Ingredient, has_any};
 use super::masks::{self, SwarmMask};
 use super::scales::{Scales, within};
 use super::{apply_classes, classes};
-use crate::features::{self, Feature};
-use crate::scenario::{Choice, MAX_NODES, Model, OrderMix, PermanentLoss, Scenario, SettingValue, Swarm, When, log};
+use crate::features::{self, CHANGES, Feature};
+use crate::scenario::{
+    Choice, MAX_NODES, Mix, Model, OrderMix, PermanentLoss, Scenario, SettingValue, Swarm, When, log,
+};
 
 /// The classes that act only on a minority of the voters.
 const DESTRUCTIVE: [&str; 5] = ["wipe", "disk-lie", "disk-rot", "disk-misdirect", "tail-rot"];
@@ -84,6 +86,14 @@ fn enable(feature: Feature, scenario: &mut Scenario, orders: &mut OrderMix, chos
         Feature::Campaigns => orders.campaign = 2,
         Feature::StickyClients => workload.sticky = Choice::one(true),
         Feature::LightLoad => workload.think = within(scenario.cluster.election.max_ns * draws.of(&[2, 6])),
+        Feature::MostlyReads => {
+            workload.mix = Mix {
+                read: draws.of(&[5, 20]),
+                write: 1,
+                cas: 0,
+                append: 0,
+            }
+        }
         Feature::LargeValues => {
             // With limited bandwidth or small snapshot chunks, the largest values would not arrive in time.
             let is_narrow = has_any(chosen, &["bandwidth", "snapshot_chunk lowered"]);
