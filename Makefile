@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
+.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible pairs bugs-table mutants ci
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -81,6 +81,11 @@ fuzz-checker: ## check 200,000 tiny random histories per model against brute for
 
 feasible: ## check for false alarms on 200 random settings and 500 random fault scenarios, ten seeds each (an hour or more)
 	cargo run --release -p squall-cli --example feasible -- 200 500
+
+pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
+	cargo build --release -p squall-cli
+	target/release/squall sweep pairwise --seeds $(or $(SEEDS),1000000+1000000) --max-fail 0 --out target/pairs
+	target/release/squall list pairs --from target/pairs --save squall/pairs.json
 
 bugs-table: ## measure how soon the planted bugs are found and write docs/bugs.md (an hour or two on two cores)
 	cargo build --release -p squall-cli

@@ -103,12 +103,14 @@ pub fn file() -> String {
         text,
         "\nTests that disabled faults never occur: `{}`, `{}`, and for the service `none_of_them_happens_where_it_is_off`.\n\n\
          ## What a swarm draws from\n\n\
-         Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\n\
+         Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\
+         Opt-in classes are drawn only by a pairwise swarm, or where `[swarm] classes` names them.\n\n\
          | class | what it does |\n|---|---|\n",
         OFF[0], OFF[1]
     );
     for class in CLASSES {
-        let _ = writeln!(text, "| `{}` | {} |", class.name, class.about);
+        let opt_in = if class.is_opt_in() { " (opt-in)" } else { "" };
+        let _ = writeln!(text, "| `{}` | {}{opt_in} |", class.name, class.about);
     }
     text
 }

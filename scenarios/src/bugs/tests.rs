@@ -8,9 +8,13 @@ fn scenario(name: &str) -> Scenario {
 }
 
 fn measured(bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
+    measured_in("leader-isolation", bugs, runs, ranges)
+}
+
+fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
     let plan = Plan {
         bugs,
-        scenarios: &[scenario("leader-isolation")],
+        scenarios: &[scenario(name)],
         budget: Duration::from_secs(60),
         blind_budget: Duration::from_secs(60),
         strategy: None,
@@ -88,4 +92,13 @@ fn an_interrupted_measurement_gives_what_is_there() {
     };
     let reports = measure(&plan, &AtomicBool::new(true), |_| {});
     assert!(reports[0].trials.len() <= 1);
+}
+
+#[test]
+fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss() {
+    let [outage, hidden] = ["R2", "L13"].map(|id| crate::raft_kv::bug(id).unwrap());
+    assert!(measured(&[outage], 5, 1)[0].is_only_an_outage());
+    let report = &measured_in("follower-reads", &[hidden], 8, 1)[0];
+    assert_eq!(report.typical().unwrap().property, RECOVERS);
+    assert_eq!(report.times_found_blind(), 0, "{report:?}");
 }

@@ -287,9 +287,15 @@ fn pairs_of_features_are_counted_as_the_seeds_drew_them() {
     let both = runs.iter().filter(|run| run.0 && run.1).count();
     assert!(0 < both && both < lowered, "{runs:?}");
     let results = sweep(&[&["calm", "--seeds", "0..12"], &changes[..]].concat(), &out).json();
-    let feature = &results["pairs"]["max_inflight lowered"];
-    assert_eq!(feature["features"]["pre_vote off"], both);
-    assert_eq!(feature["faults"]["loss"], lowered);
+    let from = out.to_str().unwrap();
+    let listed = squall(&["list", "pairs", "--from", from, "--format", "json"]).json();
+    let with = |group: usize, other: &str| {
+        let mut all = listed["groups"][group]["combinations"].as_array().unwrap().iter();
+        let names = serde_json::json!(["max_inflight lowered", other]);
+        all.find(|pair| pair["names"] == names).unwrap()["runs"].clone()
+    };
+    assert_eq!(with(0, "pre_vote off"), both);
+    assert_eq!(with(1, "loss"), lowered);
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
     assert!(page.contains(&format!("pre_vote off: in {both} of {lowered} runs")));
     let schema = squall(&["schema", "results"]).json();
@@ -329,4 +335,34 @@ fn the_line_that_fills_a_gap_makes_a_shard_that_merges() {
     sweep(&args, &second);
     let merged = merge(&[&first, &second], &all.join("merged"));
     assert_eq!(merged.code, Some(0), "{merged:?}");
+}
+
+#[test]
+fn a_pair_that_falls_to_zero_fails_against_a_baseline() {
+    let all = folder("pairs-baseline");
+    let swept = |name: &str, seeds: &str, loss: &str| {
+        let sets = [
+            "--set",
+            "cluster.pre_vote=false",
+            "--set",
+            "time.chaos=1s",
+            "--set",
+            loss,
+        ];
+        sweep(&[&["calm", "--seeds", seeds], &sets[..]].concat(), &all.join(name));
+        all.join(name).to_str().unwrap().to_owned()
+    };
+    let lossy = swept("lossy", "0..16", "network.loss=20%");
+    let compared = |from: &str| squall(&["list", "pairs", "--from", from, "--baseline", &lossy]);
+    assert_eq!(compared(&lossy).code, Some(0));
+    let lost = compared(&swept("sound", "0..16", "network.loss=0%"));
+    assert!(
+        lost.code == Some(98) && lost.out.contains("\n  pre_vote off + loss\n"),
+        "{lost:?}"
+    );
+    assert_ne!(
+        compared(&swept("few", "0..2", "network.loss=20%")).code,
+        Some(0),
+        "too few runs show nothing"
+    );
 }

@@ -481,6 +481,7 @@ impl Observer {
     pub(super) fn refused(&mut self, operation: &Operation, refusal: &Refusal) {
         match (operation, refusal) {
             (Operation::Read { .. }, _) => self.signal(ServiceSignal::ReadRefused),
+            (Operation::Call { call, .. }, _) if call.is_query() => self.signal(ServiceSignal::ReadRefused),
             (Operation::Transfer { .. }, Refusal::TransferTimedOut) => self.signal(ServiceSignal::TransferAborted),
             (operation, refusal) if operation.changes_members() => {
                 self.signal(ServiceSignal::ChangeRefused);
