@@ -1,8 +1,8 @@
 //! Features: the ways in which a run's cluster, operator and clients differ from the plainest run.
 //!
-//! A feature's name is a subject and a level, such as `pre_vote off` or `max_inflight lowered`. The features of settings
-//! follow from the system's declarations, so a new setting needs no code here. Settings of single nodes, and those that
-//! an upgrade flips in the middle of a run, are not features.
+//! A feature's name is a subject and a level, such as `pre_vote off` or `max_inflight lowered`. The features of
+//! settings follow from the system's declarations, so a new setting needs no code here. Settings of single nodes, and
+//! those that an upgrade flips in the middle of a run, are not features.
 
 use crate::parameters::Parameters;
 use crate::scenario::{KnownNames, Order, OrderMix, PermanentLoss, Scenario, Setting, SettingValue, log};
@@ -172,8 +172,8 @@ impl Feature {
 /// ignored it would outlive an election.
 pub(crate) const LEASE_PPM: [u32; 2] = [20_000, 200_000];
 
-/// Returns the values that a swarm may give a setting. The lease and the codec declare none, because a swarm that is not
-/// pairwise draws them by rules of its own.
+/// Returns the values that a swarm may give a setting. The lease and the codec declare none, because a swarm that is
+/// not pairwise draws them by rules of its own.
 pub(crate) fn values(setting: &Setting) -> &'static [SettingValue] {
     const LEASES: &[SettingValue] = &[
         SettingValue::Number(LEASE_PPM[0] as u64),
@@ -195,10 +195,15 @@ pub fn exclusion(feature: &str, other: &str) -> Option<&'static str> {
     }
     match (feature, other) {
         ("lease on", "check_quorum off")
-        | ("check_quorum off", "lease on" | "lease-held" | "lease-dropped" | "lease-half-spent")
-        | ("check_quorum off", "lease-held-across-pause" | "lease-ran-out-in-pause") => {
-            Some("a scenario with a lease must have check-quorum")
-        }
+        | (
+            "check_quorum off",
+            "lease on"
+            | "lease-held"
+            | "lease-dropped"
+            | "lease-half-spent"
+            | "lease-held-across-pause"
+            | "lease-ran-out-in-pause",
+        ) => Some("a scenario with a lease must have check-quorum"),
         ("lease on", "clock-step" | "clock-freeze" | "clock-leap") => Some("a lease assumes a bound on clock drift"),
         ("mix reads", "values objects") | ("values objects", "mix reads") => {
             Some("`workload.mix` applies only to strings")

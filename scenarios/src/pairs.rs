@@ -1,8 +1,8 @@
-//! Pairwise coverage: how many runs had each [`Feature`] together with another feature, a fault class or a situation, and
-//! with two other features.
+//! Pairwise coverage: how many runs had each [`Feature`] together with another feature, a fault class or a situation,
+//! and with two other features.
 //!
-//! Many bugs need two things at once, so a pair that no run had is a gap in what a sweep has tested. A feature counts if
-//! the run was configured with it, a fault class if it had an effect, and a situation if it was reached.
+//! Many bugs need two things at once, so a pair that no run had is a gap in what a sweep has tested. A feature counts
+//! if the run was configured with it, a fault class if it had an effect, and a situation if it was reached.
 
 #[cfg(test)]
 mod tests;
@@ -38,7 +38,8 @@ impl Kind {
     }
 }
 
-/// Run counts of pairs and triples. They carry their own names, so counts of different systems and versions can be merged.
+/// Run counts of pairs and triples. They carry their own names, so counts of different systems and versions can be
+/// merged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "PairCounts")]
 pub struct Pairs(PairCounts);

@@ -1,7 +1,7 @@
 //! `squall list pairs`: which combinations a sweep reached, and whether it has lost any that an earlier sweep reached.
 //!
-//! A combination is *reached* if a run had it, and *excluded* if a rule says why none should. All others are *open*: they
-//! may be rare or impossible.
+//! A combination is *reached* if a run had it, and *excluded* if a rule says why none should. All others are *open*:
+//! they may be rare or impossible.
 
 use super::error::CliError;
 use super::output::{self, BAD, GOOD, Table, counted, grouped, labelled};
@@ -251,7 +251,7 @@ impl<'a> Listing<'a> {
         );
         for Group { with, combinations } in &self.groups {
             let count =
-                |is: fn(&Combination<'_>) -> bool| grouped(combinations.iter().filter(|one| is(one)).count() as u64);
+                |is: fn(&Combination<'a>) -> bool| grouped(combinations.iter().filter(|one| is(one)).count() as u64);
             let rarest = combinations
                 .iter()
                 .map(|one| one.per_million)
@@ -262,7 +262,7 @@ impl<'a> Listing<'a> {
                 count(|_| true),
                 count(|one| one.excluded.is_some()),
                 count(|one| one.runs > 0),
-                count(|one| one.is_open()),
+                count(Combination::is_open),
                 rarest.map_or_else(|| "–".to_owned(), grouped),
             ]);
         }

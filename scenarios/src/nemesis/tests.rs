@@ -61,7 +61,7 @@ fn a_drift_ends_by_itself_and_resets_no_other_clock() {
     assert!(matches!(
         fault.action,
         FaultAction::ClockDrift {
-            lasts: Some(simulator::Duration(1_000_000_000)),
+            lasts: Some(Duration(1_000_000_000)),
             ..
         }
     ));

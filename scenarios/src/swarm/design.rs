@@ -1,8 +1,8 @@
 //! A covering design: small blocks of items, such that every two items share a block.
 //!
-//! The items are placed on a grid of `p` by `p` points, where `p` is prime. The blocks are its `p * (p + 1)` lines, taken
-//! modulo `p`. This is an affine plane, in which any two points lie on exactly one line. A *round* of consecutive seeds
-//! goes through all lines. Each round places the items anew, so that a pair meets different third items.
+//! The items are placed on a grid of `p` by `p` points, where `p` is prime. The blocks are its `p * (p + 1)` lines,
+//! taken modulo `p`. This is an affine plane, in which any two points lie on exactly one line. A *round* of consecutive
+//! seeds goes through all lines. Each round places the items anew, so that a pair meets different third items.
 
 use simulator::Stream;
 

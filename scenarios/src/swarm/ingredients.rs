@@ -1,7 +1,8 @@
 //! Chooses the features and fault classes of one seed of a pairwise swarm.
 //!
-//! A seed gets its block of the covering design, then some of what the scenario favours, then whatever these need to have
-//! an effect. An ingredient that conflicts with an earlier one is left out; its pairs come up again in the next round.
+//! A seed gets its block of the covering design, then some of what the scenario favours, then whatever these need to
+//! have an effect. An ingredient that conflicts with an earlier one is left out; its pairs come up again in the next
+//! round.
 
 use super::draws::Draws;
 use super::{CLASSES, design};
