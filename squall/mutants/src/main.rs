@@ -1,41 +1,75 @@
 //! `mutants`: mutation testing of the core and the service's storage, with the harness as the test suite.
 //!
 //! Unlike planted bugs, mutants are not hand-picked. All are compiled into one binary behind runtime switches, so
-//! thousands need only one build. Each is tested by sweeping all scenarios. A survivor points to an unchecked property,
-//! a limit that no scenario reaches, or unnecessary code.
+//! thousands need only one build. Each is tested on the runs of a sweep that it can change. A survivor points to an
+//! unchecked property, a limit that no scenario reaches, or unnecessary code.
 
+mod baseline;
 mod edits;
+mod engine;
+mod journal;
+mod kills;
+mod pass;
 mod places;
+mod protocol;
 mod report;
+mod survivors;
 mod tree;
 mod trials;
+mod worker;
 
+use std::fs;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Parser;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use pass::Pass;
+use protocol::View;
+use trials::SEEDS;
+
+const KILLS: &str = "squall/mutants/kills.tsv";
+const SURVIVORS: &str = "squall/mutants/survivors.toml";
+const DOCUMENT: &str = "docs/mutants.md";
+/// The heading in [`DOCUMENT`] after which everything is generated.
+const GENERATED: &str = "## The last pass\n";
 
 /// Mutate the core and the service's storage, and test each mutant with the harness
 #[derive(Parser, Debug)]
 struct Arguments {
-    /// Directory for the mutated workspace, its build, and trials.jsonl, from which an interrupted run resumes
+    /// Directory for the mutated workspace, its build, and the results from which an interrupted pass resumes
     #[arg(long, default_value = "target/mutants")]
     out: PathBuf,
-    /// Number of seeds per scenario that a mutant must survive
-    #[arg(long, default_value_t = 10)]
+    /// Number of seeds per scenario in the baseline, from which each mutant's runs are chosen
+    #[arg(long, default_value_t = SEEDS, value_parser = clap::value_parser!(u64).range(1..=SEEDS))]
     seeds: u64,
+    /// CPU time for a mutant
+    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = micros)]
+    budget: u64,
+    /// CPU time for a mutant that survivors.toml lists as equivalent or performance only
+    #[arg(long, value_name = "SECONDS", default_value = "0.2", value_parser = micros)]
+    harmless_budget: u64,
+    /// CPU time for a mutant in the clients' view
+    #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = micros)]
+    clients_budget: u64,
     /// Number of mutants to test in parallel; defaults to the number of CPUs
     #[arg(long)]
-    jobs: Option<usize>,
-    /// Test only every N-th mutant, starting with the K-th
+    jobs: Option<NonZeroUsize>,
+    /// Test only the K-th of N random parts, and print the report instead of writing docs/mutants.md
     #[arg(long, value_name = "K/N", value_parser = part)]
-    part: Option<(usize, usize)>,
-    /// Only write the report for the mutants tested so far
+    part: Option<(u64, u64)>,
+    /// The seed that divides the mutants into parts
+    #[arg(long, default_value_t = 0, requires = "part")]
+    part_seed: u64,
+    /// Only check, with an unoptimised build, that the mutants in kills.tsv still die
     #[arg(long)]
-    report: bool,
+    verify: bool,
 }
 
-fn part(text: &str) -> Result<(usize, usize), String> {
+fn part(text: &str) -> Result<(u64, u64), String> {
     let numbers = text
         .split_once('/')
         .and_then(|(k, n)| Some((k.parse().ok()?, n.parse().ok()?)));
@@ -44,28 +78,105 @@ fn part(text: &str) -> Result<(usize, usize), String> {
         .ok_or_else(|| "write K/N, with K from 1 to N".to_owned())
 }
 
+fn micros(seconds: &str) -> Result<u64> {
+    Ok(Duration::try_from_secs_f64(seconds.parse()?)?.as_micros().try_into()?)
+}
+
+/// Returns whether a mutant is in the `k`-th of `n` parts. This does not depend on which other mutants exist.
+fn is_in_part(name: &str, (k, n): (u64, u64), seed: u64) -> bool {
+    xxh3_64_with_seed(name.as_bytes(), seed) % n == k - 1
+}
+
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize()?;
-    std::fs::create_dir_all(&arguments.out).with_context(|| arguments.out.display().to_string())?;
+    let survivors = survivors::Survivors::read(&root.join(SURVIVORS))?;
+    fs::create_dir_all(&arguments.out).with_context(|| arguments.out.display().to_string())?;
     let folder = arguments.out.canonicalize()?;
-    if !arguments.report {
-        let mut tree = tree::Tree::new(&root, &folder.join("tree"))?;
-        let binary = tree.build()?;
-        let (first, step) = arguments.part.unwrap_or((1, 1));
-        let mutants: Vec<tree::Mutant> = tree.mutants().into_iter().skip(first - 1).step_by(step).collect();
-        let plan = trials::Plan {
-            binary,
-            folder: folder.clone(),
-            seeds: arguments.seeds,
-            jobs: match arguments.jobs {
-                Some(jobs) => jobs,
-                None => std::thread::available_parallelism()?.get(),
-            },
-        };
-        plan.tried(&mutants)?;
+    let mut tree = tree::Tree::new(&root, &folder.join("tree"))?;
+    let pool = worker::Pool {
+        binary: tree.build(!arguments.verify)?,
+        patience_ms: if arguments.verify { 3_000 } else { 400 },
+        jobs: arguments
+            .jobs
+            .map_or_else(std::thread::available_parallelism, Ok)?
+            .get(),
+    };
+    let mut mutants = tree.mutants();
+    mutants.retain(|mutant| is_in_part(&mutant.name, arguments.part.unwrap_or((1, 1)), arguments.part_seed));
+    let scenarios = pool.start()?.scenarios.clone();
+    let results = folder.join(format!("results-{:016x}", xxh3_64(&fs::read(&pool.binary)?)));
+    let pass = Pass {
+        pool: &pool,
+        scenarios: &scenarios,
+        mutants: &mutants,
+        trials: &trials::Trials::open(&results)?,
+        survivors: &survivors,
+        remembered: &kills::Kills::read(&root.join(KILLS), &scenarios)?,
+    };
+    if arguments.verify {
+        println!("{} mutants still die", pass.verify()?);
+        return Ok(());
     }
-    let trials = trials::trials(&folder.join("trials.jsonl"))?;
-    print!("{}", report::of(&trials, &report::reasons()?));
-    Ok(())
+    pass.baseline(arguments.seeds)?;
+    pass.search(View::Harness, arguments.budget, arguments.harmless_budget)?;
+    pass.search(View::Clients, arguments.clients_budget, arguments.harmless_budget)?;
+    publish(&pass, &arguments, &root)
+}
+
+/// Prints the results. Those of a whole pass are also written to the repository.
+fn publish(pass: &Pass<'_>, arguments: &Arguments, root: &Path) -> Result<()> {
+    let Pass {
+        mutants,
+        trials,
+        survivors,
+        ..
+    } = *pass;
+    let report = report::Report {
+        mutants,
+        trials,
+        survivors,
+    };
+    let [budget, harmless, clients] =
+        [arguments.budget, arguments.harmless_budget, arguments.clients_budget].map(Duration::from_micros);
+    let summary = format!(
+        "A mutant had up to {budget:?} of CPU time ({harmless:?} if listed as equivalent or performance only), and \
+         {clients:?} in the clients' view.\n\n{}",
+        report.summary()
+    );
+    println!("{summary}");
+    for mutant in mutants.iter().filter(|mutant| survivors.class(mutant).is_some()) {
+        if let Some((_, finding)) = trials.kill(mutant, View::Harness) {
+            eprintln!(
+                "{SURVIVORS}: remove {}, which dies of {}",
+                mutant.name, finding.signature
+            );
+        }
+    }
+    if arguments.part.is_some() {
+        print!("{}", report.details());
+        return Ok(());
+    }
+    fs::write(root.join(KILLS), pass.kills().text(pass.scenarios)).context(KILLS)?;
+    let document = fs::read_to_string(root.join(DOCUMENT)).context(DOCUMENT)?;
+    let head = document.split(GENERATED).next().unwrap_or_default();
+    fs::write(
+        root.join(DOCUMENT),
+        format!("{head}{GENERATED}\n{summary}\n{}", report.details()),
+    )
+    .context(DOCUMENT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_in_part;
+
+    #[test]
+    fn a_seed_divides_the_mutants_into_disjoint_parts() {
+        let half = |k, seed| -> Vec<u32> { (0..100).filter(|n| is_in_part(&format!("{n}"), (k, 2), seed)).collect() };
+        let mut both = [half(1, 7), half(2, 7)].concat();
+        both.sort_unstable();
+        assert!(both.into_iter().eq(0..100));
+        assert_ne!(half(1, 7), half(1, 8));
+    }
 }

@@ -24,6 +24,8 @@ pub struct Place {
     pub form: Form,
     /// The replacements, one per mutant.
     pub others: Vec<String>,
+    /// For each mutant, a condition that holds whenever it would behave differently. Empty if there is no telling.
+    pub probes: Vec<String>,
 }
 
 /// The kind of mutation at a site.
@@ -68,6 +70,28 @@ struct Visitor<'s> {
 /// Traits whose methods only format or serialize.
 const SHOWING: [&str; 5] = ["Display", "Debug", "Error", "Serialize", "Deserialize"];
 
+/// Parts of the names of functions that serve only the harness: its searches, its checks and the planted bugs.
+const FOR_TOOLS: [&str; 8] = [
+    "::distinguish",
+    "::reseed",
+    "::describe",
+    "found",
+    "::longest_wait",
+    "mutant_",
+    "Store::answered",
+    "Store::with_bug",
+];
+/// How statements begin that only report to the harness or drive a planted bug.
+const REPORTING: [&str; 7] = [
+    "self.observer.",
+    "observer.",
+    "self.contract.",
+    "traced::",
+    "ctx.tell(",
+    "self.mutant_",
+    "self.store.mutant_",
+];
+
 /// Returns whether an item is compiled only for tests or with planted bugs.
 fn is_left_out(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
@@ -88,7 +112,7 @@ impl Visitor<'_> {
         self.text(piece.span().byte_range()).to_owned()
     }
 
-    fn add(&mut self, piece: Range<usize>, form: Form, others: Vec<String>) {
+    fn add(&mut self, piece: Range<usize>, form: Form, others: Vec<String>, probes: Vec<String>) {
         if !self.function.is_empty() && !others.is_empty() {
             let function = self.function.clone();
             self.places.push(Place {
@@ -96,7 +120,35 @@ impl Visitor<'_> {
                 piece,
                 form,
                 others,
+                probes,
             });
+        }
+    }
+
+    /// Adds a site at which an expression is replaced.
+    fn replace(&mut self, original: &impl Spanned, others: Vec<String>) {
+        let text = self.of(original);
+        let probes = others.iter().map(|other| format!("({other}) != ({text})")).collect();
+        self.add(original.span().byte_range(), Form::Expression, others, probes);
+    }
+
+    /// Returns the condition that a function does not return `value` anyway.
+    fn returns_other_than(&self, value: &str, signature: &Signature, block: &Block) -> Option<String> {
+        let is_query = signature.output != ReturnType::Default && !self.of(signature).contains("&mut");
+        let result = is_query.then(|| format!("(|| {} {})()", self.of(&signature.output), self.of(block)))?;
+        match value {
+            "None" => Some(format!("{result}.is_some()")),
+            _ if value.contains("Default") => None,
+            _ => Some(format!("{result} != {value}")),
+        }
+    }
+
+    /// Returns the condition that a statement has an effect.
+    fn has_effect(&self, statement: &Stmt) -> Option<String> {
+        match statement {
+            Stmt::Expr(Expr::If(of), _) => Some(format!("if {} {{ true }} else {{ false }}", self.of(&*of.cond))),
+            Stmt::Expr(Expr::Assign(of), _) => Some(format!("({}) != ({})", self.of(&*of.left), self.of(&*of.right))),
+            _ => None,
         }
     }
 
@@ -110,9 +162,17 @@ impl Visitor<'_> {
             "" => name,
             of_type => format!("{of_type}::{name}"),
         };
+        if FOR_TOOLS.iter().any(|part| name.contains(part)) {
+            return;
+        }
         let outer = std::mem::replace(&mut self.function, name);
         let begin = block.brace_token.span.open().byte_range().end;
-        self.add(begin..begin, Form::Body, returned(signature));
+        let values = returned(signature);
+        let probes = values
+            .iter()
+            .filter_map(|value| self.returns_other_than(value, signature, block))
+            .collect();
+        self.add(begin..begin, Form::Body, values, probes);
         self.visit_block(block);
         self.function = outer;
     }
@@ -252,8 +312,18 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
     fn visit_block(&mut self, block: &'ast Block) {
         let is_alone = block.stmts.len() == 1;
         for statement in &block.stmts {
+            let text = self.of(statement).replace(char::is_whitespace, "");
+            if REPORTING.iter().any(|start| text.starts_with(start)) {
+                continue;
+            }
             if can_go(statement) && !is_alone {
-                self.add(statement.span().byte_range(), Form::Statement, vec![String::new()]);
+                let probes = self.has_effect(statement).into_iter().collect();
+                self.add(
+                    statement.span().byte_range(),
+                    Form::Statement,
+                    vec![String::new()],
+                    probes,
+                );
             }
             self.visit_stmt(statement);
         }
@@ -263,7 +333,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
         if !binds(&binary.left) && !binds(&binary.right) {
             let (left, right) = (self.of(&*binary.left), self.of(&*binary.right));
             let others = others(&binary.op).iter().map(|op| format!("{left} {op} {right}"));
-            self.add(binary.span().byte_range(), Form::Expression, others.collect());
+            self.replace(binary, others.collect());
         }
         visit::visit_expr_binary(self, binary);
     }
@@ -271,7 +341,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
     fn visit_expr_unary(&mut self, unary: &'ast ExprUnary) {
         if matches!(unary.op, UnOp::Not(_)) {
             let others = vec![self.of(&*unary.expr)];
-            self.add(unary.span().byte_range(), Form::Expression, others);
+            self.replace(unary, others);
         }
         visit::visit_expr_unary(self, unary);
     }
@@ -296,11 +366,12 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
             let end = arm.pat.span().byte_range().end;
             match &arm.guard {
                 Some((_, guard)) => {
-                    self.add(guard.span().byte_range(), Form::Guard, vec!["true".to_owned()]);
+                    let probes = vec![format!("!({})", self.of(&**guard))];
+                    self.add(guard.span().byte_range(), Form::Guard, vec!["true".to_owned()], probes);
                     self.visit_expr(guard);
                 }
                 None if has_rest && number + 1 < of.arms.len() => {
-                    self.add(end..end, Form::Arm, vec![String::new()]);
+                    self.add(end..end, Form::Arm, vec![String::new()], Vec::new());
                 }
                 None => {}
             }

@@ -1,40 +1,74 @@
-//! Selects the active mutant. This file is compiled into the mutated core, not into the tool.
+//! Selects the active mutant, or finds the mutants that a run infects. This file is compiled into the mutated core, not
+//! into the tool.
 
 extern crate std;
 
-use std::io::Write;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
+use std::vec::Vec;
 
-/// An upper bound on the switch numbers of mutation sites.
-const PLACES_MAX: usize = 1 << 14;
+/// An upper bound on the number of mutants.
+const MUTANTS_MAX: usize = 1 << 13;
+/// The state of a site whose mutants are not all infected yet. Any other state is the result of [`at`].
+const PROBED: u8 = u8::MAX;
 
-static ACTIVE: OnceLock<u32> = OnceLock::new();
-static REACHED: [AtomicBool; PLACES_MAX] = [const { AtomicBool::new(false) }; PLACES_MAX];
+/// The state of each site, under the number of its first mutant.
+static SITES: [AtomicU8; MUTANTS_MAX] = [const { AtomicU8::new(0) }; MUTANTS_MAX];
+static INFECTED: [AtomicBool; MUTANTS_MAX] = [const { AtomicBool::new(false) }; MUTANTS_MAX];
+static IN_PROBE: AtomicBool = AtomicBool::new(false);
 
 /// Returns the 1-based index of the active mutant among the `count` starting at `first`, or 0 if none is active.
-#[inline]
-pub fn at(first: u32, count: u32) -> u32 {
-    if !REACHED[first as usize].load(Ordering::Relaxed) {
-        reached(first);
+///
+/// `differs` tells whether the mutant with a 0-based index would behave differently here and now. It is an `Fn`, so the
+/// compiler rejects a probe that would change the run.
+#[inline(always)]
+pub fn at(first: usize, count: usize, differs: impl Fn(usize) -> bool) -> u8 {
+    match SITES[first].load(Relaxed) {
+        PROBED => {
+            probe(first, count, &differs);
+            0
+        }
+        which => which,
     }
-    let active = *ACTIVE.get_or_init(|| {
-        let number = std::env::var("SQUALL_MUTANT").ok();
-        number.and_then(|number| number.parse().ok()).unwrap_or(u32::MAX)
-    });
-    let which = active.wrapping_sub(first);
-    if which < count { which + 1 } else { 0 }
 }
 
-/// Records the first visit to a site, if `SQUALL_MUTANTS_REACHED` names a file.
 #[cold]
-fn reached(first: u32) {
-    if REACHED[first as usize].swap(true, Ordering::Relaxed) {
+#[inline(never)]
+fn probe(first: usize, count: usize, differs: &dyn Fn(usize) -> bool) {
+    if IN_PROBE.load(Relaxed) {
         return;
     }
-    if let Some(path) = std::env::var_os("SQUALL_MUTANTS_REACHED") {
-        let file = std::fs::OpenOptions::new().append(true).create(true).open(path);
-        let line = std::format!("{first}\n");
-        file.and_then(|mut file| file.write_all(line.as_bytes())).expect("what is reached can be written down");
+    IN_PROBE.store(true, Relaxed);
+    let mutants = &INFECTED[first..first + count];
+    for (which, infected) in mutants
+        .iter()
+        .enumerate()
+        .filter(|(_, infected)| !infected.load(Relaxed))
+    {
+        infected.store(
+            catch_unwind(AssertUnwindSafe(|| differs(which))).unwrap_or(true),
+            Relaxed,
+        );
     }
+    if mutants.iter().all(|infected| infected.load(Relaxed)) {
+        SITES[first].store(0, Relaxed);
+    }
+    IN_PROBE.store(false, Relaxed);
+}
+
+/// Activates a mutant, given as its site and its number. Without one, every site is probed.
+pub fn select(mutant: Option<(usize, usize)>) {
+    let state = if mutant.is_some() { 0 } else { PROBED };
+    SITES.iter().for_each(|site| site.store(state, Relaxed));
+    INFECTED.iter().for_each(|infected| infected.store(false, Relaxed));
+    if let Some((first, number)) = mutant {
+        SITES[first].store((number - first + 1) as u8, Relaxed);
+    }
+}
+
+/// Returns the mutants that would have behaved differently since [`select`], in ascending order.
+pub fn infected() -> Vec<usize> {
+    (0..MUTANTS_MAX)
+        .filter(|number| INFECTED[*number].load(Relaxed))
+        .collect()
 }

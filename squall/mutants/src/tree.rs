@@ -1,17 +1,17 @@
 //! A copy of the workspace in which all mutants are compiled into one binary, each behind a switch.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, OpenOptions};
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::Write;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::edits::Edits;
 use crate::places::{self, Form, Place};
+use crate::{engine, journal};
 
 /// The files to mutate: the core without its wire format, and the service's storage.
 const MUTATED: [&str; 7] = [
@@ -37,30 +37,58 @@ const LEFT_OUT: [&str; 6] = [
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];
 /// Where the switch is declared.
 const LIB: &str = "raft-core/src/lib.rs";
+/// Where the worker's sources go.
+const WORKER: &str = "systems/raft-kv/src/bin/worker";
+/// The packages in a run's inner loop. No others are optimised.
+const HOT: [&str; 14] = [
+    "raft-core",
+    "raft-kv",
+    "simulator",
+    "checker",
+    "squall",
+    "blake3",
+    "bytes",
+    "crc32c",
+    "lz4_flex",
+    "postcard",
+    "ppv-lite86",
+    "prost",
+    "rand_chacha",
+    "xxhash-rust",
+];
 /// The maximum number of rounds for removing mutants that do not compile.
 const ROUNDS_MAX: usize = 40;
 
 /// One mutant.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mutant {
     /// The switch number that activates the mutant.
-    pub number: u32,
+    pub number: usize,
     /// The switch number of the first mutant at the same site.
-    pub place: u32,
+    pub place: usize,
     /// The file, relative to the workspace root.
     pub file: String,
     /// The 1-based line number.
     pub line: usize,
-    /// The enclosing function.
-    pub function: String,
-    /// A one-line description of the change.
-    pub change: String,
+    /// The enclosing function and the change. It is unique, and edits elsewhere do not change it.
+    pub name: String,
 }
+
+/// The part of a site that the compiler rejects.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+enum Refused {
+    Probes,
+    Mutants,
+}
+
+/// Identifies a site across builds: the hash of its file, and its position among that file's sites.
+type Key = (u64, usize);
 
 /// A site with its file and the switch number of its first mutant.
 struct Numbered {
     file: String,
-    first: u32,
+    key: Key,
+    first: usize,
     place: Place,
 }
 
@@ -83,10 +111,20 @@ impl Tree {
             for file in rust_files(&root.join(name))? {
                 let source = fs::read_to_string(&file).with_context(|| file.display().to_string())?;
                 let name = file.strip_prefix(root)?.display().to_string();
-                for place in places::of(&source).with_context(|| name.clone())? {
-                    let count = u32::try_from(place.others.len())?;
+                let hash = xxh3_64((source.clone() + include_str!("places.rs")).as_bytes());
+                for (position, place) in places::of(&source)
+                    .with_context(|| name.clone())?
+                    .into_iter()
+                    .enumerate()
+                {
+                    let (key, count) = ((hash, position), place.others.len());
                     let file = name.clone();
-                    places.push(Numbered { file, first, place });
+                    places.push(Numbered {
+                        file,
+                        key,
+                        first,
+                        place,
+                    });
                     first += count;
                 }
                 sources.insert(name, source);
@@ -104,95 +142,87 @@ impl Tree {
     ///
     /// # Errors
     /// Fails if the copy cannot be written, or has a compile error that no mutant caused.
-    pub fn build(&mut self) -> Result<PathBuf> {
+    pub fn build(&mut self, is_optimised: bool) -> Result<PathBuf> {
+        self.copy_workspace()?;
+        let cache = self.folder.with_file_name("refused.jsonl");
+        let mut refused: BTreeSet<(Key, Refused)> = journal::read(&cache)?.into_iter().collect();
+        for _ in 0..ROUNDS_MAX {
+            self.places
+                .retain(|numbered| !refused.contains(&(numbered.key, Refused::Mutants)));
+            for numbered in &mut self.places {
+                if refused.contains(&(numbered.key, Refused::Probes)) {
+                    numbered.place.probes.clear();
+                }
+            }
+            self.write()?;
+            eprintln!("building with {} mutation sites", self.places.len());
+            refused = self.compile(is_optimised)?;
+            if refused.is_empty() {
+                return Ok(self.target().join("release/worker"));
+            }
+            refused.iter().try_for_each(|one| journal::append(&cache, one))?;
+        }
+        bail!("the compiler still refuses mutants after {ROUNDS_MAX} rounds")
+    }
+
+    /// Copies everything but the mutated files, trims the engine and adds the worker.
+    fn copy_workspace(&self) -> Result<()> {
         let is_written = |path: &Path| {
             let name = path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy();
-            self.sources.contains_key(&*name) || name == LIB
+            self.sources.contains_key(&*name) || [LIB, engine::LIB, engine::MANIFEST].contains(&&*name)
         };
         copy(&self.root, &self.folder, &is_written)?;
-        self.forget_refused()?;
-        for round in 1.. {
-            ensure!(
-                round <= ROUNDS_MAX,
-                "the compiler still refuses mutants after {ROUNDS_MAX} rounds"
-            );
-            self.write()?;
-            let refused = self.refused()?;
-            eprintln!("round {round}: {} places, {} refused", self.places.len(), refused.len());
-            self.keep_refused(&refused)?;
-            if refused.is_empty() {
-                break;
-            }
-            self.places.retain(|numbered| !refused.contains(&numbered.first));
-        }
-        let status = self.cargo(&["build", "--release"]).status()?;
-        ensure!(status.success(), "the mutated workspace does not build");
-        Ok(self.target().join("release/squall"))
-    }
-
-    /// Returns the path of the cache of rejected sites, which is keyed by a hash of the sources.
-    fn refused_file(&self) -> PathBuf {
-        let mut hasher = DefaultHasher::new();
-        self.sources.hash(&mut hasher);
-        self.folder.with_file_name(format!("refused-{:016x}", hasher.finish()))
-    }
-
-    fn keep_refused(&self, refused: &BTreeSet<u32>) -> Result<()> {
-        let lines: String = refused.iter().map(|first| format!("{first}\n")).collect();
-        let mut file = OpenOptions::new().append(true).create(true).open(self.refused_file())?;
-        Ok(file.write_all(lines.as_bytes())?)
-    }
-
-    /// Drops the sites that an earlier build of the same sources rejected.
-    fn forget_refused(&mut self) -> Result<()> {
-        let kept = fs::read_to_string(self.refused_file()).unwrap_or_default();
-        let refused: BTreeSet<u32> = kept.lines().map(str::parse).collect::<Result<_, _>>()?;
-        self.places.retain(|numbered| !refused.contains(&numbered.first));
-        Ok(())
+        let (worker, main) = (self.folder.join(WORKER), include_str!("worker_main.rs"));
+        fs::create_dir_all(&worker)?;
+        write_new(&worker.join("main.rs"), main)?;
+        write_new(&worker.join("protocol.rs"), include_str!("protocol.rs"))?;
+        let (lib, manifest) = engine::trimmed(&self.root, main)?;
+        write_new(&self.folder.join(engine::LIB), &lib)?;
+        write_new(&self.folder.join(engine::MANIFEST), &manifest)
     }
 
     /// Returns the mutants that compiled.
     pub fn mutants(&self) -> Vec<Mutant> {
-        let of_place = |numbered: &Numbered| {
-            let source = &self.sources[&numbered.file];
-            let place = &numbered.place;
-            let line = source[..place.piece.start].lines().count().max(1);
-            let original = shortened(&source[place.piece.clone()]);
-            let mutants = place.others.iter().zip(numbered.first..).map(|(other, number)| Mutant {
-                number,
-                place: numbered.first,
-                file: numbered.file.clone(),
-                line,
-                function: place.function.clone(),
-                change: match place.form {
-                    Form::Expression => format!("`{original}` becomes `{}`", shortened(other)),
-                    Form::Statement => format!("without `{original}`"),
-                    Form::Body => format!("returns `{other}` at once"),
-                    Form::Arm => format!("without the arm `{}`", arm(source, place.piece.start)),
-                    Form::Guard => format!("the guard `{original}` always holds"),
-                },
-            });
-            mutants.collect::<Vec<_>>()
-        };
-        self.places.iter().flat_map(of_place).collect()
+        let (mut mutants, mut names) = (Vec::new(), BTreeMap::<String, usize>::new());
+        for Numbered { file, first, place, .. } in &self.places {
+            let source = &self.sources[file];
+            for (other, number) in place.others.iter().zip(*first..) {
+                let name = format!("`{}`: {}", place.function, change(source, place, other));
+                let count = names.entry(name.clone()).or_default();
+                *count += 1;
+                mutants.push(Mutant {
+                    number,
+                    place: *first,
+                    file: file.clone(),
+                    line: source[..place.piece.start].lines().count().max(1),
+                    name: if *count == 1 { name } else { format!("{name} ({count})") },
+                });
+            }
+        }
+        mutants
     }
 
     fn target(&self) -> PathBuf {
         self.folder.with_file_name("build")
     }
 
-    fn cargo(&self, command: &[&str]) -> Command {
+    /// Returns the command that builds the worker. It has no planted bugs, which would interfere.
+    fn cargo(&self, is_optimised: bool) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo
-            .args(command)
-            // Leave out the planted bugs, which would interfere.
-            .args(["-p", "squall-cli", "--bin", "squall", "--no-default-features"])
+            .args("build --release -p raft-kv --bin worker --message-format json".split(' '))
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", self.target())
-            .env("CARGO_INCREMENTAL", "0")
-            .env("CARGO_PROFILE_RELEASE_LTO", "off")
-            .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16")
+            .env("CARGO_INCREMENTAL", if is_optimised { "1" } else { "0" })
             .env("RUSTFLAGS", "--cap-lints allow");
+        let common = ["opt-level=0", "debug=false", "lto=false", "codegen-units=64"].map(str::to_owned);
+        let hot = HOT
+            .iter()
+            .filter(|_| is_optimised)
+            .map(|name| format!("package.{name}.opt-level=2"));
+        for setting in common.into_iter().chain(hot) {
+            cargo.args(["--config", &format!("profile.release.{setting}")]);
+        }
         cargo
     }
 
@@ -214,9 +244,9 @@ impl Tree {
         write_new(&self.folder.join(LIB), &(lib + "\npub mod mutants;\n"))
     }
 
-    /// Returns the first switch number of each site that the compiler rejects.
-    fn refused(&self) -> Result<BTreeSet<u32>> {
-        let output = self.cargo(&["check", "--message-format", "json"]).output()?;
+    /// Builds the worker, and returns the sites that the compiler rejects.
+    fn compile(&self, is_optimised: bool) -> Result<BTreeSet<(Key, Refused)>> {
+        let output = self.cargo(is_optimised).output()?;
         let (mut refused, mut others) = (BTreeSet::new(), String::new());
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             let Ok(Line { message: Some(message) }) = serde_json::from_str(line) else {
@@ -225,8 +255,12 @@ impl Tree {
             if message.level != "error" {
                 continue;
             }
-            let places = message.spans.iter().filter(|span| span.is_primary);
-            let place = places.filter_map(|span| self.innermost(span)).next();
+            // A probe that moves or borrows a value is blamed before the later use of that value.
+            let blamed = message.spans.iter().filter_map(|span| {
+                let (key, part) = self.innermost(span)?;
+                (span.is_primary || part == Refused::Probes).then_some((key, part))
+            });
+            let place = blamed.min_by_key(|(_, part)| *part);
             match place {
                 Some(place) => drop(refused.insert(place)),
                 None => others += &message.rendered.unwrap_or_default(),
@@ -239,21 +273,35 @@ impl Tree {
     }
 
     /// Returns the innermost site whose mutated text contains the span.
-    fn innermost(&self, span: &Span) -> Option<u32> {
+    fn innermost(&self, span: &Span) -> Option<(Key, Refused)> {
         let text = fs::read_to_string(self.folder.join(&span.file_name)).ok()?;
         let held = self.places.iter().filter(|numbered| numbered.file == span.file_name);
         let ranges = held.filter_map(|numbered| {
             let begin = text.find(&format!("mutants::at({},", numbered.first))?;
             let end = text.find(&end_of(numbered.first))?;
+            let is_probe = span.byte_start < text.find(&end_of_probes(numbered.first))?;
+            let part = if is_probe { Refused::Probes } else { Refused::Mutants };
             (begin..end)
                 .contains(&span.byte_start)
-                .then_some((end - begin, numbered.first))
+                .then_some((end - begin, (numbered.key, part)))
         });
-        ranges.min().map(|(_, first)| first)
+        ranges.min().map(|(_, site)| site)
     }
 }
 
-/// A line of `cargo check --message-format json` output.
+/// Describes the mutant that puts `other` at a site.
+fn change(source: &str, place: &Place, other: &str) -> String {
+    let original = shortened(&source[place.piece.clone()]);
+    match place.form {
+        Form::Expression => format!("`{original}` becomes `{}`", shortened(other)),
+        Form::Statement => format!("without `{original}`"),
+        Form::Body => format!("returns `{other}` at once"),
+        Form::Arm => format!("without the arm `{}`", arm(source, place.piece.start)),
+        Form::Guard => format!("the guard `{original}` always holds"),
+    }
+}
+
+/// A line of `cargo build --message-format json` output.
 #[derive(Deserialize)]
 struct Line {
     message: Option<Message>,
@@ -274,15 +322,33 @@ struct Span {
 }
 
 /// Returns the marker for the end of a site in the mutated text.
-fn end_of(first: u32) -> String {
+fn end_of(first: usize) -> String {
     format!("/*{first}*/")
+}
+
+/// Returns the marker for the end of a site's probes in the mutated text.
+fn end_of_probes(first: usize) -> String {
+    format!("/*probes {first}*/")
+}
+
+/// Returns the closure that evaluates a site's probes. Without probes, reaching the site infects its mutants.
+fn closure(probes: &[String]) -> String {
+    if probes.is_empty() {
+        return "|_| true".to_owned();
+    }
+    let arms = probes
+        .iter()
+        .enumerate()
+        .map(|(which, probe)| format!("{which} => {probe}, "));
+    format!("|mutant_| match mutant_ {{ {}_ => true }}", arms.collect::<String>())
 }
 
 /// Rewrites a source file so that each site consults the switch function `at`.
 fn mutated<'p>(source: &str, places: impl Iterator<Item = &'p Numbered>, at: &str) -> String {
     let mut edits = Edits::default();
     for Numbered { first, place, .. } in places {
-        let on = format!("{at}({first}, {})", place.others.len());
+        let probes = closure(&place.probes) + &end_of_probes(*first);
+        let on = format!("{at}({first}, {}, {probes})", place.others.len());
         let end = end_of(*first);
         let arms = |before: &str| {
             let arms = place
@@ -372,13 +438,22 @@ mod tests {
 
     fn changed(source: &str) -> String {
         let (mut first, mut numbered) = (0, Vec::new());
-        for place in places::of(source).expect("it is Rust") {
-            let count = place.others.len() as u32;
+        for mut place in places::of(source).expect("it is Rust") {
+            place.probes.clear();
+            let count = place.others.len();
             let file = String::new();
-            numbered.push(Numbered { file, first, place });
+            numbered.push(Numbered {
+                file,
+                key: (0, 0),
+                first,
+                place,
+            });
             first += count;
         }
-        mutated(source, numbered.iter(), "at")
+        let text = mutated(source, numbered.iter(), "at");
+        (0..first).fold(text, |text, first| {
+            text.replace(&format!(", |_| true/*probes {first}*/"), "")
+        })
     }
 
     #[test]
@@ -387,6 +462,17 @@ mod tests {
             changed("fn f(a: u8) -> X<'_> { a < 1 && !b }").replace("  ", " "),
             "fn f(a: u8) -> X<'_> { match at(0, 1) { 1 => return Default::default(), _ => {} /*0*/ } (match at(1, 1) { 1 => a < 1 || !b, _ => \
              (match at(2, 2) { 1 => a <= 1, 2 => a >= 1, _ => a < 1/*2*/ }) && (match at(4, 1) { 1 => b, _ => !b/*4*/ })/*1*/ }) }"
+        );
+    }
+
+    #[test]
+    fn probes_tell_when_a_mutant_differs() {
+        let places = places::of("fn f() { if a < b { g() } c = 1; h(); }").expect("it is Rust");
+        let probes: Vec<String> = places.iter().map(|place| place.probes.join(", ")).collect();
+        let compared = "(a <= b) != (a < b), (a >= b) != (a < b)";
+        assert_eq!(
+            probes,
+            ["", "if a < b { true } else { false }", compared, "(c) != (1)", ""]
         );
     }
 

@@ -1,220 +1,190 @@
-//! Tests each mutant by enabling it in a sweep of all scenarios, until the first failure.
+//! Searches a sweep of all scenarios for a run that fails with a mutant and passes without it.
 
-use std::collections::BTreeSet;
-use std::fs::{self, File, OpenOptions};
-use std::io::{BufRead, BufReader, Write};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Instant;
+use std::sync::{Mutex, MutexGuard};
 
-use anyhow::{Context, Result, ensure};
-use indicatif::{ProgressBar, ProgressStyle};
+use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
+use crate::baseline::Baseline;
+use crate::journal;
+use crate::protocol::{Finding, Kind, Request, Response, Run, View};
 use crate::tree::Mutant;
+use crate::worker::Worker;
 
-/// The number of seeds per scenario used to find the reachable sites.
-const SEEDS_REACHED: u64 = 5;
+/// The seeds of the sweep that judges a mutant: `squall sweep --seeds 0..32` takes about a CPU-minute.
+pub const SEEDS: u64 = 32;
 
-/// The result of testing a mutant.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(tag = "outcome", rename_all = "kebab-case")]
-pub enum Outcome {
-    /// The harness found a failure.
-    Killed {
-        /// The line that the sweep printed: seed, scenario and violation.
-        found: String,
-        /// The wall time until the failure.
-        seconds: f64,
-    },
-    /// The harness found no failure.
-    Survived {
-        /// The number of runs across all scenarios.
-        runs: u64,
-        /// The wall time of the sweep.
-        seconds: f64,
-    },
-    /// No run of the original program reaches the site.
-    Unreached,
-}
-
-/// A mutant and its outcome: one line of `trials.jsonl`.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+/// What is known about a mutant in one view: a line of `trials.jsonl`. Later lines replace earlier ones.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Trial {
-    #[serde(flatten)]
-    pub mutant: Mutant,
-    #[serde(flatten)]
-    pub outcome: Outcome,
+    pub name: String,
+    pub file: String,
+    pub line: usize,
+    pub view: View,
+    /// The CPU time spent, in microseconds.
+    pub micros: u64,
+    pub tried: BTreeSet<Run>,
+    /// The number of tried runs whose digest differs from the original's.
+    pub differing: usize,
+    pub kill: Option<(Run, Finding)>,
 }
 
-/// The settings for testing mutants.
-#[derive(Clone, Debug)]
-pub struct Plan {
-    /// The binary that contains all mutants.
-    pub binary: PathBuf,
-    /// The directory for `trials.jsonl` and other output.
-    pub folder: PathBuf,
-    /// The number of seeds per scenario that a mutant must survive.
-    pub seeds: u64,
-    /// The number of mutants tested in parallel.
-    pub jobs: usize,
+/// The trials of one binary.
+pub struct Trials {
+    path: PathBuf,
+    pub baseline: Baseline,
+    known: Mutex<BTreeMap<(String, View), Trial>>,
 }
 
-impl Plan {
-    fn sweep_folder(&self, number: u32) -> PathBuf {
-        self.folder.join(format!("sweep-{number}"))
-    }
-
-    /// Builds a sweep command with one mutant enabled. The sweep reports failures on stderr.
-    fn sweep(&self, number: u32, arguments: &[&str]) -> Command {
-        let mut sweep = Command::new(&self.binary);
-        sweep
-            .args(["sweep", "--shrink", "off", "--format", "json", "--out"])
-            .arg(self.sweep_folder(number))
-            .args(arguments)
-            .env("SQUALL_MUTANT", number.to_string())
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped());
-        sweep
-    }
-
-    /// Returns the sites that runs of the original program reach.
+impl Trials {
+    /// Loads what is recorded in `folder`.
     ///
     /// # Errors
-    /// Fails if the original program does not pass.
-    pub fn reached(&self) -> Result<BTreeSet<u32>> {
-        let file = self.folder.join("reached");
-        let written = |path: &Path| fs::metadata(path).and_then(|metadata| metadata.modified());
-        // Reuse an earlier result for the same binary.
-        if written(&file).ok() < written(&self.binary).ok() {
-            let draft = file.with_extension("draft");
-            let _ = fs::remove_file(&draft);
-            let (seeds, jobs) = (format!("0..{SEEDS_REACHED}"), self.jobs.to_string());
-            let mut sweep = self.sweep(u32::MAX, &["--seeds", &seeds, "--jobs", &jobs]);
-            let output = sweep.env("SQUALL_MUTANTS_REACHED", &draft).output()?;
-            let said = String::from_utf8_lossy(&output.stderr);
-            ensure!(
-                output.status.success(),
-                "with no mutant switched on the sweep fails:\n{said}"
-            );
-            fs::rename(&draft, &file)?;
+    /// Fails if a file is malformed.
+    pub fn open(folder: &Path) -> Result<Self> {
+        std::fs::create_dir_all(folder)?;
+        let path = folder.join("trials.jsonl");
+        let keyed = |trial: Trial| ((trial.name.clone(), trial.view), trial);
+        Ok(Self {
+            known: Mutex::new(journal::read(&path)?.into_iter().map(keyed).collect()),
+            baseline: Baseline::open(folder.join("baseline.jsonl"))?,
+            path,
+        })
+    }
+
+    fn known(&self) -> MutexGuard<'_, BTreeMap<(String, View), Trial>> {
+        self.known.lock().expect("the lock is not poisoned")
+    }
+
+    /// Returns what is known about a mutant.
+    pub fn of(&self, mutant: &Mutant, view: View) -> Trial {
+        let known = self.known().get(&(mutant.name.clone(), view)).cloned();
+        known.unwrap_or_else(|| Trial {
+            name: mutant.name.clone(),
+            file: mutant.file.clone(),
+            line: mutant.line,
+            view,
+            micros: 0,
+            tried: BTreeSet::new(),
+            differing: 0,
+            kill: None,
+        })
+    }
+
+    /// Returns what killed a mutant. A failure that needed no property counts for the clients' view as well.
+    pub fn kill(&self, mutant: &Mutant, view: View) -> Option<(Run, Finding)> {
+        let needs_no_property = |(_, found): &(Run, Finding)| !matches!(found.kind, Kind::Property | Kind::UnmetGoal);
+        self.of(mutant, view)
+            .kill
+            .or_else(|| self.of(mutant, View::Harness).kill.filter(needs_no_property))
+    }
+
+    /// Returns the baseline's runs that infect a mutant, most promising first. Scenarios take turns, and one gets more
+    /// turns the cheaper it is and the more often it has killed mutants nearby.
+    pub fn candidates(&self, mutant: &Mutant, view: View) -> Vec<Run> {
+        let mut merits = BTreeMap::<usize, u64>::new();
+        // A mutant that its first run kills says nothing about that run's scenario.
+        for other in self
+            .known()
+            .values()
+            .filter(|other| other.view == view && other.tried.len() > 1)
+        {
+            if let Some((run, _)) = other.kill {
+                let is_near = other.file == mutant.file && other.line.abs_diff(mutant.line) < 20;
+                *merits.entry(run.scenario).or_default() += if is_near { 16 } else { 1 };
+            }
         }
-        let text = fs::read_to_string(&file).with_context(|| file.display().to_string())?;
-        text.lines().map(|line| Ok(line.parse()?)).collect()
+        let (mut spent, mut ranked) = (BTreeMap::<usize, u64>::new(), Vec::new());
+        for (run, original) in self.baseline.runs().iter() {
+            if original.infected.binary_search(&mutant.number).is_ok() {
+                let spent = spent.entry(run.scenario).or_default();
+                *spent += original.micros + 5_000;
+                ranked.push((*spent / (4 + merits.get(&run.scenario).unwrap_or(&0)), *run));
+            }
+        }
+        ranked.sort();
+        ranked.into_iter().map(|(_, run)| run).collect()
     }
 
-    /// Tests one mutant.
-    fn outcome(&self, mutant: &Mutant) -> Result<Outcome> {
-        let (begin, folder) = (Instant::now(), self.sweep_folder(mutant.number));
-        let seeds = format!("0..{}", self.seeds);
-        let limits = [
-            "--jobs",
-            "1",
-            "--seeds",
-            &seeds,
-            "--verify-determinism",
-            "off",
-            "--isolate",
-            "--run-time",
-            "20s",
-            "--run-memory",
-            "2GiB",
-        ];
-        let mut sweep = self.sweep(mutant.number, &limits).spawn()?;
-        let found = first_found(&mut sweep);
-        let seconds = begin.elapsed().as_secs_f64();
-        let outcome = match found {
-            Some(found) => {
-                sweep.kill()?;
-                Outcome::Killed { found, seconds }
-            }
-            None => {
-                sweep.wait()?;
-                let results = fs::read_to_string(folder.join("results.json"));
-                let results = results.with_context(|| format!("mutant {} leaves no results", mutant.number))?;
-                let result: serde_json::Value = serde_json::from_str(&results)?;
-                let runs = result["total"]["runs"].as_u64().unwrap_or_default();
-                Outcome::Survived { runs, seconds }
-            }
-        };
-        sweep.wait()?;
-        let _ = fs::remove_dir_all(folder);
-        Ok(outcome)
-    }
-
-    /// Tests the remaining mutants and records each result as it arrives.
+    /// Tries a mutant on `runs` until one kills it or it has had `budget` microseconds of CPU time in all.
     ///
     /// # Errors
-    /// Fails if a sweep cannot be started or a result cannot be written.
-    pub fn tried(&self, mutants: &[Mutant]) -> Result<()> {
-        let path = self.folder.join("trials.jsonl");
-        let known: BTreeSet<u32> = trials(&path)?.iter().map(|trial| trial.mutant.number).collect();
-        let reached = self.reached()?;
-        let left: Vec<&Mutant> = mutants
-            .iter()
-            .filter(|mutant| !known.contains(&mutant.number))
-            .collect();
-        let file = Mutex::new(OpenOptions::new().append(true).create(true).open(&path)?);
-        let style = "{elapsed_precise} {wide_bar} {pos}/{len} mutants, {msg}";
-        let bar = ProgressBar::new(left.len() as u64).with_style(ProgressStyle::with_template(style)?);
-        let (next, survivors) = (AtomicUsize::new(0), AtomicUsize::new(0));
-        let work = || -> Result<()> {
-            while let Some(mutant) = left.get(next.fetch_add(1, Ordering::Relaxed)) {
-                let outcome = match reached.contains(&mutant.place) {
-                    true => self.outcome(mutant)?,
-                    false => Outcome::Unreached,
-                };
-                survivors.fetch_add(
-                    usize::from(matches!(outcome, Outcome::Survived { .. })),
-                    Ordering::Relaxed,
-                );
-                let trial = Trial {
-                    mutant: (*mutant).clone(),
-                    outcome,
-                };
-                let line = serde_json::to_string(&trial)? + "\n";
-                file.lock()
-                    .expect("the lock is not poisoned")
-                    .write_all(line.as_bytes())?;
-                bar.set_message(format!("{} survive", survivors.load(Ordering::Relaxed)));
-                bar.inc(1);
-            }
-            Ok(())
+    /// Fails if the original program fails one of the runs, or the result cannot be written.
+    pub fn attempt(
+        &self,
+        worker: &mut Worker<'_>,
+        (mutant, view): (&Mutant, View),
+        runs: &[Run],
+        budget: u64,
+    ) -> Result<()> {
+        let trial = self.of(mutant, view);
+        let before = trial.tried.len();
+        let mut search = Search {
+            baseline: &self.baseline,
+            worker,
+            mutant,
+            trial,
         };
-        std::thread::scope(|scope| {
-            let workers: Vec<_> = (0..self.jobs).map(|_| scope.spawn(work)).collect();
-            workers
-                .into_iter()
-                .try_for_each(|worker| worker.join().expect("a worker does not panic"))
-        })?;
-        bar.finish();
+        for run in runs {
+            let trial = &search.trial;
+            if trial.kill.is_none() && trial.micros < budget && !trial.tried.contains(run) {
+                let missed = search.execute(*run)?.missed;
+                search.follow_up(*run, missed)?;
+            }
+        }
+        if search.trial.tried.len() > before {
+            journal::append(&self.path, &search.trial)?;
+            self.known().insert((mutant.name.clone(), view), search.trial);
+        }
         Ok(())
     }
 }
 
-/// Returns the first failure that a sweep reports, or `None` if it ends without one.
-fn first_found(sweep: &mut Child) -> Option<String> {
-    let lines = BufReader::new(sweep.stderr.take().expect("it is piped")).lines();
-    let mut found = lines
-        .map_while(Result::ok)
-        .filter_map(|line| Some(line.strip_prefix("found ")?.trim().to_owned()));
-    found.next()
+/// A trial in progress.
+struct Search<'a, 'p> {
+    baseline: &'a Baseline,
+    worker: &'a mut Worker<'p>,
+    mutant: &'a Mutant,
+    trial: Trial,
 }
 
-/// Reads the trials recorded so far.
-///
-/// # Errors
-/// Fails if a line is not a valid trial.
-pub fn trials(path: &Path) -> Result<Vec<Trial>> {
-    let Ok(file) = File::open(path) else {
-        return Ok(Vec::new());
-    };
-    let lines = BufReader::new(file).lines();
-    let trial = |(line, number): (std::io::Result<String>, usize)| {
-        serde_json::from_str(&line?).with_context(|| format!("{}:{number}", path.display()))
-    };
-    lines.zip(1..).map(trial).collect()
+impl Search<'_, '_> {
+    fn execute(&mut self, run: Run) -> Result<Response> {
+        let original = self.baseline.of(self.worker, run)?;
+        let (view, mutant) = (self.trial.view, Some((self.mutant.place, self.mutant.number)));
+        let response = self.worker.execute(Request { run, view, mutant })?;
+        self.trial.micros += response.micros;
+        self.trial.differing += usize::from(self.trial.tried.insert(run) && response.digest != original.digest);
+        self.trial.kill = response.finding.clone().map(|finding| (run, finding));
+        Ok(response)
+    }
+
+    /// If `run` has `missed` a goal that the original meets, finds out whether a sweep fails for it.
+    fn follow_up(&mut self, run: Run, mut missed: Vec<(String, u64)>) -> Result<()> {
+        let original = self.baseline.of(self.worker, run)?;
+        missed.retain(|goal| self.trial.view == View::Harness && goal.1 <= SEEDS && !original.missed.contains(goal));
+        for seed in 0..SEEDS {
+            if missed.is_empty() || self.trial.kill.is_some() {
+                return Ok(());
+            }
+            if seed != run.seed {
+                let response = self.execute(Run { seed, ..run })?;
+                missed.retain(|goal| response.missed.contains(goal));
+            }
+        }
+        if let Some((goal, _)) = missed.first() {
+            let (signature, message) = (format!("unmet-goal/{goal}"), format!("never in {SEEDS} seeds"));
+            self.trial.kill.get_or_insert((
+                run,
+                Finding {
+                    kind: Kind::UnmetGoal,
+                    signature,
+                    message,
+                },
+            ));
+        }
+        Ok(())
+    }
 }

@@ -1,0 +1,123 @@
+//! The order of the work: remembered kills, then rounds with growing budgets, so that survivors cost time last.
+
+use anyhow::{Result, ensure};
+
+use crate::kills::Kills;
+use crate::protocol::{Run, Scenario, View};
+use crate::survivors::{Class, Survivors};
+use crate::tree::Mutant;
+use crate::trials::{SEEDS, Trials};
+use crate::worker::Pool;
+
+/// The CPU time of a mutant in the first round, in microseconds. Each round has four times that of the one before.
+const FIRST_BUDGET: u64 = 125_000;
+
+/// One pass over some mutants.
+pub struct Pass<'a> {
+    pub pool: &'a Pool,
+    pub scenarios: &'a [Scenario],
+    pub mutants: &'a [Mutant],
+    pub trials: &'a Trials,
+    pub survivors: &'a Survivors,
+    pub remembered: &'a Kills,
+}
+
+impl Pass<'_> {
+    /// Runs the first `seeds` seeds of every scenario without a mutant.
+    ///
+    /// # Errors
+    /// Fails if one of them does.
+    pub fn baseline(&self, seeds: u64) -> Result<()> {
+        let of_seed = |seed| (0..self.scenarios.len()).map(move |scenario| Run { seed, scenario });
+        let runs: Vec<Run> = (0..seeds).flat_map(of_seed).collect();
+        eprintln!("baseline: {} runs", runs.len());
+        self.pool
+            .for_each(&runs, |worker, run| self.trials.baseline.of(worker, *run).map(drop))
+    }
+
+    /// Gives each mutant up to `budget` microseconds, or `harmless` if it is listed as equivalent or performance only.
+    ///
+    /// # Errors
+    /// Fails if the original program does.
+    pub fn search(&self, view: View, budget: u64, harmless: u64) -> Result<()> {
+        let mut round = 0;
+        while round < budget {
+            round = (4 * round).max(FIRST_BUDGET).min(budget);
+            let alive = self.alive(view);
+            eprintln!("{view:?}: {} mutants, up to {} CPU-ms each", alive.len(), round / 1_000);
+            self.pool.for_each(&alive, |worker, mutant| {
+                let limit = match self.survivors.class(mutant) {
+                    Some(Class::Equivalent | Class::Performance) => round.min(harmless),
+                    Some(Class::Missed) | None => round,
+                };
+                let by_harness = self.trials.kill(mutant, View::Harness).map(|(run, _)| run);
+                let first = self.remembered.get(mutant, view).into_iter().chain(by_harness);
+                let runs: Vec<Run> = first.chain(self.trials.candidates(mutant, view)).collect();
+                self.trials.attempt(worker, (mutant, view), &runs, limit)
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Returns the mutants that are left to kill. The clients see no more than the whole harness does.
+    fn alive(&self, view: View) -> Vec<&Mutant> {
+        let is_killed = |mutant, view| self.trials.kill(mutant, view).is_some();
+        let alive = self.mutants.iter().filter(|mutant| !is_killed(mutant, view));
+        alive
+            .filter(|mutant| view == View::Harness || is_killed(mutant, View::Harness))
+            .collect()
+    }
+
+    /// Checks that the scenario that killed a mutant in the last pass still does. Kills by the swarm are left out,
+    /// because its seeds change with every new setting.
+    ///
+    /// # Errors
+    /// Fails if a mutant survives, or there is nothing to check.
+    pub fn verify(&self) -> Result<usize> {
+        let view = View::Harness;
+        let known = self
+            .mutants
+            .iter()
+            .filter_map(|mutant| Some((mutant, self.remembered.get(mutant, view)?)));
+        let known: Vec<(&Mutant, Run)> = known
+            .filter(|(_, run)| !self.scenarios[run.scenario].is_swarm)
+            .collect();
+        ensure!(
+            !known.is_empty(),
+            "kills.tsv has none of these mutants: run `make mutants`"
+        );
+        self.pool.for_each(&known, |worker, &(mutant, run)| {
+            let runs: Vec<Run> = [run.seed]
+                .into_iter()
+                .chain(0..SEEDS)
+                .map(|seed| Run { seed, ..run })
+                .collect();
+            self.trials.attempt(worker, (mutant, view), &runs, u64::MAX)?;
+            let (Mutant { file, line, name, .. }, scenario) = (mutant, &self.scenarios[run.scenario].name);
+            ensure!(
+                self.trials.kill(mutant, view).is_some(),
+                "{file}:{line}: `{scenario}` no longer kills {name}; restore the check, or run `make mutants`"
+            );
+            Ok(())
+        })?;
+        Ok(known.len())
+    }
+
+    /// Returns the kills to remember for the next pass.
+    pub fn kills(&self) -> Kills {
+        let mut kills = Kills::default();
+        for mutant in self.mutants {
+            for view in [View::Harness, View::Clients] {
+                let trial = self.trials.of(mutant, view);
+                let untried = self
+                    .remembered
+                    .get(mutant, view)
+                    .filter(|run| !trial.tried.contains(run));
+                if let Some(run) = trial.kill.map(|(run, _)| run).or(untried) {
+                    kills.insert(mutant, view, run);
+                }
+            }
+        }
+        kills
+    }
+}

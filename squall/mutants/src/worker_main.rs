@@ -1,0 +1,110 @@
+//! Executes runs for the tool, in one process and without artifacts. This file is compiled into the mutated workspace,
+//! not into the tool.
+
+mod protocol;
+
+use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
+use squall::clock::{Stopwatch, ThreadStopwatch};
+use squall::run::{Probe, RunOptions, Steering, run_steered};
+use squall::scenario::Scenario;
+use squall::tally::Tally;
+use squall::verdict::{Failure, FailureKind, LINEARIZABLE, RECOVERS};
+use squall::{expectation, panics};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+/// The number of the current run if it has a mutant, and otherwise 0.
+static RUN: AtomicU64 = AtomicU64::new(0);
+/// The number of events so far.
+static EVENTS: AtomicU64 = AtomicU64::new(0);
+
+fn main() {
+    let patience = std::env::args().nth(1).and_then(|millis| millis.parse().ok());
+    let patience = Duration::from_millis(patience.expect("the CPU time of one event, in milliseconds"));
+    std::thread::spawn(move || exit_if_stuck(&EVENTS, patience, HUNG));
+    std::thread::spawn(move || exit_if_stuck(&RUN, patience * RUN_PATIENCE, SLOW));
+    let parsed = raft_kv::builtin().iter().map(|builtin| {
+        let scenario = squall::scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known());
+        scenario.unwrap_or_else(|error| panic!("{error}"))
+    });
+    let scenarios: Vec<Scenario> = parsed.collect();
+    let listed = scenarios.iter().map(|scenario| protocol::Scenario {
+        name: scenario.name.clone(),
+        is_swarm: scenario.swarm.is_some(),
+    });
+    print_line(&listed.collect::<Vec<_>>());
+    for (line, number) in std::io::stdin().lines().map_while(Result::ok).zip(1..) {
+        let request: Request = serde_json::from_str(&line).expect("a request");
+        RUN.store(request.mutant.map_or(0, |_| number), Relaxed);
+        let response = execute(scenarios[request.run.scenario].clone(), request);
+        RUN.store(0, Relaxed);
+        print_line(&response);
+    }
+}
+
+fn print_line(value: &impl serde::Serialize) {
+    println!("{}", serde_json::to_string(value).expect("plain data"));
+}
+
+/// Exits with `code` once a mutant has kept `counter` unchanged for `patience` of CPU time.
+fn exit_if_stuck(counter: &AtomicU64, patience: Duration, code: i32) {
+    let (mut seen, mut since) = (0, Stopwatch::start());
+    loop {
+        std::thread::sleep(Duration::from_millis(50));
+        let count = counter.load(Relaxed);
+        if RUN.load(Relaxed) == 0 || count != seen {
+            (seen, since) = (count, Stopwatch::start());
+        } else if since.cpu() > Some(patience) {
+            std::process::exit(code);
+        }
+    }
+}
+
+fn execute(mut scenario: Scenario, request: Request) -> Response {
+    if request.view == View::Clients {
+        scenario.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
+        scenario.expect.never.clear();
+    }
+    let watch = ThreadStopwatch::start();
+    let count = || EVENTS.store(EVENTS.load(Relaxed) + 1, Relaxed);
+    let steering = Steering {
+        probe: Some(Probe::new::<raft_kv::RaftKv>(move |_, _| count())),
+        ..Steering::default()
+    };
+    raft_core::mutants::select(request.mutant);
+    count();
+    let report = panics::caught(|| run_steered(&scenario, request.run.seed, RunOptions::default(), steering));
+    let mut response = Response::default();
+    let failure = match report {
+        Ok(report) => {
+            let thin = expectation::coverage(&scenario, &Tally::of(&report)).thin;
+            response.missed = thin.into_iter().map(|goal| (goal.what, goal.enough)).collect();
+            response.digest = report.digest.short().to_string();
+            expectation::judged(&scenario, report.failure)
+        }
+        Err(failure) => Some(*failure),
+    };
+    Response {
+        finding: failure.and_then(finding),
+        infected: raft_core::mutants::infected(),
+        micros: watch.cpu().as_micros() as u64,
+        ..response
+    }
+}
+
+/// Classifies a failure. A checker that gives up has found nothing.
+fn finding(failure: Failure) -> Option<Finding> {
+    let kind = match (failure.kind, &*failure.property) {
+        (_, "run" | "runs-on") => Kind::Hang,
+        (FailureKind::Inconclusive | FailureKind::NonDeterminism, _) => return None,
+        (FailureKind::Safety, LINEARIZABLE) => Kind::History,
+        (FailureKind::Safety, _) => Kind::Property,
+        (FailureKind::Liveness, _) => Kind::Liveness,
+        (FailureKind::Panic | FailureKind::Harness, _) => Kind::Panic,
+    };
+    Some(Finding {
+        kind,
+        signature: failure.signature,
+        message: failure.message,
+    })
+}
