@@ -110,13 +110,11 @@ impl Raft {
         self.server.timer.leader_heard = Some(self.server.now);
     }
 
-    /// Returns the leader, if known. A node without an election timer may not have noticed that its leader is gone, so
+    /// Returns a follower's leader, if known. A node without an election timer may not have noticed that it is gone, so
     /// a leader last heard from long ago does not count.
     pub(crate) fn known_leader(&self) -> Option<NodeId> {
         let server = &self.server;
-        let is_current = server.timer.quiet
-            || matches!(self.role, RoleState::Leader(_))
-            || server.has_heard_leader_within(2 * server.config.election_timeout_max);
+        let is_current = server.has_heard_leader_within(2 * server.config.election_timeout_max);
         self.leader().filter(|_| is_current)
     }
 

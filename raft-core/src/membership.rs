@@ -47,7 +47,6 @@ impl Leader {
         if active.is_joint() {
             let next = active.left();
             self.append(server, Content::Configuration(Box::new(next)));
-            self.follow_new_members(server);
             return Tenure::Continues;
         }
         let is_voter = active.is_voter(server.config.id);

@@ -73,7 +73,7 @@ pub struct Progress {
 
 impl Progress {
     /// The number of heartbeat intervals without progress after which in-flight messages are considered lost.
-    const MAX_STALLED: u8 = 3;
+    pub const MAX_STALLED: u8 = 3;
 
     /// Creates the state for a new session, which starts by probing at `next_index` (paper, section 5.3).
     pub(crate) fn new(id: NodeId, session: u64, next_index: Index, now: Time, planted: Planted) -> Self {
@@ -183,7 +183,6 @@ impl Progress {
             }
             ProgressState::Snapshot { last, .. } => {
                 if mutate!(self, SnapshotAckLost, match_index >= last.index => false) {
-                    self.next_index = match_index + 1;
                     self.enter(ProgressState::Replicate);
                 }
             }

@@ -6,6 +6,7 @@
 
 use crate::types::Index;
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 /// The id of a client's session.
 pub type SessionId = u64;
@@ -98,11 +99,23 @@ impl<R> Sessions<R> {
     }
 
     /// Removes the sessions that have expired as of `index`. Every replica must call this at the same entries.
-    pub fn expire(&mut self, index: Index) {
-        if let Some(lifetime) = self.lifetime {
-            self.sessions
-                .retain(|_, session| index.saturating_sub(session.used) <= lifetime);
-        }
+    /// Returns those that had a response, as [`iter`](Self::iter) does.
+    pub fn expire(&mut self, index: Index) -> Vec<(SessionId, u64, R)> {
+        let Some(lifetime) = self.lifetime else {
+            return Vec::new();
+        };
+        let expired = self
+            .sessions
+            .extract_if(.., |_, session| index.saturating_sub(session.used) > lifetime);
+        expired
+            .filter_map(|(id, session)| Some((id, session.sequence, session.response?)))
+            .collect()
+    }
+
+    /// Whether sessions have a lifetime.
+    #[must_use]
+    pub fn can_expire(&self) -> bool {
+        self.lifetime.is_some()
     }
 
     /// The number of a session's latest operation, and the response to it.
@@ -117,18 +130,6 @@ impl<R> Sessions<R> {
         self.sessions
             .iter()
             .filter_map(|(id, session)| Some((*id, session.sequence, session.response.as_ref()?)))
-    }
-
-    /// The number of open sessions.
-    #[must_use]
-    pub fn len(&self) -> usize {
-        self.sessions.len()
-    }
-
-    /// Whether no session is open.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.sessions.is_empty()
     }
 }
 
@@ -159,6 +160,6 @@ mod tests {
         assert_eq!(sessions.admit(2, 1, 12), Admission::New);
         sessions.open(1, 13);
         assert_eq!(sessions.admit(1, 1, 13), Admission::New);
-        assert_eq!(sessions.len(), 2);
+        assert_eq!(sessions.sessions.len(), 2);
     }
 }

@@ -114,14 +114,13 @@ impl Server {
         let window = size * self.config.max_snapshot_chunks_inflight as u64;
         while let ProgressState::Snapshot { received, sent, .. } = peer.state() {
             // An empty snapshot is one empty chunk.
-            let has_begun = sent > 0 || received > 0;
-            if (sent >= total && (total > 0 || has_begun)) || sent - received >= window {
+            if sent >= total.max(1) || sent - received >= window {
                 break;
             }
             let end = (sent + size).min(total);
             self.send_chunk(peer, &snapshot, sent as usize..end as usize);
             // The empty chunk is recorded as one byte, to mark it as sent.
-            peer.snapshot_sent(if total == 0 { 1 } else { end });
+            peer.snapshot_sent(end.max(1));
         }
     }
 

@@ -94,6 +94,12 @@ impl Raft {
         }
     }
 
+    /// The latest round of heartbeats that this node has begun as leader.
+    #[must_use]
+    pub fn round(&self) -> u64 {
+        self.server.stamp.round
+    }
+
     /// Bytes of the entries that a leader has appended in its term and not committed yet. 0 on any other node.
     #[must_use]
     pub fn uncommitted_bytes(&self) -> usize {

@@ -6,7 +6,7 @@
 //! - The member's disk holds the leader's log up to the match index.
 //!
 //! The last rule exempts a member in a later term than the leader, which may have truncated entries it acknowledged. It
-//! also exempts a member whose disk was damaged in this run, which the leader only learns later.
+//! also exempts a member whose disk was damaged until the leader starts tracking it anew.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
@@ -34,12 +34,15 @@ pub struct LeaderProgress {
     beliefs: Vec<(u64, Vec<ProgressView>)>,
     /// The nodes whose disks were damaged.
     damaged: Vec<u32>,
+    /// The leaders that have started tracking a damaged member anew since its last damage, each with that member.
+    met_anew: Vec<(u32, u32)>,
 }
 
 impl LeaderProgress {
     /// Records that the node's disk lost or corrupted durable data.
     pub fn damaged(&mut self, step: Step) {
         self.damaged.push(step.node);
+        self.met_anew.retain(|(_, member)| *member != step.node);
     }
 
     /// Checks the leader's updated view of a member.
@@ -55,6 +58,9 @@ impl LeaderProgress {
             ..
         } = belief;
         let before = self.replace(step.node, node.role_term, belief);
+        if before.is_none() && match_index == 0 && self.is_exempt(step.node, member) {
+            self.met_anew.push((step.node, member));
+        }
         let fell = before.filter(|before| before.match_index > match_index);
         let (rule, message) = if let Some(before) = fell {
             let message = format!(
@@ -85,6 +91,11 @@ impl LeaderProgress {
         Err(violation.with_nodes([member]))
     }
 
+    /// Returns whether the leader may still rely on what `member` acknowledged before its disk was damaged.
+    fn is_exempt(&self, leader: u32, member: u32) -> bool {
+        self.damaged.contains(&member) && !self.met_anew.contains(&(leader, member))
+    }
+
     /// Stores `belief`, and returns the previous one if it has the same term and `acquaintance`.
     fn replace(&mut self, leader: u32, term: u64, belief: ProgressView) -> Option<ProgressView> {
         let place = leader as usize;
@@ -109,14 +120,14 @@ impl LeaderProgress {
     }
 
     /// Returns whether the disk of `member` holds the leader's log up to `index`. Always true for a member in a later
-    /// term, which may have truncated acknowledged entries, and for one with a damaged disk.
+    /// term, which may have truncated acknowledged entries, and for one whose damage the leader cannot know of.
     pub fn holds(&self, ghost: &Ghost, step: Step, member: u32, index: u64) -> bool {
         let leader = ghost.node(step.node);
         let Some((_, peer)) = ghost.nodes().nth(member as usize) else {
             return index == 0;
         };
         let moved_on = peer.term.max(peer.durable.term) > leader.role_term;
-        if index == 0 || moved_on || self.damaged.contains(&member) {
+        if index == 0 || moved_on || self.is_exempt(step.node, member) {
             return true;
         }
         let mark = leader.log.mark(index);

@@ -140,4 +140,6 @@ pub enum Reply {
     Unknown,
     /// The attempt was refused and has no effect. An operator moves on to its next command; a client retries.
     Refused,
+    /// The client's session has expired. The operation may have taken effect, and no retry will tell.
+    Expired,
 }

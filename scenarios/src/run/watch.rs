@@ -46,10 +46,12 @@ impl<S: System> Run<'_, S> {
             };
             if let Err(broken) = judged {
                 let nodes: Vec<u32> = broken.nodes.iter().map(|node| node.0.into()).collect();
+                let last = step.map_or_else(|| self.world.last_event(), |step| step.seq);
+                let (event, time) = broken.occurred.unwrap_or((last, moment.now()));
                 let failure = Failure::new(FailureKind::Safety, name, broken.rule, broken.message);
                 return Err(Box::new(Failure {
-                    event: Some(step.map_or_else(|| self.world.last_event(), |step| step.seq)),
-                    time: Some(moment.now().0),
+                    event: Some(event),
+                    time: Some(time.0),
                     node: nodes.first().copied(),
                     nodes,
                     ..failure

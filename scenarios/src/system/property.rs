@@ -59,6 +59,8 @@ pub struct Broken {
     pub message: String,
     /// The nodes involved, most relevant first.
     pub nodes: Vec<NodeId>,
+    /// The event and its time, if the violation is reported later than it occurred.
+    pub(crate) occurred: Option<(u64, Time)>,
 }
 
 impl Broken {
@@ -68,7 +70,15 @@ impl Broken {
             rule,
             message: message.into(),
             nodes: Vec::new(),
+            occurred: None,
         }
+    }
+
+    /// Dates the violation to `moment`, for a property that reports it later.
+    #[must_use]
+    pub fn at<P: Process>(mut self, moment: &Moment<'_, P>) -> Self {
+        self.occurred = moment.step.map(|step| (step.seq, moment.now));
+        self
     }
 
     /// Adds `node` to the nodes involved.

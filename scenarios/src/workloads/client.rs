@@ -136,6 +136,7 @@ impl Client {
             Reply::NotLeader { leader } => self.redirected(leader, ctx),
             Reply::Refused => self.redirected(None, ctx),
             Reply::Unknown => self.attempt(ctx),
+            Reply::Expired => self.reissue(ctx),
             reply => self.returned(reply, answer.applied, ctx),
         }
     }
@@ -360,7 +361,7 @@ impl Client {
         self.pause(ctx);
     }
 
-    /// Handles an unanswered, non-idempotent operation in the serve phase: records its outcome as unknown and queues a
+    /// Handles an operation that cannot be retried: records its outcome as unknown and, in the serve phase, queues a
     /// replacement.
     fn reissue<S: System>(&mut self, ctx: &mut ActorContext<'_, '_, S>) {
         let operation = self.current.as_ref().map(|current| current.operation.clone());

@@ -281,7 +281,7 @@ pub(super) fn output<'a>(reply: &'a Reply, value: &'a OwnedValue) -> Output<Valu
             CallResult::Done(done) => Output::Done(*done),
             CallResult::Value(_) => Output::Value(value.as_value()),
         },
-        Reply::NotLeader { .. } | Reply::Unknown | Reply::Refused => {
+        Reply::NotLeader { .. } | Reply::Unknown | Reply::Refused | Reply::Expired => {
             unreachable!("these replies never complete an operation")
         }
     }

@@ -49,7 +49,7 @@ struct Arguments {
     /// CPU time for a mutant
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = micros)]
     budget: u64,
-    /// CPU time for a mutant that survivors.toml lists as equivalent or performance only
+    /// CPU time for a mutant that survivors.toml lists as other than missed
     #[arg(long, value_name = "SECONDS", default_value = "0.2", value_parser = micros)]
     harmless_budget: u64,
     /// CPU time for a mutant in the clients' view
@@ -140,7 +140,7 @@ fn publish(pass: &Pass<'_>, arguments: &Arguments, root: &Path) -> Result<()> {
     let [budget, harmless, clients] =
         [arguments.budget, arguments.harmless_budget, arguments.clients_budget].map(Duration::from_micros);
     let summary = format!(
-        "A mutant had up to {budget:?} of CPU time ({harmless:?} if listed as equivalent or performance only), and \
+        "A mutant had up to {budget:?} of CPU time ({harmless:?} if already classified as other than missed), and \
          {clients:?} in the clients' view.\n\n{}",
         report.summary()
     );

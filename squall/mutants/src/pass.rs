@@ -35,7 +35,7 @@ impl Pass<'_> {
             .for_each(&runs, |worker, run| self.trials.baseline.of(worker, *run).map(drop))
     }
 
-    /// Gives each mutant up to `budget` microseconds, or `harmless` if it is listed as equivalent or performance only.
+    /// Gives each mutant up to `budget` microseconds, or `harmless` if it is listed as other than missed.
     ///
     /// # Errors
     /// Fails if the original program does.
@@ -47,7 +47,7 @@ impl Pass<'_> {
             eprintln!("{view:?}: {} mutants, up to {} CPU-ms each", alive.len(), round / 1_000);
             self.pool.for_each(&alive, |worker, mutant| {
                 let limit = match self.survivors.class(mutant) {
-                    Some(Class::Equivalent | Class::Performance) => round.min(harmless),
+                    Some(Class::Equivalent | Class::Performance | Class::Reporting) => round.min(harmless),
                     Some(Class::Missed) | None => round,
                 };
                 let by_harness = self.trials.kill(mutant, View::Harness).map(|(run, _)| run);

@@ -16,9 +16,9 @@ const KINDS: [(Kind, &str); 6] = [
     (Kind::Hang, "a hang"),
     (Kind::UnmetGoal, "a demanded situation that never came"),
 ];
-const CLASSES: [(Class, &str); 3] = [
+const CLASSES: [(Class, &str); 4] = [
     (Class::Missed, "Missed"),
-    (Class::Performance, "Performance only"),
+    (Class::Reporting, "Reporting only"),(Class::Performance, "Performance only"),
     (Class::Equivalent, "Equivalent"),
 ];
 
@@ -82,8 +82,8 @@ impl Report<'_> {
 
     /// Renders the table by file and the survivors as Markdown.
     pub fn details(&self) -> String {
-        let mut text = "| file | mutants | killed | missed | performance only | equivalent | not read |\n".to_owned();
-        text += "|---|--:|--:|--:|--:|--:|--:|\n";
+        let mut text = "| file | mutants | killed | missed | reporting | performance | equivalent | not read |\n".to_owned();
+        text += "|---|--:|--:|--:|--:|--:|--:|--:|\n";
         let files: BTreeSet<&str> = self.mutants.iter().map(|mutant| &*mutant.file).collect();
         text.extend(
             files
@@ -120,7 +120,7 @@ impl Report<'_> {
     fn row(&self, title: &str, is_in: impl Fn(&&Mutant) -> bool) -> String {
         let all = self.mutants.iter().filter(&is_in).count();
         let classes = [
-            Some(Class::Missed),
+            Some(Class::Missed),Some(Class::Reporting),
             Some(Class::Performance),
             Some(Class::Equivalent),
             None,

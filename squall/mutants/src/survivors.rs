@@ -15,6 +15,8 @@ pub enum Class {
     Equivalent,
     /// The mutant only changes the time, messages, memory or disk space that something takes.
     Performance,
+    /// The mutant only changes what a node reports to the harness, such as the hash of its state.
+    Reporting,
     /// The mutant is wrong, or may be, and the harness does not notice.
     Missed,
 }

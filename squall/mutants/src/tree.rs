@@ -146,6 +146,7 @@ impl Tree {
         self.copy_workspace()?;
         let cache = self.folder.with_file_name("refused.jsonl");
         let mut refused: BTreeSet<(Key, Refused)> = journal::read(&cache)?.into_iter().collect();
+let mut learnt = Vec::new();
         for _ in 0..ROUNDS_MAX {
             self.places
                 .retain(|numbered| !refused.contains(&(numbered.key, Refused::Mutants)));
@@ -158,9 +159,11 @@ impl Tree {
             eprintln!("building with {} mutation sites", self.places.len());
             refused = self.compile(is_optimised)?;
             if refused.is_empty() {
-                return Ok(self.target().join("release/worker"));
+                // Only now is it certain that the errors were not in the original.
+learnt.iter().try_for_each(|one| journal::append(&cache, one))?;
+return Ok(self.target().join("release/worker"));
             }
-            refused.iter().try_for_each(|one| journal::append(&cache, one))?;
+            learnt.extend(refused.iter().copied());
         }
         bail!("the compiler still refuses mutants after {ROUNDS_MAX} rounds")
     }

@@ -42,6 +42,52 @@ pub(super) const COMPACTED: Sometimes = Sometimes {
     about: "a node discarded entries that its snapshot covers",
 };
 
+// The contract detects the following, and counts each once per node incarnation.
+pub(super) const PRIORITY_YIELDED: Sometimes = Sometimes {
+    name: "priority-yielded",
+    about: "a node of low priority let an election timeout pass, and another was elected",
+};
+pub(super) const DISRUPTION_PREVENTED: Sometimes = Sometimes {
+    name: "disruption-prevented",
+    about: "a leader kept its term when a node asked for a pre-vote for a later one",
+};
+pub(super) const CANDIDATE_IGNORED: Sometimes = Sometimes {
+    name: "candidate-ignored",
+    about: "a node that has a leader ignored a request for its vote",
+};
+pub(super) const READS_BATCHED: Sometimes = Sometimes {
+    name: "reads-batched",
+    about: "one round of heartbeats confirmed several reads",
+};
+pub(super) const HEARTBEAT_SAVED: Sometimes = Sometimes {
+    name: "heartbeat-saved",
+    about: "a leader left out a heartbeat after another message",
+};
+pub(super) const HEARTBEAT_BACKED_OFF: Sometimes = Sometimes {
+    name: "heartbeat-backed-off",
+    about: "a leader left out a heartbeat to a silent follower",
+};
+pub(super) const SNAPSHOT_RESUMED: Sometimes = Sometimes {
+    name: "snapshot-resumed",
+    about: "a stalled snapshot was continued where it had stopped",
+};
+pub(super) const SERVED_FROM_TAIL: Sometimes = Sometimes {
+    name: "served-from-tail",
+    about: "a follower got entries in place of the snapshot that covers them",
+};
+pub(super) const WRITE_RETRIED: Sometimes = Sometimes {
+    name: "write-retried",
+    about: "a node took part again after a failed write, without a restart",
+};
+pub(super) const ENTRIES_REGAINED: Sometimes = Sometimes {
+    name: "entries-regained",
+    about: "a node got back the entries that its disk had lost, and may vote again",
+};
+pub(super) const VOUCHED: Sometimes = Sometimes {
+    name: "last-write-vouched",
+    about: "an idle node added a record that vouches for its last write",
+};
+
 /// The state that a node needs to detect these situations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Benefits {

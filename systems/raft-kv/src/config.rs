@@ -38,8 +38,12 @@ pub struct NodeConfig {
     pub follower_reads: bool,
     /// Whether every restart assumes that the disk may have lost synced data.
     pub distrust: bool,
+    /// The number of entries after which an unused session expires, if it does.
+    pub session_lifetime: Option<u64>,
     /// Whether the node reports observations to the checkers.
     pub observe: bool,
+    /// Whether each input of the core is checked against its contract.
+    pub contract: bool,
     /// The planted bug that is switched on.
     pub(super) bug: Option<Mutation>,
 }

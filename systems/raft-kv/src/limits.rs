@@ -73,12 +73,35 @@ pub(super) const SNAPSHOT_CHUNKS_INFLIGHT: Setting = Setting::count(
     SettingValue::Number(1),
 ]);
 
-const LIMITS: [Setting; 5] = [
+/// The maximum size of a command, in bytes.
+pub(super) const MAX_ENTRY_BYTES: Setting = Setting::size(
+    "max_entry_bytes",
+    16 * MIB,
+    (1, 16 * MIB),
+    "a leader refuses larger commands; a run recovers only if a client's write fits",
+);
+
+/// The number of entries for which an unused session is kept, or 0 to keep it forever.
+pub(super) const SESSION_LIFETIME: Setting = Setting::count(
+    "session_lifetime",
+    0,
+    (0, 1_000_000),
+    "a client's session expires when unused for more than this many entries, the same on all nodes; 0 for never",
+)
+.drawn(&[
+    SettingValue::Number(0),
+    SettingValue::Number(0),
+    SettingValue::Number(8),
+]);
+
+const LIMITS: [Setting; 7] = [
     MAX_INFLIGHT_BYTES,
     MAX_UNCOMMITTED_BYTES,
     MAX_UNAPPLIED,
     MAX_PROMOTION_LAG,
     SNAPSHOT_CHUNKS_INFLIGHT,
+    MAX_ENTRY_BYTES,
+    SESSION_LIFETIME,
 ];
 
 /// The settings common to all replicated logs, followed by these limits.
@@ -106,4 +129,30 @@ pub(super) const UPDATE_OVER_LIMIT: Sometimes = Sometimes {
 pub(super) const PROMOTION_REFUSED: Sometimes = Sometimes {
     name: "promotion-refused",
     about: "a learner did not become a voter because it was too far behind",
+};
+
+// The contract detects the following, and counts each once per node incarnation.
+pub(super) const COMMAND_TOO_LARGE: Sometimes = Sometimes {
+    name: "command-too-large",
+    about: "a leader refused a command for its size",
+};
+pub(super) const TOO_MANY_UNAPPLIED: Sometimes = Sometimes {
+    name: "too-many-unapplied",
+    about: "a leader refused an update because its state machine lags",
+};
+pub(super) const MEMBERS_REFUSED: Sometimes = Sometimes {
+    name: "members-refused",
+    about: "a leader refused members with no voter, or with a node twice",
+};
+pub(super) const TARGET_REFUSED: Sometimes = Sometimes {
+    name: "target-refused",
+    about: "a leader refused a transfer to itself or to a node without a vote",
+};
+pub(super) const SESSION_EXPIRED: Sometimes = Sometimes {
+    name: "session-expired",
+    about: "a client came back after its session had expired",
+};
+pub(super) const RETRY_AFTER_EXPIRY: Sometimes = Sometimes {
+    name: "retry-after-expiry",
+    about: "a repeated command was refused because its session had expired",
 };

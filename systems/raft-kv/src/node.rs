@@ -4,6 +4,7 @@
 use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
 use super::config::{Codec, NodeConfig};
+use super::contract::Contract;
 use super::frame;
 use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
@@ -38,6 +39,7 @@ pub struct KvNode {
     /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
     pub(super) observer: Observer,
+    pub(super) contract: Contract,
     pub(super) mutant: Mutant,
     follower_reads: bool,
     codec: Codec,
@@ -82,6 +84,7 @@ impl Process for KvNode {
         let snapshot = recovered.state.snapshot.as_ref();
         let applied = snapshot.map_or(0, |snapshot| snapshot.last.index);
         let store = snapshot.map(|snapshot| Store::decode(&snapshot.data).expect("what a node of this service wrote"));
+        let fence = recovered.state.fence;
         let raft = restore_core(raft, recovered.state, now(ctx), bug);
         let raft = raft.expect("the configuration was checked with the scenario");
         observer.clock(now(ctx).0);
@@ -93,10 +96,14 @@ impl Process for KvNode {
         let reported = CoreState::of(&raft);
         // Keep request ids distinct from those of other nodes and earlier incarnations.
         let next_request = raft.config().seed;
+        let contract = || Contract::new(&raft, ctx.now().0, fence, config.session_lifetime);
         let node = Self {
+            contract: config.contract.then(contract).unwrap_or_default(),
             mutant: Mutant::new(bug, raft.term()),
             raft,
-            store: store.unwrap_or_default().with_bug(bug),
+            store: store
+                .unwrap_or_else(|| Store::new(config.session_lifetime))
+                .with_bug(bug),
             applied,
             storage,
             pending: BTreeMap::new(),
@@ -292,13 +299,15 @@ impl KvNode {
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         self.mutant_begin(ctx);
         self.observer.clock(now(ctx).0);
-        self.raft.handle(now(ctx), input);
+        self.handle(input, ctx);
         let mut snapshot_due = false;
         loop {
             let mut outputs = core::mem::take(&mut self.outputs);
             outputs.extend(std::iter::from_fn(|| self.raft.poll_output()));
             let transition = self.reported.advance(&self.raft);
             self.observer.handled(&transition, &self.raft, &outputs);
+            self.contract
+                .handled(&self.raft, &outputs, |reached| self.observer.sometimes(reached));
             traced::handled(&transition, &self.raft, &outputs, ctx);
             let mut applied = None;
             let is_late = !self.backlog.is_empty() || ctx.work_takes_time();
@@ -326,10 +335,10 @@ impl KvNode {
             self.outputs = outputs;
             self.backlog.close(ctx);
             if let Some(index) = applied {
-                self.raft.handle(now(ctx), Input::Applied(index));
+                self.handle(Input::Applied(index), ctx);
             } else if std::mem::take(&mut snapshot_due) {
                 let (index, data) = (self.raft.status().applied, self.store.encode());
-                self.raft.handle(now(ctx), Input::SnapshotTaken { index, data });
+                self.handle(Input::SnapshotTaken { index, data }, ctx);
             } else {
                 break;
             }
@@ -343,6 +352,11 @@ impl KvNode {
         }
         self.observer.acted(&self.raft);
         self.set_timer(ctx);
+    }
+
+    fn handle(&mut self, input: Input, ctx: &Ctx<'_>) {
+        self.contract.given(ctx.now().0, &input, &self.raft);
+        self.raft.handle(now(ctx), input);
     }
 
     fn set_timer(&self, ctx: &mut Ctx<'_>) {
@@ -369,6 +383,7 @@ impl KvNode {
             let applied = self.store.apply(&command, entry.index);
             self.observer.applied(entry, self.store.hash());
             self.observer.command(&command, &applied);
+            self.contract.executed(entry.index, &command, &applied);
             if !self.pending.is_empty() {
                 self.replies.insert(entry.index, applied.reply);
             }

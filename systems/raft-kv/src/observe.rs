@@ -11,7 +11,7 @@ use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, Message, Output, Persist, Raft, Refusal, RequestId,
     Snapshot, Term,
 };
-use squall::operation::Operation;
+use squall::operation::{Operation, Reply};
 use squall::situations::{ServiceSignal, Sometimes};
 use squall::system::Reporter;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -187,7 +187,8 @@ impl Observer {
         }
     }
 
-    fn sometimes(&mut self, sometimes: Sometimes) {
+    /// Records that a situation was reached.
+    pub(super) fn sometimes(&mut self, sometimes: Sometimes) {
         if self.on {
             self.notes.push(Note::Sometimes(sometimes));
         }
@@ -464,7 +465,7 @@ impl Observer {
 
     /// The state machine has dealt with a command of a session.
     pub(super) fn command(&mut self, command: &Command<'_>, applied: &Applied) {
-        if let Some(reply) = &applied.reply {
+        if let Some(reply) = applied.reply.as_ref().filter(|reply| !matches!(reply, Reply::Expired)) {
             let ((session, sequence), reply) = (command.operation(), code(reply));
             self.note(Observation::SessionApplied {
                 session,

@@ -206,6 +206,7 @@ impl Payload for Response {
             Reply::NotLeader { .. } => "not-leader",
             Reply::Unknown => "unknown",
             Reply::Refused => "refused",
+            Reply::Expired => "expired",
         }
     }
 
@@ -218,6 +219,7 @@ impl Payload for Response {
             Reply::NotLeader { leader } => stamp.u64(3 | leader.map_or(0, |id| u64::from(id) + 1) << 8),
             Reply::Unknown => stamp.u64(4),
             Reply::Refused => stamp.u64(5),
+            Reply::Expired => stamp.u64(7),
             Reply::Answer { answer } => {
                 stamp.u64(6);
                 stamp.bytes(&answer.bytes());

@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 
 /// The idle time before a record is added to vouch for the last one. It is short compared with the age at which disk
 /// data decays.
-const VOUCH_AFTER: Duration = Duration::from_millis(100);
+pub(super) const VOUCH_AFTER: Duration = Duration::from_millis(100);
 /// The delay before retrying a write that ran out of space.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// The delay from an I/O error to stopping, which lets waiting clients be answered, and then from stopping to

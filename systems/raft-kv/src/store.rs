@@ -112,6 +112,10 @@ pub struct Store {
     values: BTreeMap<Key, Value>,
     objects: BTreeMap<Key, Object>,
     sessions: Sessions<Reply>,
+    /// If sessions expire: the number of each client's latest command. It outlives the session and its reply, so that
+    /// a late retry is refused instead of executed again. A snapshot has it after the rest.
+    #[serde(skip)]
+    executed: BTreeMap<u32, u64>,
     /// The XOR of the hashes of all values, objects and sessions.
     hash: u64,
     /// The planted bug that is switched on.
@@ -131,24 +135,30 @@ pub struct Applied {
     pub reply: Option<Reply>,
     /// Whether the command took effect this time.
     pub effect: bool,
+    /// Whether the client's session was open before.
+    pub had_session: bool,
 }
 
 impl Default for Store {
     fn default() -> Self {
-        // Sessions never expire: they live as long as the simulated clients, which never return from an unbounded
-        // pause.
+        Self::new(None)
+    }
+}
+
+impl Store {
+    /// Creates an empty store whose sessions expire when unused for more than `session_lifetime` entries.
+    pub fn new(session_lifetime: Option<u64>) -> Self {
         Self {
             values: BTreeMap::new(),
             objects: BTreeMap::new(),
-            sessions: Sessions::new(None),
+            sessions: Sessions::new(session_lifetime),
+            executed: BTreeMap::new(),
             hash: 0,
             bug: None,
             mutant_clock: 0,
         }
     }
-}
 
-impl Store {
     /// Enables a planted bug in the store.
     pub(super) fn with_bug(self, bug: Option<Mutation>) -> Self {
         Self { bug, ..self }
@@ -157,28 +167,24 @@ impl Store {
     /// Applies the command in the entry at `index` exactly once: a duplicate changes nothing.
     pub fn apply(&mut self, command: &Command<'_>, index: u64) -> Applied {
         let (session, sequence) = (u64::from(command.session), command.sequence);
-        if sequence == 1 {
-            self.sessions.open(session, index);
-        }
         mutate!(self.bug, DedupeAtProposeOnly, () => return self.mutant_apply_again(command, index));
-        match self.sessions.admit(session, sequence, index) {
+        let was_executed = self.sessions.can_expire() && self.expire_sessions(command, index);
+        let admission = self.sessions.admit(session, sequence, index);
+        let had_session = !matches!(admission, Admission::Unknown);
+        let without_effect = |reply| Applied {
+            reply,
+            effect: false,
+            had_session,
+        };
+        match admission {
             Admission::Repeated(reply) => {
                 let reply = reply.clone();
-                return Applied {
-                    reply: Some(
-                        mutate!(self.bug, DedupeReturnsFresh, reply => self.mutant_fresh(&command.update, reply)),
-                    ),
-                    effect: false,
-                };
+                let reply = mutate!(self.bug, DedupeReturnsFresh, reply => self.mutant_fresh(&command.update, reply));
+                return without_effect(Some(reply));
             }
-            Admission::Stale => {
-                return Applied {
-                    reply: None,
-                    effect: false,
-                };
-            }
+            Admission::Stale => return without_effect(None),
             Admission::New => {}
-            // The client abandoned its first operation before any attempt arrived, so its session begins here.
+            Admission::Unknown if was_executed => return without_effect(Some(Reply::Expired)),
             Admission::Unknown => self.sessions.open(session, index),
         }
         let reply = self.update(&command.update);
@@ -190,7 +196,17 @@ impl Store {
         Applied {
             reply: Some(reply),
             effect: true,
+            had_session,
         }
+    }
+
+    /// Drops the sessions that have expired at `index`. Returns whether the client's commands had got to this one.
+    fn expire_sessions(&mut self, command: &Command<'_>, index: u64) -> bool {
+        for (id, sequence, reply) in self.sessions.expire(index) {
+            self.hash ^= hash_session(id as u32, sequence, &reply);
+        }
+        let latest = self.executed.entry(command.session).or_default();
+        command.sequence <= std::mem::replace(latest, command.sequence.max(*latest))
     }
 
     /// `DedupeReturnsFresh`: a repeated compare-and-set is compared again instead of getting its first `reply`.
@@ -218,6 +234,7 @@ impl Store {
         Applied {
             reply: Some(reply),
             effect: true,
+            had_session: true,
         }
     }
 
@@ -287,9 +304,11 @@ impl Store {
     /// Encodes the whole store, including sessions, for a snapshot.
     pub fn encode(&self) -> Arc<[u8]> {
         mutate!(self.bug, SnapshotWithoutSessions, () => return self.mutant_without_sessions().encode());
-        postcard::to_allocvec(self)
-            .expect("a store of texts and numbers can be encoded")
-            .into()
+        let bytes = match self.sessions.can_expire() {
+            true => postcard::to_allocvec(&(self, &self.executed)),
+            false => postcard::to_allocvec(self),
+        };
+        bytes.expect("a store of texts and numbers can be encoded").into()
     }
 
     /// `SnapshotWithoutSessions`: returns a copy of the store without its sessions.
@@ -306,7 +325,12 @@ impl Store {
     /// # Errors
     /// If the bytes are not a valid store.
     pub fn decode(bytes: &[u8]) -> Result<Self, BadSnapshot> {
-        postcard::from_bytes(bytes).map_err(|_| BadSnapshot { bytes: bytes.len() })
+        let bad = |_| BadSnapshot { bytes: bytes.len() };
+        let (mut store, rest): (Self, _) = postcard::take_from_bytes(bytes).map_err(bad)?;
+        if store.sessions.can_expire() {
+            store.executed = postcard::from_bytes(rest).map_err(bad)?;
+        }
+        Ok(store)
     }
 
     /// Returns the contents in human-readable form, keyed by name.
@@ -415,6 +439,26 @@ mod tests {
         apply(&mut store, &request(1, 2, append("b")));
         assert_eq!(apply(&mut store, &request(1, 1, append("a"))), None);
         assert_eq!(&*store.get(1), "b");
+    }
+
+    #[test]
+    fn a_retry_after_its_session_has_expired_is_refused_even_after_a_snapshot() {
+        let at = |store: &mut Store, sequence, index| {
+            store
+                .apply(&Command::of(&request(1, sequence, append("a"))).unwrap(), index)
+                .reply
+        };
+        let mut store = Store::new(Some(2));
+        assert_eq!(
+            [at(&mut store, 1, 1), at(&mut store, 1, 3)],
+            [Some(Reply::Done), Some(Reply::Done)]
+        );
+        let mut store = Store::decode(&store.encode()).unwrap();
+        assert_eq!(
+            [at(&mut store, 1, 6), at(&mut store, 2, 7)],
+            [Some(Reply::Expired), Some(Reply::Done)]
+        );
+        assert_eq!(&*store.get(1), "aa");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::bugs;
 use super::config::{Codec, NodeConfig};
 use super::node::KvNode;
 use super::protocol::{Request, Response};
-use super::{benefits, limits, recovery, scenarios};
+use super::{benefits, limits, properties, recovery, scenarios};
 use checker::properties::PROPERTIES;
 use raft_core::Config;
 use simulator::{Duration, LocalTime, NodeId};
@@ -12,7 +12,7 @@ use squall::operation::Operation;
 use squall::scenario::{Model, Setting, log};
 use squall::situations::{Situation, Sometimes};
 use squall::system::{
-    Answer, Attempt, Cluster, NodeProgress, NotPlanted, Obstacle, PlantedBug, Reporter, Survivors, System,
+    Answer, Attempt, Cluster, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug, Reporter, Survivors, System,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +38,7 @@ pub const MESSAGE_KINDS: [&str; 13] = [
 ];
 
 /// The situations specific to this service, in addition to those of any replicated log.
-const SITUATIONS: [Sometimes; 11] = [
+pub(super) const SITUATIONS: [Sometimes; 28] = [
     limits::UPDATE_OVER_LIMIT,
     limits::PROMOTION_REFUSED,
     benefits::TRANSFERRED,
@@ -50,6 +50,23 @@ const SITUATIONS: [Sometimes; 11] = [
     benefits::BATCHED,
     benefits::WINDOW_FILLED,
     benefits::COMPACTED,
+    benefits::PRIORITY_YIELDED,
+    benefits::DISRUPTION_PREVENTED,
+    benefits::CANDIDATE_IGNORED,
+    benefits::READS_BATCHED,
+    benefits::HEARTBEAT_SAVED,
+    benefits::HEARTBEAT_BACKED_OFF,
+    benefits::SNAPSHOT_RESUMED,
+    benefits::SERVED_FROM_TAIL,
+    benefits::WRITE_RETRIED,
+    benefits::ENTRIES_REGAINED,
+    benefits::VOUCHED,
+    limits::COMMAND_TOO_LARGE,
+    limits::TOO_MANY_UNAPPLIED,
+    limits::MEMBERS_REFUSED,
+    limits::TARGET_REFUSED,
+    limits::SESSION_EXPIRED,
+    limits::RETRY_AFTER_EXPIRY,
 ];
 
 impl System for RaftKv {
@@ -105,6 +122,7 @@ impl System for RaftKv {
         raft.snapshot_chunk_bytes = size(number(&log::SNAPSHOT_CHUNK));
         raft.max_inflight_bytes = size(number(&limits::MAX_INFLIGHT_BYTES));
         raft.max_uncommitted_bytes = size(number(&limits::MAX_UNCOMMITTED_BYTES));
+        raft.max_entry_bytes = size(number(&limits::MAX_ENTRY_BYTES));
         raft.max_unapplied = number(&limits::MAX_UNAPPLIED);
         raft.max_promotion_lag = number(&limits::MAX_PROMOTION_LAG);
         raft.max_snapshot_chunks_inflight = size(number(&limits::SNAPSHOT_CHUNKS_INFLIGHT));
@@ -114,7 +132,9 @@ impl System for RaftKv {
             flips: cluster.flips,
             follower_reads: flag(&log::FOLLOWER_READS),
             distrust: scenario.disk.distrust && draw.damageable.contains(id),
+            session_lifetime: Some(number(&limits::SESSION_LIFETIME)).filter(|lifetime| *lifetime > 0),
             observe: true,
+            contract: properties::needs_contract(cluster),
             bug: cluster.bug.map(bugs::mutation),
         }
     }
@@ -159,6 +179,10 @@ impl System for RaftKv {
 
     fn log_properties(&self) -> Vec<&'static str> {
         PROPERTIES.iter().map(|property| property.name).collect()
+    }
+
+    fn properties(&self) -> Vec<OwnProperty<KvNode>> {
+        properties::all()
     }
 
     fn situations(&self) -> Vec<Situation> {

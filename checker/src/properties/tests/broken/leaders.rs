@@ -152,6 +152,26 @@ fn leader_progress_match_fell() {
 }
 
 #[test]
+fn leader_progress_of_a_damaged_member_counts_once_it_is_met_anew() {
+    let mut feed = committed(2);
+    feed.ok(0, progress(1, 0, 3));
+    feed.ok(1, Observation::Crashed);
+    feed.ok(1, Observation::Damaged);
+    feed.ok(
+        1,
+        Observation::Booted {
+            term: 1,
+            voted_for: Some(0),
+            snapshot: 0,
+            entries: &[],
+        },
+    );
+    feed.ok(0, progress(1, 2, 3));
+    feed.ok(0, progress(2, 0, 3));
+    feed.breaks(0, progress(2, 2, 3), "leader-progress/match-not-durable");
+}
+
+#[test]
 fn leader_progress_next_not_above_match() {
     committed(2).breaks(0, progress(1, 2, 2), "leader-progress/next-not-above-match");
 }

@@ -1,0 +1,111 @@
+//! Committed entries reach the state machine at once, within `max_unapplied`. A snapshot is taken at
+//! `snapshot_threshold`, and once it is durable the log shrinks to `snapshot_tail` (thesis, section 5.1).
+
+use super::{Turn, Verdict};
+use raft_core::{Index, Input, Output, Status, WriteId};
+
+#[derive(Clone, Debug)]
+pub struct Applying {
+    /// The last entry that the state machine was given.
+    pub handed_out: Index,
+    is_snapshot_requested: bool,
+    /// The write that holds the latest snapshot, until it is durable.
+    snapshot_write: Option<WriteId>,
+    /// The first entry of the log, as far as the disk was told.
+    written_first: Index,
+}
+
+impl Applying {
+    pub fn new(status: &Status) -> Self {
+        Self {
+            handed_out: status.applied,
+            is_snapshot_requested: false,
+            snapshot_write: None,
+            written_first: status.first_index,
+        }
+    }
+
+    pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
+        let (limit, mut requests) = (turn.after.applied + turn.config.max_unapplied, false);
+        for output in turn.outputs {
+            match output {
+                Output::Apply(entry) => {
+                    require!(
+                        entry.index <= limit,
+                        "too-many-unapplied",
+                        "hands out entry {}, and may only up to {limit}",
+                        entry.index
+                    );
+                    self.handed_out = entry.index;
+                }
+                Output::Restore(snapshot) => self.handed_out = snapshot.last.index,
+                Output::TakeSnapshot { .. } => requests = true,
+                _ => {}
+            }
+        }
+        let due = turn.after.commit.min(limit);
+        require!(
+            self.handed_out >= due,
+            "not-handed-out",
+            "keeps the committed entry {due} from its state machine"
+        );
+        self.check_snapshot(turn, requests)?;
+        self.check_compaction(turn)
+    }
+
+    fn check_snapshot(&mut self, turn: &Turn<'_>, requests: bool) -> Verdict {
+        let (since, threshold) = (
+            turn.after.applied.saturating_sub(turn.after.snapshot_index),
+            turn.config.snapshot_threshold,
+        );
+        match *turn.input {
+            Input::Applied(_) => {
+                let is_due = !self.is_snapshot_requested && threshold.is_some_and(|threshold| since >= threshold);
+                require!(
+                    requests == is_due,
+                    "snapshot-threshold",
+                    "has applied {since} entries since its snapshot, with a threshold of {threshold:?}; asks for one: {requests}"
+                );
+                self.is_snapshot_requested |= requests;
+            }
+            Input::SnapshotTaken { index, .. } => {
+                require!(
+                    turn.after.snapshot_index >= index,
+                    "snapshot-dropped",
+                    "ignores its snapshot at {index}"
+                );
+                self.is_snapshot_requested = false;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn check_compaction(&mut self, turn: &Turn<'_>) -> Verdict {
+        let Turn { before, after, .. } = turn;
+        let (first, mut due) = (after.first_index, before.first_index);
+        if let Input::Persisted(id) = *turn.input
+            && self.snapshot_write.take_if(|write| *write <= id).is_some()
+        {
+            due = due.max(after.snapshot_index.saturating_sub(turn.config.snapshot_tail) + 1);
+        }
+        require!(
+            first == due || turn.has_restored(),
+            "compaction",
+            "begins its log at entry {first} instead of {due}"
+        );
+        if after.snapshot_index != before.snapshot_index {
+            self.snapshot_write = None;
+        }
+        if let Some(persist) = turn.persist {
+            self.snapshot_write = persist.snapshot.as_ref().map(|_| persist.id).or(self.snapshot_write);
+            self.written_first = persist.start.map_or(self.written_first, |start| start.index + 1);
+        }
+        require!(
+            self.written_first == first || after.failed,
+            "compaction-not-written",
+            "has not told its disk that the log begins at {first}"
+        );
+        Ok(())
+    }
+}

@@ -1,0 +1,178 @@
+//! A node campaigns when its election timeout ends or it is told to, and at no other time (Raft section 5.2; thesis,
+//! section 3.10). The timeout restarts only for the reasons of figure 2, and is longer for a lower
+//! [priority](Config::priority). A campaign asks every other voter, and ends as soon as their replies decide it.
+
+use super::super::benefits;
+use super::turn::remembers;
+use super::{Turn, Verdict};
+use raft_core::{Body, Config, Input, NodeId, Role};
+use std::ops::RangeInclusive;
+
+#[derive(Clone, Debug)]
+pub struct Campaigns {
+    /// The earliest and the latest end of the election timeout.
+    timeout: RangeInclusive<u64>,
+    /// The number of timeouts since the node last knew a leader.
+    failures: u32,
+    /// Each node's first reply to the current campaign.
+    votes: Vec<(NodeId, bool)>,
+}
+
+fn timeout(config: &Config, now: u64, failures: u32) -> RangeInclusive<u64> {
+    let delay = u64::from(Config::MAX_PRIORITY - config.priority) * config.election_timeout_max;
+    let from = now + delay.checked_shr(failures).unwrap_or(0);
+    from + config.election_timeout_min..=from + config.election_timeout_max
+}
+
+impl Campaigns {
+    pub fn new(config: &Config, now: u64) -> Self {
+        Self {
+            timeout: timeout(config, now, 0),
+            failures: 0,
+            votes: Vec::new(),
+        }
+    }
+
+    pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
+        let Turn {
+            before, after, config, ..
+        } = turn;
+        if turn.led() && turn.leads() {
+            return Ok(());
+        }
+        if turn.hears_leader() && before.leader.is_none() && self.failures == 0 {
+            let has_waited = turn
+                .leader_heard
+                .is_some_and(|heard| turn.now - heard > config.election_timeout_max);
+            turn.reach_if(
+                has_waited && config.priority < Config::MAX_PRIORITY,
+                benefits::PRIORITY_YIELDED,
+            );
+        }
+        if turn.hears_leader() || turn.leads() {
+            self.failures = 0;
+        }
+        let votes = || {
+            turn.outgoing()
+                .any(|sent| matches!(sent.body, Body::VoteReply { granted: true }))
+        };
+        if turn.hears_leader() || turn.led() || turn.wakes() || before.failed || votes() {
+            self.timeout = timeout(config, turn.now, self.failures);
+        }
+        let begins = match after.role {
+            Role::PreCandidate => turn.sent().any(|sent| matches!(sent.body, Body::PreVote { .. })),
+            Role::Candidate => after.term > before.term,
+            Role::Follower | Role::Leader => false,
+        };
+        let has_won = self.count_vote(turn, begins)?;
+        self.check_reason(turn, begins, has_won)?;
+        self.check_timer(turn)
+    }
+
+    /// Returns whether the input wins the current campaign.
+    fn count_vote(&mut self, turn: &Turn<'_>, begins: bool) -> Verdict<bool> {
+        let (before, role) = (turn.before, turn.after.role);
+        let Some(reply) = turn.message() else { return Ok(false) };
+        let granted = match (before.role, &reply.body) {
+            (Role::PreCandidate, &Body::PreVoteReply { granted }) if reply.term == before.term + u64::from(granted) => {
+                granted
+            }
+            (Role::Candidate, &Body::VoteReply { granted }) if reply.term == before.term => granted,
+            _ => return Ok(false),
+        };
+        if self.votes.iter().all(|(voter, _)| *voter != reply.from) {
+            self.votes.push((reply.from, granted));
+        }
+        let members = turn.raft.configuration().1;
+        let has_won = members.reached(|id| self.votes.contains(&(id, true)).into()) == 1;
+        let has_lost = members.reached(|id| (!self.votes.contains(&(id, false))).into()) == 0;
+        let due = match before.role {
+            Role::PreCandidate if has_won => Role::Candidate,
+            _ if has_won => Role::Leader,
+            _ if has_lost => Role::Follower,
+            same => same,
+        };
+        require!(
+            role == due || begins && !has_won,
+            "tally",
+            "is {role:?} instead of {due:?} after the votes {:?}",
+            self.votes
+        );
+        Ok(has_won)
+    }
+
+    fn check_reason(&mut self, turn: &Turn<'_>, begins: bool, has_won: bool) -> Verdict {
+        let Turn {
+            before, after, config, ..
+        } = turn;
+        let follows = || before.role == Role::Follower || turn.message().is_some_and(|order| order.term > before.term);
+        let takes_over = matches!(turn.current(), Some(Body::TimeoutNow)) && follows();
+        let is_ordered = matches!(turn.input, Input::Campaign)
+            && !turn.led()
+            && !(config.lease_drift_ppm.is_some() && turn.has_leader());
+        if !begins {
+            require!(
+                !((takes_over || is_ordered) && must_campaign(turn)),
+                "order-ignored",
+                "does not campaign when it is told to"
+            );
+            return Ok(());
+        }
+        let may_vote = after.voter || after.configuration_index > after.commit;
+        require!(
+            remembers(after) && may_vote,
+            "unfit-candidate",
+            "campaigns although it is no voter or has lost data"
+        );
+        if !takes_over && !has_won {
+            let left = self.timeout.start().saturating_sub(turn.now);
+            require!(
+                is_ordered || left == 0 && !before.quiet,
+                "campaign-early",
+                "campaigns {left} ns before its election timeout can end"
+            );
+            self.failures += 1;
+        }
+        self.timeout = timeout(config, turn.now, self.failures);
+        self.votes = vec![(config.id, true)];
+        check_requests(turn, takes_over)
+    }
+
+    fn check_timer(&self, turn: &Turn<'_>) -> Verdict {
+        if turn.leads() || turn.after.quiet || !must_campaign(turn) {
+            return Ok(());
+        }
+        let is_early = turn.after.reads_pending == 0 && turn.deadline < Some(*self.timeout.start());
+        require!(
+            turn.awaits(*self.timeout.end()) && !is_early,
+            "election-timeout",
+            "ends its election timeout at {:?} instead of in {:?}",
+            turn.deadline,
+            self.timeout
+        );
+        Ok(())
+    }
+}
+
+/// Returns whether the node must campaign when the time comes. One whose removal is not committed may as well.
+fn must_campaign(turn: &Turn<'_>) -> bool {
+    turn.after.voter && remembers(turn.after) && !turn.after.failed
+}
+
+fn check_requests(turn: &Turn<'_>, takes_over: bool) -> Verdict {
+    let members = turn.raft.configuration().1;
+    let asked = turn.outgoing().filter(|sent| match sent.body {
+        Body::PreVote { .. } => !takes_over,
+        Body::RequestVote { transfer, .. } => transfer == takes_over,
+        _ => false,
+    });
+    let others = members
+        .members()
+        .filter(|id| *id != turn.config.id && members.is_voter(*id));
+    require!(
+        asked.map(|sent| sent.to).eq(others),
+        "voters-asked",
+        "does not ask exactly the other voters, with transfer = {takes_over}"
+    );
+    Ok(())
+}

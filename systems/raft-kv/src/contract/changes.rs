@@ -1,0 +1,94 @@
+//! A change of members takes no more steps than it needs, ends with the members that were asked for, and is answered
+//! then (thesis, chapter 4).
+
+use super::{Turn, Verdict};
+use raft_core::{Configuration, Index, Input, Members, NodeId, Outcome, Raft, Refusal, RequestId};
+use std::collections::BTreeSet;
+
+#[derive(Clone, Debug, Default)]
+pub struct Changes {
+    /// The voters when the latest request arrived.
+    voters: BTreeSet<NodeId>,
+    /// The learners then, with their match indexes.
+    learners: Vec<(NodeId, Index)>,
+    pending: Option<(RequestId, Members)>,
+}
+
+impl Changes {
+    /// Records the members that a request finds.
+    pub fn asked(&mut self, raft: &Raft) {
+        let active = raft.configuration().1;
+        let learners = raft.peers().iter().filter(|peer| active.learners.contains(&peer.id));
+        self.learners = learners.map(|peer| (peer.id, peer.match_index())).collect();
+        self.voters = set(&active.voters);
+    }
+
+    /// Returns why a leader cannot change to `members` now.
+    pub fn obstacle(&self, turn: &Turn<'_>, Members { voters, learners }: &Members) -> Option<Refusal> {
+        let before = turn.before;
+        let lags = |(id, has): &(NodeId, Index)| {
+            voters.contains(id) && has + turn.config.max_promotion_lag < before.last_index
+        };
+        let is_distinct = set(voters).union(&set(learners)).count() == voters.len() + learners.len();
+        if !turn.is_of_term(before.commit) {
+            Some(Refusal::NotReady)
+        } else if before.joint || before.configuration_index > before.commit {
+            Some(Refusal::ChangeInProgress)
+        } else if self.learners.iter().any(lags) {
+            Some(Refusal::NotCaughtUp)
+        } else {
+            (!is_distinct || !(1..=Configuration::MAX_VOTERS).contains(&voters.len())).then_some(Refusal::BadMembers)
+        }
+    }
+
+    pub fn check(&mut self, turn: &Turn<'_>, is_accepted: bool) -> Verdict {
+        let after = turn.after;
+        if let (Input::ChangeMembership { id, members }, true) = (turn.input, is_accepted) {
+            require!(
+                after.configuration_index > turn.before.last_index,
+                "change-not-begun",
+                "does not begin a valid change to {members:?}"
+            );
+            let differing = self.voters.symmetric_difference(&set(&members.voters)).count();
+            require!(
+                after.joint == (differing > 1),
+                "change-steps",
+                "changes {differing} voters with joint = {}",
+                after.joint
+            );
+            self.pending = Some((*id, members.clone()));
+        }
+        let is_committed = after.configuration_index <= after.commit;
+        if turn.leads() && is_committed && (after.joint || !after.voter) {
+            require!(
+                !turn.is_of_term(after.commit),
+                "change-stuck",
+                "goes on leading under a committed configuration that is joint or excludes it"
+            );
+        }
+        let Some((id, members)) = &self.pending else {
+            return Ok(());
+        };
+        let (outcome, active) = (turn.outcome(*id), turn.raft.configuration().1);
+        let is_right = match outcome {
+            None => turn.leads() && !is_committed,
+            Some(Outcome::Committed { .. }) => {
+                is_committed
+                    && !after.joint
+                    && (set(&active.voters), set(&active.learners)) == (set(&members.voters), set(&members.learners))
+            }
+            Some(outcome) => outcome == Outcome::Unknown && !turn.leads(),
+        };
+        require!(
+            is_right,
+            "change-outcome",
+            "answers the change to {members:?} with {outcome:?} under {active:?}"
+        );
+        self.pending.take_if(|_| outcome.is_some());
+        Ok(())
+    }
+}
+
+fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
+    nodes.iter().copied().collect()
+}

@@ -1,0 +1,197 @@
+//! The contract of a node: what the documentation of `raft-core` promises for each input, checked as the node runs.
+//!
+//! The properties of replicated logs say what must never happen, and recovery says what must happen eventually. A node
+//! can satisfy both while it ignores a limit, refuses without a reason, or does its work only after a timeout. So each
+//! clause here keeps its own account of the node's inputs and outputs, and demands the effect at every chance.
+//!
+//! A clause looks at one node, on that node's clock, so no fault excuses a breach.
+
+/// Returns a breach of `rule` unless the condition holds. The message continues a sentence that begins with the node.
+macro_rules! require {
+    ($holds:expr, $rule:literal, $($message:tt)+) => {{
+        let holds: bool = $holds;
+        if !holds {
+            return Err(Box::new(squall::system::Broken::new($rule, format!($($message)+))));
+        }
+    }};
+}
+
+mod applying;
+mod campaigns;
+mod changes;
+mod flow;
+mod leadership;
+mod proposals;
+mod quiescence;
+mod reads;
+mod refusals;
+mod replies;
+mod sessions;
+#[cfg(test)]
+mod tests;
+mod transfers;
+mod turn;
+mod writes;
+
+use super::store::{Applied, Command};
+use raft_core::{Config, HardState, Index, Input, Output, Raft, Status};
+use squall::situations::Sometimes;
+use squall::system::Broken;
+use std::cell::RefCell;
+use turn::{Cause, Turn};
+
+type Verdict<T = ()> = Result<T, Box<Broken>>;
+
+/// Checks one incarnation of a node, up to its first breach. The default checks nothing.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Contract {
+    clauses: Option<Box<Clauses>>,
+    breach: Option<Box<Broken>>,
+}
+
+#[derive(Clone, Debug)]
+struct Clauses {
+    config: Config,
+    /// The highest reading of the node's clock.
+    now: u64,
+    /// The core's status after the last turn.
+    status: Status,
+    cause: Cause,
+    /// When the node last heard from a leader, or may have.
+    leader_heard: Option<u64>,
+    /// The situations reached, and how many of them were reported.
+    reached: RefCell<Vec<Sometimes>>,
+    reported: usize,
+    applying: applying::Applying,
+    campaigns: campaigns::Campaigns,
+    changes: changes::Changes,
+    leadership: leadership::Leadership,
+    proposals: proposals::Proposals,
+    quiescence: quiescence::Quiescence,
+    reads: reads::Reads,
+    refusals: refusals::Refusals,
+    replies: replies::Replies,
+    sessions: sessions::Sessions,
+    transfers: transfers::Transfers,
+    writes: writes::Writes,
+}
+
+impl Contract {
+    /// Starts checking a core that was restored at `now`, having lost its entries up to `fence`.
+    pub(super) fn new(raft: &Raft, now: u64, fence: Option<Index>, session_lifetime: Option<u64>) -> Self {
+        let (config, status) = (raft.config().clone(), raft.status());
+        let clauses = Clauses {
+            now,
+            status,
+            cause: Cause::of(&Input::Timeout),
+            // A promise outlives a restart, and the node cannot know when it made its last one.
+            leader_heard: (config.check_quorum && status.term > 0).then_some(now),
+            reached: RefCell::default(),
+            reported: 0,
+            applying: applying::Applying::new(&status),
+            campaigns: campaigns::Campaigns::new(&config, now),
+            changes: changes::Changes::default(),
+            leadership: leadership::Leadership::default(),
+            proposals: proposals::Proposals::default(),
+            quiescence: quiescence::Quiescence::default(),
+            reads: reads::Reads::default(),
+            refusals: refusals::Refusals::default(),
+            replies: replies::Replies::default(),
+            sessions: sessions::Sessions::new(session_lifetime),
+            transfers: transfers::Transfers::default(),
+            writes: writes::Writes::new(raft, fence),
+            config,
+        };
+        Self {
+            clauses: Some(Box::new(clauses)),
+            breach: None,
+        }
+    }
+
+    /// Records the input that the core is about to handle.
+    pub(super) fn given(&mut self, now: u64, input: &Input, raft: &Raft) {
+        if let Some(clauses) = &mut self.clauses {
+            clauses.now = clauses.now.max(now);
+            clauses.cause = Cause::of(input);
+            if let Input::ChangeMembership { .. } = input {
+                clauses.changes.asked(raft);
+            }
+        }
+    }
+
+    /// Checks the core's reaction to that input, and reports the situations that it reached for the first time.
+    pub(super) fn handled(&mut self, raft: &Raft, outputs: &[Output], report: impl FnMut(Sometimes)) {
+        let Some(clauses) = &mut self.clauses else { return };
+        let verdict = clauses.check(raft, outputs);
+        let reached = clauses.reached.get_mut();
+        reached[clauses.reported..].iter().copied().for_each(report);
+        clauses.reported = reached.len();
+        self.conclude(verdict);
+    }
+
+    /// Checks how the state machine dealt with the command at `index`.
+    pub(super) fn executed(&mut self, index: Index, command: &Command<'_>, applied: &Applied) {
+        let Some(clauses) = &mut self.clauses else { return };
+        let verdict = clauses
+            .sessions
+            .check(index, command.operation().0, applied, &clauses.reached);
+        self.conclude(verdict);
+    }
+
+    /// Returns the first breach.
+    pub(super) fn breach(&self) -> Option<&Broken> {
+        self.breach.as_deref()
+    }
+
+    /// Returns the core's status, the term and vote on its disk, and the index up to which it misses lost entries.
+    pub(super) fn durable(&self) -> Option<(&Status, HardState, Option<Index>)> {
+        let clauses = self.clauses.as_ref()?;
+        Some((&clauses.status, clauses.writes.hard_state, clauses.writes.fence))
+    }
+
+    /// After a breach, the accounts no longer describe the node.
+    fn conclude(&mut self, verdict: Verdict) {
+        if let Err(breach) = verdict {
+            (self.clauses, self.breach) = (None, Some(breach));
+        }
+    }
+}
+
+impl Clauses {
+    fn check(&mut self, raft: &Raft, outputs: &[Output]) -> Verdict {
+        let after = raft.status();
+        let turn = &Turn {
+            config: &self.config,
+            now: self.now,
+            input: &self.cause.input,
+            entries: self.cause.entries,
+            before: &self.status,
+            after: &after,
+            raft,
+            outputs,
+            persist: turn::persist(outputs),
+            deadline: raft.next_deadline().map(|deadline| deadline.0),
+            leader_heard: self.leader_heard,
+            reached: &self.reached,
+        };
+        self.writes.check(turn)?;
+        self.applying.check(turn)?;
+        self.replies.check(turn)?;
+        let is_accepted = self.refusals.check(turn, &self.transfers, &self.changes)?;
+        self.leadership.check(turn)?;
+        self.proposals.check(turn, is_accepted, self.applying.handed_out)?;
+        self.changes.check(turn, is_accepted)?;
+        self.transfers.check(turn, is_accepted, &self.leadership)?;
+        self.reads.check(turn, is_accepted, &self.leadership, &self.transfers)?;
+        self.quiescence.check(turn, &self.leadership, &self.transfers)?;
+        self.campaigns.check(turn)?;
+        if turn.has_restored() {
+            self.sessions.forget();
+        }
+        if turn.hears_leader() {
+            self.leader_heard = Some(self.now);
+        }
+        self.status = after;
+        Ok(())
+    }
+}
