@@ -93,15 +93,15 @@ impl Trials {
         {
             if let Some((run, _)) = other.kill {
                 let is_near = other.file == mutant.file && other.line.abs_diff(mutant.line) < 20;
-                *merits.entry(run.scenario).or_default() += if is_near { 16 } else { 1 };
+                *merits.entry(run.scenario).or_default() += if is_near { 64 } else { 1 };
             }
         }
         let (mut spent, mut ranked) = (BTreeMap::<usize, u64>::new(), Vec::new());
         for (run, original) in self.baseline.runs().iter() {
             if original.infected.binary_search(&mutant.number).is_ok() {
                 let spent = spent.entry(run.scenario).or_default();
-                *spent += original.micros + 5_000;
-                ranked.push((*spent / (4 + merits.get(&run.scenario).unwrap_or(&0)), *run));
+                *spent += original.micros + 30_000;
+                ranked.push((*spent / (4 + merits.get(&run.scenario).unwrap_or(&0)).isqrt(), *run));
             }
         }
         ranked.sort();

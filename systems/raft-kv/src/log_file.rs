@@ -34,10 +34,10 @@ use simulator::DiskImage;
 use std::ops::Range;
 
 /// The minimum file size for a rewrite, in bytes.
-const REWRITE_MIN: u64 = 64 << 10;
+pub(super) const REWRITE_MIN: u64 = 64 << 10;
 /// A file is only rewritten if it is at least this many times the size of its live commands and snapshot. So a rewrite
 /// costs at most about a third of what was written before.
-const REWRITE_FACTOR: u64 = 4;
+pub(super) const REWRITE_FACTOR: u64 = 4;
 
 /// A position between two records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -325,7 +325,6 @@ impl<'a> Reader<'a> {
         }
         self.at_start = false;
         self.epoch = read.header.epoch;
-        self.epoch_max = self.epoch;
         self.position = Position {
             end: at + read.length,
             follows: at + read.length,

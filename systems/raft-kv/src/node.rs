@@ -4,7 +4,7 @@
 use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
 use super::config::{Codec, NodeConfig};
-use super::contract::Contract;
+use super::contract::{Contract, Driver, FileUse};
 use super::frame;
 use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
@@ -74,10 +74,11 @@ impl Process for KvNode {
         let bug = config.bug;
         let mut recovered = mutate!(bug, AmnesiacRejoin,
             LogFile::recover_with(disk, bug) => LogFile::recover_with(&DiskImage::new(&[]), bug));
+        let file_use = FileUse::new(disk.start()..disk.len(), recovered.damaged);
         if config.distrust && ctx.boots() > 1 || ctx.wiped() {
             recovered.distrust();
         }
-        let storage = Storage::new(&recovered, ctx);
+        let storage = Storage::new(&recovered, file_use, ctx);
         let (mut raft, codec) = config.in_version(ctx.version());
         raft.seed = ctx.random();
         let mut observer = Observer::new(config.observe, raft.pre_vote, &recovered.state);
@@ -351,6 +352,12 @@ impl KvNode {
             self.storage.rewrite(self.raft.snapshot(), self.raft.log(), ctx);
         }
         self.observer.acted(&self.raft);
+        let driver = Driver {
+            applied: self.applied(),
+            pending: self.pending.len(),
+            has_backlog: !self.backlog.is_empty(),
+        };
+        self.contract.acted(&self.raft, driver, &mut self.storage.contract);
         self.set_timer(ctx);
     }
 

@@ -7,6 +7,7 @@
 //! An idle node appends a record that vouches for the last one. When a snapshot covers most of the file, the file is
 //! rewritten and the old part discarded. See `log_file` for both.
 
+use super::contract::FileUse;
 use super::log_file::{LogFile, Position, Recovered};
 use super::node::Ctx;
 use raft_core::{Log, Persist, Snapshot, WriteId};
@@ -52,6 +53,8 @@ pub struct Storage {
     last_error: Option<DiskError>,
     /// When the next vouching record, retry or restart is due.
     wakes: Option<LocalTime>,
+    /// The account that the node's contract keeps of the file.
+    pub(super) contract: FileUse,
 }
 
 #[derive(Clone, Debug)]
@@ -87,7 +90,7 @@ pub struct Synced {
 
 impl Storage {
     /// Resumes writing to a recovered file. If data was lost, that is recorded first.
-    pub fn new(recovered: &Recovered, ctx: &mut Ctx<'_>) -> Self {
+    pub(super) fn new(recovered: &Recovered, contract: FileUse, ctx: &mut Ctx<'_>) -> Self {
         let mut storage = Self {
             file: recovered.file.clone(),
             writes: VecDeque::new(),
@@ -100,6 +103,7 @@ impl Storage {
             compacted: true,
             last_error: None,
             wakes: recovered.file.wants_vouching().then(|| ctx.now() + VOUCH_AFTER),
+            contract,
         };
         if recovered.damaged {
             storage.vouch(ctx);
@@ -156,6 +160,7 @@ impl Storage {
             return;
         };
         ctx.write(offset, bytes);
+        self.contract.rewrote(offset);
         ctx.trace("rewrite", || json!({ "bytes": bytes.len() }));
         self.wakes = None;
         self.queue(Write {
@@ -176,6 +181,7 @@ impl Storage {
         self.pending_discard = None;
         self.file.discard_before(offset);
         ctx.discard(offset);
+        self.contract.discarded(offset);
         if !self.held.is_empty() {
             for persist in std::mem::take(&mut self.held) {
                 self.put(Write::new(Some(persist)), ctx);
@@ -195,6 +201,7 @@ impl Storage {
         };
         if let Some((offset, bytes)) = record {
             ctx.write(offset, bytes);
+            self.contract.wrote(offset);
         }
         self.queue(write);
     }
@@ -217,6 +224,7 @@ impl Storage {
         let token = (0u64..).map(token).find(is_free).expect("few syncs are in flight");
         self.syncs.push((token, self.records));
         ctx.sync(token);
+        self.contract.synced();
     }
 
     /// Returns the writes that a finished sync covers, or `None` if the sync is obsolete.

@@ -8,6 +8,10 @@ use super::{Turn, Verdict};
 use raft_core::{Body, Config, Input, NodeId, Role};
 use std::ops::RangeInclusive;
 
+/// In a range of this many nanoseconds, a timeout comes [`REPEATS_MAX`] times again with odds of one in 10^24.
+const JITTER_MIN: u64 = 1_000_000;
+const REPEATS_MAX: u32 = 4;
+
 #[derive(Clone, Debug)]
 pub struct Campaigns {
     /// The earliest and the latest end of the election timeout.
@@ -16,6 +20,8 @@ pub struct Campaigns {
     failures: u32,
     /// Each node's first reply to the current campaign.
     votes: Vec<(NodeId, bool)>,
+    /// The random part of the last timeout, and how often in a row it has come again.
+    jitter: (u64, u32),
 }
 
 fn timeout(config: &Config, now: u64, failures: u32) -> RangeInclusive<u64> {
@@ -30,6 +36,7 @@ impl Campaigns {
             timeout: timeout(config, now, 0),
             failures: 0,
             votes: Vec::new(),
+            jitter: (0, 0),
         }
     }
 
@@ -138,7 +145,7 @@ impl Campaigns {
         check_requests(turn, takes_over)
     }
 
-    fn check_timer(&self, turn: &Turn<'_>) -> Verdict {
+    fn check_timer(&mut self, turn: &Turn<'_>) -> Verdict {
         if turn.leads() || turn.after.quiet || !must_campaign(turn) {
             return Ok(());
         }
@@ -150,13 +157,34 @@ impl Campaigns {
             turn.deadline,
             self.timeout
         );
+        let is_drawn = turn.hears_leader()
+            && turn.after.reads_pending == 0
+            && self.timeout.end() - self.timeout.start() >= JITTER_MIN;
+        if let Some(deadline) = turn.deadline.filter(|_| is_drawn) {
+            let (jitter, (last, repeats)) = (deadline - self.timeout.start(), self.jitter);
+            self.jitter = (jitter, if jitter == last { repeats + 1 } else { 0 });
+            require!(
+                repeats < REPEATS_MAX,
+                "no-jitter",
+                "draws the same election timeout again and again"
+            );
+        }
         Ok(())
     }
 }
 
-/// Returns whether the node must campaign when the time comes. One whose removal is not committed may as well.
+/// Returns whether the node must campaign when the time comes. That goes for one whose removal is not committed too
+/// (thesis, section 4.2.2), which is checked when it appends the removal.
 fn must_campaign(turn: &Turn<'_>) -> bool {
-    turn.after.voter && remembers(turn.after) && !turn.after.failed
+    let Turn { before, after, .. } = turn;
+    let only_appends = || turn.persist.is_some_and(|persist| persist.truncate.is_none());
+    let is_leaving = || {
+        before.voter
+            && after.commit <= before.last_index
+            && after.configuration_index > before.last_index
+            && only_appends()
+    };
+    (after.voter || is_leaving()) && remembers(after) && !after.failed
 }
 
 fn check_requests(turn: &Turn<'_>, takes_over: bool) -> Verdict {

@@ -2,7 +2,7 @@
 //! then (thesis, chapter 4).
 
 use super::{Turn, Verdict};
-use raft_core::{Configuration, Index, Input, Members, NodeId, Outcome, Raft, Refusal, RequestId};
+use raft_core::{Configuration, Content, Index, Input, Members, NodeId, Outcome, Raft, Refusal, RequestId};
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
@@ -58,6 +58,7 @@ impl Changes {
             );
             self.pending = Some((*id, members.clone()));
         }
+        check_active(turn)?;
         let is_committed = after.configuration_index <= after.commit;
         if turn.leads() && is_committed && (after.joint || !after.voter) {
             require!(
@@ -87,6 +88,35 @@ impl Changes {
         self.pending.take_if(|_| outcome.is_some());
         Ok(())
     }
+}
+
+/// The members come from the log: its first entry has them, and they follow every truncation and snapshot.
+fn check_active(turn: &Turn<'_>) -> Verdict {
+    let after = turn.after;
+    require!(
+        after.last_index == 0 || after.configuration_index > 0,
+        "members-not-in-log",
+        "has a log without members"
+    );
+    if turn.has_restored() || turn.persist.is_some_and(|persist| persist.truncate.is_some()) {
+        let mut entries = (after.snapshot_index + 1..=after.last_index)
+            .rev()
+            .map_while(|index| turn.raft.log().entry(index));
+        let in_log = entries.find_map(|entry| match &entry.content {
+            Content::Configuration(members) => Some(&**members),
+            _ => None,
+        });
+        let (due, active) = (
+            in_log.or(turn.raft.snapshot().map(|snapshot| &snapshot.configuration)),
+            turn.raft.configuration().1,
+        );
+        require!(
+            due == Some(active),
+            "members-not-in-log",
+            "acts under {active:?}, and its log says {due:?}"
+        );
+    }
+    Ok(())
 }
 
 fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {

@@ -19,6 +19,8 @@ macro_rules! require {
 mod applying;
 mod campaigns;
 mod changes;
+mod driver;
+mod file;
 mod flow;
 mod leadership;
 mod proposals;
@@ -32,6 +34,9 @@ mod tests;
 mod transfers;
 mod turn;
 mod writes;
+
+pub(super) use driver::Driver;
+pub(super) use file::FileUse;
 
 use super::store::{Applied, Command};
 use raft_core::{Config, HardState, Index, Input, Output, Raft, Status};
@@ -62,6 +67,8 @@ struct Clauses {
     /// The situations reached, and how many of them were reported.
     reached: RefCell<Vec<Sometimes>>,
     reported: usize,
+    /// The number of requests that the core has not answered.
+    unanswered: usize,
     applying: applying::Applying,
     campaigns: campaigns::Campaigns,
     changes: changes::Changes,
@@ -88,6 +95,7 @@ impl Contract {
             leader_heard: (config.check_quorum && status.term > 0).then_some(now),
             reached: RefCell::default(),
             reported: 0,
+            unanswered: 0,
             applying: applying::Applying::new(&status),
             campaigns: campaigns::Campaigns::new(&config, now),
             changes: changes::Changes::default(),
@@ -135,6 +143,13 @@ impl Contract {
         let verdict = clauses
             .sessions
             .check(index, command.operation().0, applied, &clauses.reached);
+        self.conclude(verdict);
+    }
+
+    /// Checks the driver after it has executed all outputs.
+    pub(super) fn acted(&mut self, raft: &Raft, driver: Driver, file: &mut FileUse) {
+        let Some(clauses) = &self.clauses else { return };
+        let verdict = driver.check(clauses).and_then(|()| file.check(raft));
         self.conclude(verdict);
     }
 
@@ -191,6 +206,8 @@ impl Clauses {
         if turn.hears_leader() {
             self.leader_heard = Some(self.now);
         }
+        self.unanswered =
+            (self.unanswered + usize::from(turn.request().is_some())).saturating_sub(turn.answers().count());
         self.status = after;
         Ok(())
     }

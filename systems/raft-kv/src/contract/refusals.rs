@@ -20,6 +20,12 @@ impl Refusals {
             .request()
             .map(|id| (self.reason(turn, transfers, changes), turn.outcome(id)));
         self.count(turn);
+        let (counted, bytes) = (turn.raft.uncommitted_bytes(), self.uncommitted);
+        require!(
+            counted == bytes,
+            "uncommitted-bytes",
+            "counts {counted} bytes as uncommitted, and {bytes} are"
+        );
         let Some((Some(reason), outcome)) = request else {
             // The clause for the request judges any other outcome.
             return Ok(request.is_some());

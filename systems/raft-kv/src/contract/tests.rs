@@ -1,8 +1,8 @@
 //! Three cores go through a short story. Each test falsifies the settings or the outputs that their contracts see.
 
 use super::super::store::Applied;
-use super::Contract;
 use super::sessions::Sessions;
+use super::{Contract, Driver, FileUse};
 use raft_core::{Body, Config, DurableState, Input, Members, NodeId, Outcome, Output, Raft, RequestId, Time};
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -231,4 +231,35 @@ fn a_session_lives_exactly_as_long_as_its_lifetime() {
         sessions.check(1, 0, &applied, &reached).unwrap();
         assert_eq!(sessions.check(index, 0, &applied, &reached).is_ok(), is_right);
     }
+}
+
+#[test]
+fn the_driver_passes_everything_on_and_spares_its_file() {
+    let broken = |driver, act: fn(&mut FileUse)| {
+        let ((raft, mut contract), mut file) = (node(0, &DurableState::default(), |_| {}), FileUse::default());
+        act(&mut file);
+        contract.acted(&raft, driver, &mut file);
+        contract.breach().map(|breach| breach.rule)
+    };
+    let idle = Driver {
+        applied: 0,
+        pending: 0,
+        has_backlog: false,
+    };
+    assert_eq!(broken(idle, |_| {}), None);
+    assert_eq!(broken(Driver { applied: 1, ..idle }, |_| {}), Some("applied-index"));
+    assert_eq!(
+        broken(Driver { pending: 1, ..idle }, |_| {}),
+        Some("answer-not-passed-on")
+    );
+    assert_eq!(broken(idle, |file| file.wrote(0)), Some("write-without-sync"));
+    assert_eq!(
+        broken(idle, |file| *file = FileUse::new(0..9, true)),
+        Some("loss-not-recorded")
+    );
+    let rewrite = |file: &mut FileUse| {
+        file.rewrote(1_000);
+        file.synced();
+    };
+    assert_eq!(broken(idle, rewrite), Some("rewrite-early"));
 }

@@ -53,19 +53,26 @@ impl Property<KvNode> for Breaches {
 /// Keeps a property's first violation until the end of the run. If it leads to lost data or an outage, the run reports
 /// that instead.
 #[derive(Clone)]
-struct Deferred<P>(P, Option<Broken>);
+struct Deferred<P>(P, Option<(Broken, u32)>);
+
+/// The most events for which a violation is kept. It may have started a storm of messages that never ends.
+const DEFERRED_MAX: u32 = 100_000;
 
 impl<P: Property<KvNode>> Property<KvNode> for Deferred<P> {
     fn judge(&mut self, moment: &Moment<'_, KvNode>) -> Result<(), Broken> {
-        if self.1.is_none()
-            && let Err(broken) = self.0.judge(moment)
-        {
-            self.1 = Some(broken.at(moment));
+        match &mut self.1 {
+            None => {
+                if let Err(broken) = self.0.judge(moment) {
+                    self.1 = Some((broken.at(moment), 0));
+                }
+            }
+            Some((_, DEFERRED_MAX)) => return self.at_rest(moment),
+            Some((_, events)) => *events += 1,
         }
         Ok(())
     }
 
     fn at_rest(&mut self, _: &Moment<'_, KvNode>) -> Result<(), Broken> {
-        self.1.take().map_or(Ok(()), Err)
+        self.1.take().map_or(Ok(()), |(broken, _)| Err(broken))
     }
 }

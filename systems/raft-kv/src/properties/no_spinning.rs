@@ -1,5 +1,5 @@
-//! A node does not spin. One that keeps a deadline in the past is woken again at once, and would use up the run's
-//! events while hardly any time passes.
+//! A node does not spin. One that keeps a deadline in the past is woken again at once. The simulator would call that a
+//! livelock only after 16 million events, and never if a nanosecond passes each time.
 
 use super::KvNode;
 use simulator::StepKind;
