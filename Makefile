@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
+.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants mutants-slice ci
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -86,8 +86,13 @@ bugs-table: ## measure how soon the planted bugs are found and write docs/bugs.m
 	cargo build --release -p squall-cli
 	bash docs/measure-bugs
 
-mutants: ## test automatic mutants of the core and the service's state-keeping code with sweeps of all scenarios (hours; PART=1/8 for a part)
-	cargo run --manifest-path squall/mutants/Cargo.toml --target-dir target/apart -- --out target/mutants $(if $(PART),--part $(PART))
+MUTANTS = cargo run --manifest-path squall/mutants/Cargo.toml --target-dir target/apart --
+
+mutants: ## test all automatic mutants of the core and the service, and rewrite docs/mutants.md (ARGS=--help for options)
+	$(MUTANTS) $(ARGS)
+
+mutants-slice: ## check that a twentieth of the killed mutants still die
+	$(MUTANTS) --verify --part 1/20 --out target/mutants-slice
 
 ci: ## what CI runs
 	bash .ci/run

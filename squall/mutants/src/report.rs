@@ -18,7 +18,8 @@ const KINDS: [(Kind, &str); 6] = [
 ];
 const CLASSES: [(Class, &str); 4] = [
     (Class::Missed, "Missed"),
-    (Class::Reporting, "Reporting only"),(Class::Performance, "Performance only"),
+    (Class::Reporting, "Reporting only"),
+    (Class::Performance, "Performance only"),
     (Class::Equivalent, "Equivalent"),
 ];
 
@@ -82,7 +83,8 @@ impl Report<'_> {
 
     /// Renders the table by file and the survivors as Markdown.
     pub fn details(&self) -> String {
-        let mut text = "| file | mutants | killed | missed | reporting | performance | equivalent | not read |\n".to_owned();
+        let mut text =
+            "| file | mutants | killed | missed | reporting | performance | equivalent | not read |\n".to_owned();
         text += "|---|--:|--:|--:|--:|--:|--:|--:|\n";
         let files: BTreeSet<&str> = self.mutants.iter().map(|mutant| &*mutant.file).collect();
         text.extend(
@@ -120,7 +122,8 @@ impl Report<'_> {
     fn row(&self, title: &str, is_in: impl Fn(&&Mutant) -> bool) -> String {
         let all = self.mutants.iter().filter(&is_in).count();
         let classes = [
-            Some(Class::Missed),Some(Class::Reporting),
+            Some(Class::Missed),
+            Some(Class::Reporting),
             Some(Class::Performance),
             Some(Class::Equivalent),
             None,

@@ -146,7 +146,7 @@ impl Tree {
         self.copy_workspace()?;
         let cache = self.folder.with_file_name("refused.jsonl");
         let mut refused: BTreeSet<(Key, Refused)> = journal::read(&cache)?.into_iter().collect();
-let mut learnt = Vec::new();
+        let mut learnt = Vec::new();
         for _ in 0..ROUNDS_MAX {
             self.places
                 .retain(|numbered| !refused.contains(&(numbered.key, Refused::Mutants)));
@@ -160,8 +160,8 @@ let mut learnt = Vec::new();
             refused = self.compile(is_optimised)?;
             if refused.is_empty() {
                 // Only now is it certain that the errors were not in the original.
-learnt.iter().try_for_each(|one| journal::append(&cache, one))?;
-return Ok(self.target().join("release/worker"));
+                learnt.iter().try_for_each(|one| journal::append(&cache, one))?;
+                return Ok(self.target().join("release/worker"));
             }
             learnt.extend(refused.iter().copied());
         }
@@ -216,9 +216,10 @@ return Ok(self.target().join("release/worker"));
             .args("build --release -p raft-kv --bin worker --message-format json".split(' '))
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", self.target())
-            .env("CARGO_INCREMENTAL", if is_optimised { "1" } else { "0" })
+            // An incremental build does not inline across crates, and the runs take longer than the build.
+            .env("CARGO_INCREMENTAL", "0")
             .env("RUSTFLAGS", "--cap-lints allow");
-        let common = ["opt-level=0", "debug=false", "lto=false", "codegen-units=64"].map(str::to_owned);
+        let common = ["opt-level=0", "debug=false", "lto=false", "codegen-units=8"].map(str::to_owned);
         let hot = HOT
             .iter()
             .filter(|_| is_optimised)

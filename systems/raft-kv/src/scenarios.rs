@@ -64,6 +64,8 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "refused-orders",
     "quiet-interrupted",
     "snapshot-of-members",
+    "lone-decay",
+    "lone-stray-write",
     "damaged-again",
     "session-expiry",
     "counter-retries",

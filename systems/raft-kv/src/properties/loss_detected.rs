@@ -13,6 +13,8 @@ use squall::system::{Broken, Cluster, Moment, Property};
 pub struct LossDetected {
     /// For each node: whether faults may damage its disk, and what that disk has promised.
     nodes: Vec<(bool, Disk)>,
+    /// Whether any node has restarted. Until then, none can have found damage.
+    has_restarts: bool,
 }
 
 /// What a node's disk holds.
@@ -29,6 +31,7 @@ impl LossDetected {
         let node = |id| (cluster.draw.damageable.contains(id), Disk::default());
         Self {
             nodes: (0..cluster.nodes()).map(node).collect(),
+            has_restarts: false,
         }
     }
 }
@@ -65,10 +68,11 @@ impl Property<KvNode> for LossDetected {
             fence,
             amnesia: status.amnesia,
         };
-        if moment.has_restarted()
-            && let Some(rule) = promised.broken_by(&found, *is_damageable)
+        self.has_restarts |= moment.has_restarted();
+        if (moment.has_restarted() || found.amnesia)
+            && let Some(rule) = promised.broken_by(&found, *is_damageable && self.has_restarts)
         {
-            return Err(Broken::new(rule, format!("{id} restarts with {found:?}, and had {promised:?}.")).of(id));
+            return Err(Broken::new(rule, format!("{id} starts with {found:?}, and had {promised:?}.")).of(id));
         }
         if found.amnesia {
             promised.amnesia |= !status.failed
