@@ -52,6 +52,7 @@ impl Configuration {
 
     /// Whether the node votes in either set.
     #[must_use]
+    #[inline]
     pub fn is_voter(&self, id: NodeId) -> bool {
         self.voters.contains(&id) || self.outgoing.contains(&id)
     }
@@ -74,7 +75,7 @@ impl Configuration {
     /// has no voters, more than [`Self::MAX_VOTERS`], or a duplicate node.
     #[must_use]
     pub fn towards(&self, members: &Members) -> Option<Self> {
-        debug_assert!(!self.is_joint(), "one change at a time");
+        assert!(!self.is_joint(), "one change at a time");
         let Members { voters, learners } = members;
         let all: Vec<NodeId> = voters.iter().chain(learners).copied().collect();
         let distinct = all.iter().enumerate().all(|(at, id)| !all[..at].contains(id));
@@ -185,6 +186,7 @@ impl Configurations {
     }
 
     /// Whether the node votes in a configuration that may still decide: the one active as of `commit`, or any after it.
+    #[inline]
     pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
         if self.active_index() <= commit {
             return self.active().is_voter(id);
@@ -199,7 +201,7 @@ impl Configurations {
     pub(crate) fn append_all<'e>(&mut self, entries: impl Iterator<Item = &'e Entry>) {
         for entry in entries {
             if let Content::Configuration(configuration) = &entry.content {
-                debug_assert!(
+                assert!(
                     entry.index > self.active_index(),
                     "configurations are appended in order"
                 );

@@ -120,7 +120,7 @@ impl Call {
 impl Object {
     /// Evaluates a read-only call without changing the object.
     pub fn query(&self, call: &Call) -> CallResult {
-        debug_assert!(
+        assert!(
             call.is_query(),
             "a call that changes an object needs a place in the log"
         );
@@ -129,7 +129,7 @@ impl Object {
 
     /// Returns a hash of the whole state, seeded with `seed`.
     pub fn hash(&self, seed: u64) -> u64 {
-        let bytes = postcard::to_allocvec(self).expect("an object of numbers can be encoded");
+        let bytes = postcard::to_extend(self, Vec::with_capacity(1_000)).expect("an object of numbers can be encoded");
         xxh3_64_with_seed(&bytes, seed)
     }
 }
