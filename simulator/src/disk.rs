@@ -446,8 +446,9 @@ impl Disk {
             return None;
         }
         let place = self.settled_place(bytes.end - bytes.start, config, stream, now)?;
-        let apart = place.end <= bytes.start || bytes.end <= place.start;
-        apart.then_some(place.start)
+        // Further on, among the leftovers of a crash, the next appends would erase its only trace. No recovery could
+        // tell that from a lying sync, which is a fault of its own.
+        (place.end <= bytes.start).then_some(place.start)
     }
 
     /// Picks a random settled range of `len` bytes.

@@ -122,3 +122,11 @@ fn decay_that_the_budget_does_not_bound_takes_the_cluster_down() {
     let failures = failures(&runs("decaying-disks", &unlimited, 10));
     assert!(!failures.is_empty(), "majorities lost their data, and all went well");
 }
+
+/// This write once landed just ahead of the log's end, where the next appends erased it.
+#[test]
+fn a_misdirected_write_leaves_a_trace() {
+    let builtin = raft_kv::find("lone-stray-write").unwrap();
+    let scenario = squall::scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+    assert_eq!(run(&scenario, 315, RunOptions::default()).failure, None);
+}

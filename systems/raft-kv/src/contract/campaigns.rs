@@ -91,7 +91,7 @@ impl Campaigns {
             self.votes.push((reply.from, granted));
         }
         let members = turn.raft.configuration().1;
-        let has_won = members.reached(|id| self.votes.contains(&(id, true)).into()) == 1;
+        let has_won = granted && members.reached(|id| self.votes.contains(&(id, true)).into()) == 1;
         let has_lost = members.reached(|id| (!self.votes.contains(&(id, false))).into()) == 0;
         let due = match before.role {
             Role::PreCandidate if has_won => Role::Candidate,

@@ -49,7 +49,11 @@ impl Writes {
         );
         match *turn.input {
             Input::Persisted(id) => self.completed(turn, id)?,
-            Input::WriteFailed(id) => self.failed = self.failed.max(Some(id)),
+            Input::WriteFailed(id) => {
+                self.failed = self.failed.max(Some(id));
+                // A rewrite that found no space is tried again.
+                self.synced.2 = 0;
+            }
             _ => {}
         }
         self.issued(turn);
