@@ -1,6 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants mutants-slice ci
+.PHONY: pairs instructions pgo
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -70,6 +71,12 @@ bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and wi
 	cargo run --release -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
+
+instructions: ## compare the instructions of six workloads with squall/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
+	cargo run --release -p squall-bench -- instructions squall/bench/instructions.json $(if $(UPDATE),--update)
+
+pgo: ## build target/pgo/squall with profile-guided optimisation, for long sweeps (needs `rustup component add llvm-tools`)
+	bash squall/bench/pgo
 
 bench-checker: ## CPU time and peak memory of linearizability checks, from 1,000 to 1,000,000 operations
 	cargo bench -p checker --bench linearizability

@@ -37,6 +37,22 @@ jobs:
           path: target/ci-sweep
           if-no-files-found: ignore
 
+  # A job of its own, because it needs a release build.
+  instructions:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Instructions, with the compiler of the baseline
+        run: |
+          version=$(jq -r '.toolchain | split(" ")[1]' squall/bench/instructions.json)
+          rustup toolchain install "$version" --profile minimal
+          sudo apt-get update
+          sudo apt-get install --yes valgrind
+          RUSTUP_TOOLCHAIN=$version make instructions
+
   dependencies:
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -128,8 +128,8 @@ impl Raft {
         self.server.outbox.pop_front()
     }
 
-    /// Replaces the contents of `outputs` with everything that [`poll_output`](Self::poll_output) would return. The core
-    /// and the caller swap buffers, so no output is copied.
+    /// Replaces the contents of `outputs` with everything that [`poll_output`](Self::poll_output) would return. The
+    /// core and the caller swap buffers, so no output is copied.
     #[inline(always)]
     pub fn poll_outputs(&mut self, outputs: &mut Vec<Output>) {
         self.flush();

@@ -226,7 +226,8 @@ impl Capsule {
         Ok(capsule)
     }
 
-    /// Runs the capsule. Its planted bug and digest algorithm override those in `options`. A panic is reported as the run's failure.
+    /// Runs the capsule. Its planted bug and digest algorithm override those in `options`. A panic is reported as the
+    /// run's failure.
     pub fn run(&self, options: RunOptions) -> RunReport {
         self.run_recorded(options, None)
     }

@@ -189,11 +189,15 @@ impl RecoveryProgress {
     pub fn look<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let survivors = &Survivors::of(world, lost);
         let now = world.now();
-        let obstacle_free = self.note(Milestone::Elect, now, || system.is_led(survivors))
-            && self.note_now(Milestone::Converge, now, || system.obstacle(survivors).is_none());
         let served = self.note(Milestone::Serve, now, || {
             all_clients::<S>(world, Client::is_being_served)
         }) && self.note(Milestone::Durable, now, || clients_are_served::<S>(world));
+        // Once the cluster has converged, only its state at the end matters.
+        if !served && self.reached.at(Milestone::Converge).is_some() {
+            return false;
+        }
+        let obstacle_free = self.note(Milestone::Elect, now, || system.is_led(survivors))
+            && self.note_now(Milestone::Converge, now, || system.obstacle(survivors).is_none());
         obstacle_free && served
     }
 

@@ -101,8 +101,9 @@ fn unlike_leader(survivors: &Survivors<'_, KvNode>) -> Option<NamedObstacle> {
                 return Some(("node-down", format!("{node} is down")));
             };
             let differs = || {
-                let message = format!("{node} and leader {leader} have applied the same entries but differ in state");
-                (process.store().hash() != of_leader.store().hash()).then_some(("state-differs", message))
+                let message =
+                    || format!("{node} and leader {leader} have applied the same entries but differ in state");
+                (process.store().hash() != of_leader.store().hash()).then(|| ("state-differs", message()))
             };
             unlike(node, &process.raft().status(), leader, &want)
                 .or_else(differs)

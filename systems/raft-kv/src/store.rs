@@ -60,7 +60,11 @@ impl<'a> Command<'a> {
 
     /// Encodes the command for the log.
     pub fn encode(&self) -> Arc<[u8]> {
-        postcard::to_extend(self, Vec::with_capacity(128))
+        // Most commands are short, and need no buffer on the heap.
+        if let Ok(bytes) = postcard::to_slice(self, &mut [0; 128]) {
+            return Arc::from(&*bytes);
+        }
+        postcard::to_allocvec(self)
             .expect("a command of texts and numbers can be encoded")
             .into()
     }
