@@ -293,6 +293,8 @@ impl Stream {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+    use rand_chacha::ChaCha8Rng;
+    use rand_core::{Rng, SeedableRng};
 
     #[test]
     fn chacha8_is_the_generator_that_seeds_were_recorded_with() {
