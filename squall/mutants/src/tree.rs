@@ -265,7 +265,7 @@ impl Tree {
                 (span.is_primary || part == Refused::Probes).then_some((key, part))
             });
             let place = blamed.min_by_key(|(_, part)| *part);
-            match place {
+            match place.or_else(|| message.spans.iter().find_map(|span| self.next_assignment(span))) {
                 Some(place) => drop(refused.insert(place)),
                 None => others += &message.rendered.unwrap_or_default(),
             }
@@ -274,6 +274,20 @@ impl Tree {
             bail!("{others}{}", String::from_utf8_lossy(&output.stderr));
         }
         Ok(refused)
+    }
+
+    /// Returns the next site that deletes an assignment to the variable at the span. Without it, a loop may use a value
+    /// that it has moved, and the compiler points to that use.
+    fn next_assignment(&self, span: &Span) -> Option<(Key, Refused)> {
+        let text = fs::read_to_string(self.folder.join(&span.file_name)).ok()?;
+        let (source, start) = (
+            self.sources.get(&span.file_name)?,
+            text.get(span.byte_start..span.byte_end)?.to_owned() + " = ",
+        );
+        let held = self.places.iter().filter(|numbered| numbered.file == span.file_name);
+        let mut later = held.filter(|numbered| text[span.byte_end..].contains(&end_of(numbered.first)));
+        let site = later.find(|numbered| source[numbered.place.piece.clone()].starts_with(&start))?;
+        Some((site.key, Refused::Mutants))
     }
 
     /// Returns the innermost site whose mutated text contains the span.
@@ -322,6 +336,7 @@ struct Message {
 struct Span {
     file_name: String,
     byte_start: usize,
+    byte_end: usize,
     is_primary: bool,
 }
 

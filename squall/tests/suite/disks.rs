@@ -127,6 +127,6 @@ fn decay_that_the_budget_does_not_bound_takes_the_cluster_down() {
 #[test]
 fn a_misdirected_write_leaves_a_trace() {
     let builtin = raft_kv::find("lone-stray-write").unwrap();
-    let scenario = squall::scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+    let scenario = scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
     assert_eq!(run(&scenario, 315, RunOptions::default()).failure, None);
 }
