@@ -4,7 +4,8 @@
 //! and `node` holds back outgoing messages until then. The changes from one input form a single record, which makes
 //! them atomic, as [`Storage::write_atomically`] requires.
 
-use super::node::Entry;
+use super::Entry;
+use omnipaxos::ClusterConfig;
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::storage::{self, StopSign, Storage, StorageOp, StorageResult};
 use serde::{Deserialize, Serialize};
@@ -36,7 +37,17 @@ thread_local! {
     pub(crate) static SENDS_SNAPSHOTS: Cell<bool> = const { Cell::new(false) };
 }
 
-/// One operation of the library on its storage.
+/// The service's state after some entries of a configuration.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Checkpoint {
+    pub members: ClusterConfig,
+    pub applied: usize,
+    pub store: Store,
+    /// The number and the digest of the entries of all configurations so far.
+    pub decided: (u64, u64),
+}
+
+/// One operation on the storage. The last two are the driver's own.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Change {
     Append(Vec<Entry>),
@@ -48,6 +59,9 @@ pub(crate) enum Change {
     Trim(usize),
     StopSign(Option<StopSign>),
     Snapshot(Option<Snapshot>),
+    Checkpoint(Checkpoint),
+    /// A new configuration begins with an empty log.
+    Begin(Checkpoint),
 }
 
 /// The storage as the library sees it.
@@ -63,12 +77,23 @@ pub(crate) struct Log {
     stopsign: Option<StopSign>,
     snapshot: Option<Snapshot>,
     journal: Journal,
+    /// As recovered: the state at the beginning of the configuration, and at its last trim.
+    pub beginning: Option<Checkpoint>,
+    pub checkpoint: Option<Checkpoint>,
 }
 
 /// The changes not yet written to disk.
 pub(crate) type Journal = Rc<RefCell<Vec<Change>>>;
 
 impl Log {
+    /// Returns an empty log that records its changes in `journal`.
+    pub fn new(journal: &Journal) -> Self {
+        Self {
+            journal: journal.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Replays `changes` from disk. Returns the log and the journal for further changes.
     pub fn recovered(changes: impl IntoIterator<Item = Change>) -> (Self, Journal) {
         let mut log = Self::default();
@@ -95,6 +120,11 @@ impl Log {
             }
             Change::StopSign(stopsign) => self.stopsign = stopsign,
             Change::Snapshot(snapshot) => self.snapshot = snapshot,
+            Change::Checkpoint(checkpoint) => self.checkpoint = Some(checkpoint),
+            Change::Begin(start) => {
+                *self = Self::new(&self.journal);
+                self.beginning = Some(start);
+            }
         }
     }
 

@@ -1,26 +1,29 @@
 //! omnipaxos 0.2 under Squall: a key-value service with sessions on a third-party replicated log that is not Raft.
 //! `node` drives the library, `disk` is its storage, and this file is the adapter to Squall.
 
+mod apply;
 mod disk;
 mod info;
+mod members;
+mod message;
 mod mutants;
 mod node;
+mod unicache;
+mod workarounds;
 
 pub use disk::Snapshot;
 pub use info::info;
+pub use message::{PaxosMessage, Request, Response};
 pub use mutants::Mutant;
-pub use node::{Entry, PaxosMessage, Response, Server, ServerConfig};
+pub use node::{Server, ServerConfig};
+pub use unicache::Entry;
 
-use omnipaxos::{ClusterConfig, OmniPaxosConfig, util::FlexibleQuorum};
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct OmniPaxosKv;
-
-/// Ticks of one election timeout.
-const TICKS: u64 = 10;
 
 impl System for OmniPaxosKv {
     type Process = Server;
@@ -37,49 +40,50 @@ impl System for OmniPaxosKv {
         Model::EVERY
     }
 
-    /// Returns the generic scenarios, adjusted because this library needs at least two nodes.
+    /// Returns the generic scenarios, adjusted because this library needs at least two nodes, and its own.
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         let with_two = |text: &str| text.replace("nodes = [1, 2, 3, 4, 5]", "nodes = [2, 3, 4, 5]");
         let all = squall::scenario::FOR_ANY_SYSTEM.iter();
-        all.map(|(name, text)| (*name, &*with_two(text).leak())).collect()
+        let own = [
+            ("compaction", include_str!("../scenarios/compaction.toml")),
+            ("members", include_str!("../scenarios/members.toml")),
+        ];
+        all.map(|(name, text)| (*name, &*with_two(text).leak()))
+            .chain(own)
+            .collect()
     }
 
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ServerConfig {
-        let nodes: Vec<u64> = (1..=u64::from(cluster.founders())).collect();
-        let (all, writes) = (nodes.len(), cluster.number("write_quorum") as usize);
-        let flexible_quorum = (writes > 0 && all > 2).then(|| {
-            let write_quorum_size = writes.min(all / 2 + 1);
-            let read_quorum_size = all - write_quorum_size + 1;
-            FlexibleQuorum {
-                read_quorum_size,
-                write_quorum_size,
-            }
-        });
+        let (ticks, write_quorum) = (
+            cluster.number("election_ticks"),
+            cluster.number("write_quorum") as usize,
+        );
         ServerConfig {
-            paxos: OmniPaxosConfig {
-                cluster_config: ClusterConfig {
-                    configuration_id: 1,
-                    nodes,
-                    flexible_quorum,
-                },
-                server_config: omnipaxos::ServerConfig {
-                    pid: u64::from(node.0) + 1,
-                    election_tick_timeout: TICKS,
-                    resend_message_tick_timeout: TICKS,
-                    flush_batch_tick_timeout: 1,
-                    batch_size: cluster.number("batch_size") as usize,
-                    ..omnipaxos::ServerConfig::default()
-                },
+            paxos: omnipaxos::ServerConfig {
+                pid: members::pid_of(node),
+                election_tick_timeout: ticks,
+                resend_message_tick_timeout: ticks,
+                flush_batch_tick_timeout: 1,
+                batch_size: cluster.number("batch_size") as usize,
+                buffer_size: 8,
+                ..omnipaxos::ServerConfig::default()
             },
-            tick: Duration(cluster.scenario.cluster.election.min_ns / TICKS),
+            founders: members::configuration(1, 0..cluster.founders(), write_quorum),
+            write_quorum,
+            tick: Duration(cluster.scenario.cluster.election.min_ns / ticks),
             snapshot_every: cluster.number("snapshot_every") as usize,
             sends_snapshots: cluster.flag("sends_snapshots"),
+            whole_snapshots: cluster.flag("whole_snapshots"),
+            trims_decided: cluster.flag("trims_decided"),
+            stop_sign_once: cluster.flag("stop_sign_once"),
+            unicache: cluster.number("unicache") as usize,
             mutant: Mutant::of(cluster),
         }
     }
 
-    fn request(&self, operation: Operation, Attempt { session, sequence }: Attempt) -> Option<Command> {
-        Command::new(session, sequence, operation)
+    fn request(&self, operation: Operation, Attempt { session, sequence }: Attempt) -> Option<Request> {
+        let is_known = !matches!(operation, Operation::Transfer { .. });
+        is_known.then_some(Request(session, sequence, operation))
     }
 
     fn answer(&self, Response(sequence, reply, applied): Response) -> Answer {
@@ -95,7 +99,7 @@ impl System for OmniPaxosKv {
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {
-        &node::KINDS
+        &message::KINDS
     }
 
     fn status(&self, server: &Server) -> Option<NodeStatus> {
@@ -114,14 +118,17 @@ impl System for OmniPaxosKv {
         )]
     }
 
+    /// Requires every surviving member to have applied the leader's decided entries.
+    fn obstacle(&self, survivors: &Survivors<'_, Server>) -> Option<Obstacle> {
+        let leaders = survivors.up().filter(|(_, server)| server.is_primary());
+        let (leader, leads) = leaders.max_by_key(|(_, server)| (server.configuration(), server.ballot()))?;
+        survivors.member_behind((leader, leads.progress().decided), leads.members(), |server| {
+            server.decided.len()
+        })
+    }
+
     fn progress(&self, server: &Server) -> NodeProgress {
-        let (accepted, decided, applied) = server.progress();
-        NodeProgress {
-            has: accepted as u64,
-            applied: applied as u64,
-            decided: decided as u64,
-            receiving: (0, 0),
-        }
+        server.progress()
     }
 
     fn bugs(&self) -> &'static [PlantedBug] {
@@ -129,12 +136,12 @@ impl System for OmniPaxosKv {
     }
 }
 
-const SETTINGS: [Setting; 4] = [
+const SETTINGS: [Setting; 9] = [
     Setting::count(
         "snapshot_every",
         50,
         (0, 1_000_000),
-        "with `sends_snapshots`: entries between snapshots; 0: never",
+        "entries between snapshots, or between trims without `sends_snapshots`; 0: never",
     )
     .drawn(&[
         SettingValue::Number(0),
@@ -145,6 +152,34 @@ const SETTINGS: [Setting; 4] = [
         "sends_snapshots",
         false,
         "`Snapshot::use_snapshots`: followers that are behind get snapshots and not entries",
+    )
+    .drawn(&[SettingValue::Flag(false), SettingValue::Flag(true)]),
+    Setting::flag(
+        "whole_snapshots",
+        true,
+        "whether the driver sends complete snapshots; with the library's deltas, entries are lost",
+    ),
+    Setting::flag(
+        "trims_decided",
+        true,
+        "whether only entries that all members know to be decided are trimmed; `trim(None)` loses entries",
+    ),
+    Setting::flag(
+        "stop_sign_once",
+        true,
+        "whether the driver keeps a follower that is synchronized again from counting a stop sign twice",
+    ),
+    Setting::count(
+        "unicache",
+        0,
+        (0, 255),
+        "sessions in the LRU UniCache; 0: none. With batches, the library garbles entries",
+    ),
+    Setting::count(
+        "election_ticks",
+        10,
+        (1, 1_000),
+        "`ServerConfig::election_tick_timeout`: ticks of one election timeout",
     ),
     Setting::count(
         "batch_size",
@@ -157,7 +192,7 @@ const SETTINGS: [Setting; 4] = [
         "write_quorum",
         0,
         (0, 10),
-        "`FlexibleQuorum::write_quorum_size`, at most a majority; 0: majorities",
+        "`FlexibleQuorum::write_quorum_size`, kept between 2 and the read quorum; 0: majorities",
     )
     .drawn(&[SettingValue::Number(0), SettingValue::Number(2)]),
 ];

@@ -6,118 +6,86 @@
 //! It also assumes ordered links, like connections. The server therefore drops a message that was overtaken, and calls
 //! [`OmniPaxos::reconnected`] after a gap, as if the connection had been re-established.
 
-use super::disk::{Change, Journal, Log, SENDS_SNAPSHOTS, Snapshot};
+use super::disk::{Change, Checkpoint, Journal, Log, SENDS_SNAPSHOTS};
+use super::members::{node_of, pid_of};
+use super::message::{Body, PaxosMessage, Request, Response};
 use super::mutants::Mutant;
-use omnipaxos::messages::Message;
-use omnipaxos::util::LogEntry;
-use omnipaxos::{OmniPaxos, OmniPaxosConfig};
-use serde::{Deserialize, Serialize};
+use super::unicache::{self, CACHE_SIZE, Entry};
+use super::workarounds;
+use omnipaxos::{ClusterConfig, OmniPaxos};
 use squall::decided::Decided;
 use squall::prelude::*;
 use std::collections::{BTreeMap, VecDeque};
 
-/// An entry of the library's log.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Entry(pub Command);
-
-impl omnipaxos::storage::Entry for Entry {
-    type Snapshot = Snapshot;
-}
-
-/// A library message with its position on a connection.
-#[derive(Clone, Debug, Serialize)]
-pub struct PaxosMessage {
-    /// The sender's boot count.
-    boot: u32,
-    /// The 1-based sequence number among the messages to this receiver.
-    number: u64,
-    message: Message<Entry>,
-}
-
-impl Payload for PaxosMessage {
-    fn kind(&self) -> &'static str {
-        use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
-        use omnipaxos::messages::sequence_paxos::PaxosMsg;
-        match &self.message {
-            Message::BLE(message) => match message.msg {
-                HeartbeatMsg::Request(_) => "heartbeat",
-                HeartbeatMsg::Reply(_) => "heartbeat-reply",
-            },
-            Message::SequencePaxos(message) => match message.msg {
-                PaxosMsg::PrepareReq(_) => "prepare-request",
-                PaxosMsg::Prepare(_) => "prepare",
-                PaxosMsg::Promise(_) => "promise",
-                PaxosMsg::AcceptSync(_) => "accept-sync",
-                PaxosMsg::AcceptDecide(_) => "accept-decide",
-                PaxosMsg::Accepted(_) => "accepted",
-                PaxosMsg::NotAccepted(_) => "not-accepted",
-                PaxosMsg::Decide(_) => "decide",
-                PaxosMsg::ProposalForward(_) => "proposals",
-                PaxosMsg::Compaction(_) => "compaction",
-                PaxosMsg::AcceptStopSign(_) | PaxosMsg::ForwardStopSign(_) => "stop-sign",
-            },
-        }
-    }
-}
-
-/// The message kinds that a `hold` fault can select.
-pub const KINDS: [&str; 13] = [
-    "heartbeat",
-    "heartbeat-reply",
-    "prepare-request",
-    "prepare",
-    "promise",
-    "accept-sync",
-    "accept-decide",
-    "accepted",
-    "not-accepted",
-    "decide",
-    "proposals",
-    "compaction",
-    "stop-sign",
-];
-
-/// A response: the sequence number, the reply, and the number of entries the server had applied.
-#[derive(Clone, Debug, Serialize)]
-pub struct Response(pub u64, pub Reply, pub u64);
-
-impl Payload for Response {}
+pub(crate) type Paxos = OmniPaxos<Entry, Log>;
+pub(crate) type Ctx<'a> = Context<'a, Server>;
 
 /// The configuration passed to each boot.
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
-    /// The library's settings.
-    pub paxos: OmniPaxosConfig,
+    /// The library's settings for this server.
+    pub paxos: omnipaxos::ServerConfig,
+    /// The first configuration.
+    pub founders: ClusterConfig,
+    /// The write quorum of each configuration, or 0 for majorities.
+    pub write_quorum: usize,
     /// How often the library is ticked.
     pub tick: Duration,
-    /// The number of entries between snapshots, or 0 to disable them.
+    /// The number of entries between compactions, or 0 to disable them.
     pub snapshot_every: usize,
-    /// Whether followers that are behind get snapshots: `Snapshot::use_snapshots`.
+    /// Whether the log is compacted by snapshots (`Snapshot::use_snapshots`) rather than trimmed.
     pub sends_snapshots: bool,
+    /// Whether complete snapshots are sent in place of the library's deltas.
+    pub whole_snapshots: bool,
+    /// Whether a leader trims only what every member knows to be decided.
+    pub trims_decided: bool,
+    /// Whether the driver keeps a follower from counting a stop sign twice.
+    pub stop_sign_once: bool,
+    /// The number of sessions in the UniCache, or 0 to disable it.
+    pub unicache: usize,
     /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
 
-/// A server of the key-value service.
-pub struct Server {
-    config: ServerConfig,
-    paxos: OmniPaxos<Entry, Log>,
-    journal: Journal,
-    disk: Records<Vec<Change>>,
-    /// Outgoing messages, each with the sync it waits for.
-    outgoing: VecDeque<(SyncToken, Message<Entry>)>,
-    /// The number of messages sent to each server, and the last position received from each.
-    sent: BTreeMap<u64, u64>,
-    received: BTreeMap<NodeId, (u32, u64)>,
-    store: Store,
-    /// The number of decided entries applied to the store.
-    applied: usize,
-    /// The pending sequence number and waiting client of each session.
-    clients: BTreeMap<u32, (u64, ClientId)>,
-    decided: Decided,
+impl ServerConfig {
+    /// Starts the library, if this server is one of `members`.
+    pub(super) fn instance(&self, members: &ClusterConfig, log: Log) -> Option<Paxos> {
+        let build = || {
+            members
+                .clone()
+                .build_for_server(self.paxos.clone(), log)
+                .expect("the settings are valid")
+        };
+        members.nodes.contains(&self.paxos.pid).then(build)
+    }
 }
 
-type Ctx<'a> = Context<'a, Server>;
+/// A server of the key-value service.
+pub struct Server {
+    pub(super) config: ServerConfig,
+    /// The beginning of the latest known configuration, and the library if this server is a member of it.
+    pub(super) start: Checkpoint,
+    pub(super) paxos: Option<Paxos>,
+    pub(super) journal: Journal,
+    disk: Records<Vec<Change>>,
+    boot: u32,
+    /// The messages caused by the current input.
+    queued: Vec<(NodeId, PaxosMessage)>,
+    /// Earlier messages, each with the sync it waits for.
+    outgoing: VecDeque<(SyncToken, (NodeId, PaxosMessage))>,
+    /// The number of messages sent to each server, and the last position received from each.
+    sent: BTreeMap<NodeId, u64>,
+    received: BTreeMap<NodeId, (u32, u64)>,
+    /// The durable decided index that each peer last reported.
+    pub(super) peers_decided: BTreeMap<NodeId, usize>,
+    pub(super) store: Store,
+    /// The number of this configuration's entries applied to the store.
+    pub(super) applied: usize,
+    /// The pending sequence number and waiting client of each session.
+    clients: BTreeMap<u32, (u64, ClientId)>,
+    /// The entries of all configurations.
+    pub(super) decided: Decided,
+}
 
 impl AsRef<Decided> for Server {
     fn as_ref(&self) -> &Decided {
@@ -128,50 +96,85 @@ impl AsRef<Decided> for Server {
 impl Process for Server {
     type Config = ServerConfig;
     type Message = PaxosMessage;
-    type Request = Command;
+    type Request = Request;
     type Response = Response;
 
     fn boot(config: &ServerConfig, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         SENDS_SNAPSHOTS.set(config.sends_snapshots);
+        CACHE_SIZE.set(config.unicache);
         let (disk, changes) = Records::<Vec<Change>>::recover(image);
-        let (log, journal) = Log::recovered(changes.into_iter().flatten());
-        let paxos = config.paxos.clone().build(log).expect("the settings are valid");
+        let (mut log, journal) = Log::recovered(changes.into_iter().flatten());
+        let founding = Checkpoint {
+            members: config.founders.clone(),
+            ..Checkpoint::default()
+        };
+        let start = log.beginning.take().unwrap_or(founding);
+        let latest = log.checkpoint.take().unwrap_or_else(|| start.clone());
         let mut server = Self {
             config: config.clone(),
-            paxos,
+            paxos: config.instance(&start.members, log),
+            start,
             journal,
             disk,
+            boot: ctx.boots(),
+            queued: Vec::new(),
             outgoing: VecDeque::new(),
             sent: BTreeMap::new(),
             received: BTreeMap::new(),
+            peers_decided: BTreeMap::new(),
             store: Store::default(),
             applied: 0,
             clients: BTreeMap::new(),
             decided: Decided::default(),
         };
+        server.restore(latest);
         server.process_output(ctx);
         ctx.set_timer(Some(ctx.now() + config.tick));
         server
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
-        self.paxos.tick();
+        let mut pause = self.config.tick;
+        if let Some(paxos) = &mut self.paxos {
+            paxos.tick();
+            self.compact(ctx.id());
+        } else {
+            self.greet_members();
+            pause.0 *= self.config.paxos.election_tick_timeout;
+        }
         self.process_output(ctx);
-        ctx.set_timer(Some(ctx.now() + self.config.tick));
+        ctx.set_timer(Some(ctx.now() + pause));
     }
 
     fn on_message(&mut self, from: NodeId, message: PaxosMessage, ctx: &mut Ctx<'_>) {
-        let PaxosMessage { boot, number, message } = message;
+        let PaxosMessage {
+            boot,
+            number,
+            configuration,
+            decided,
+            body,
+        } = message;
         let last = self.received.get(&from).copied().unwrap_or_default();
         if (boot, number) <= last && !self.has(Mutant::OrderIgnored) {
             return;
         }
         let follows = last == (0, 0) || (boot, number) == (last.0, last.1 + 1);
         self.received.insert(from, (boot, number));
-        if !follows {
-            self.paxos.reconnected(u64::from(from.0) + 1);
+        let is_member = self.members().any(|member| member == from);
+        if let Some(paxos) = self.paxos.as_mut().filter(|_| is_member && !follows) {
+            paxos.reconnected(pid_of(from));
         }
-        self.paxos.handle_incoming(message);
+        let is_mixed = self.has(Mutant::ConfigurationsMixed) && is_member && configuration < self.configuration();
+        if configuration != self.configuration() && !(is_mixed && matches!(body, Body::Paxos(_))) {
+            self.collect_messages();
+            self.reconcile(from, configuration, body);
+        } else if let (Some(paxos), Body::Paxos(mut message)) = (&mut self.paxos, body)
+            && !workarounds::is_obsolete(&message, paxos)
+        {
+            self.peers_decided.insert(from, decided);
+            unicache::unpack(&mut message);
+            paxos.handle_incoming(message);
+        }
         self.process_output(ctx);
     }
 
@@ -185,54 +188,140 @@ impl Process for Server {
         ctx.restart(Duration::from_millis(10));
     }
 
-    fn on_request(&mut self, client: ClientId, command: Command, ctx: &mut Ctx<'_>) {
-        if self.has(Mutant::ReadsLocally) && matches!(command.operation, Operation::Read { .. }) {
-            let reply = self.store.carry_out(&command.operation);
-            return ctx.respond(client, Response(command.sequence, reply, self.applied as u64));
+    fn on_request(&mut self, client: ClientId, Request(session, sequence, operation): Request, ctx: &mut Ctx<'_>) {
+        self.clients.insert(session, (sequence, client));
+        if let Some(reply) = self.propose((session, sequence), operation) {
+            self.respond((session, sequence), reply, ctx);
         }
-        self.clients.insert(command.session, (command.sequence, client));
-        // A follower forwards the command to the leader. If it is lost, the client retries.
-        self.paxos
-            .append(Entry(command))
-            .expect("nobody reconfigures this cluster");
         self.process_output(ctx);
     }
 
     fn is_primary(&self) -> bool {
-        self.paxos.get_current_leader() == Some((self.paxos.get_pid(), true))
+        self.paxos.as_ref().and_then(Paxos::get_current_leader) == Some((self.config.paxos.pid, true))
     }
 }
 
 impl Server {
     /// Returns the number of the promised ballot.
     pub fn ballot(&self) -> u64 {
-        self.paxos.get_promise().n.into()
+        self.paxos.as_ref().map_or(0, |paxos| paxos.get_promise().n.into())
     }
 
-    /// Returns the numbers of accepted, decided and applied entries.
-    pub fn progress(&self) -> (usize, usize, usize) {
-        (
-            self.paxos.get_accepted_idx(),
-            self.paxos.get_decided_idx(),
-            self.applied,
-        )
+    /// Counts the accepted, decided and applied entries of all configurations.
+    pub fn progress(&self) -> NodeProgress {
+        let total = |index: fn(&Paxos) -> usize| self.start.decided.0 + self.paxos.as_ref().map_or(0, index) as u64;
+        NodeProgress {
+            has: total(Paxos::get_accepted_idx),
+            applied: self.decided.len(),
+            decided: total(Paxos::get_decided_idx),
+            receiving: (0, 0),
+        }
     }
 
-    fn has(&self, mutant: Mutant) -> bool {
+    pub(super) fn has(&self, mutant: Mutant) -> bool {
         self.config.mutant == Some(mutant)
+    }
+
+    /// Passes an operation to the library. Returns the reply if it does not wait for a decision.
+    fn propose(&mut self, (session, sequence): (u32, u64), operation: Operation) -> Option<Reply> {
+        let mutant = self.config.mutant;
+        let Some(paxos) = &mut self.paxos else {
+            return Some(Reply::NotLeader {
+                leader: self.members().next().map(|member| member.0),
+            });
+        };
+        match operation {
+            Operation::Campaign => {
+                paxos.try_become_leader();
+                Some(Reply::Done)
+            }
+            Operation::Read { .. } if mutant == Some(Mutant::ReadsLocally) => Some(self.store.carry_out(&operation)),
+            order if order.changes_members() => {
+                (!self.reconfigure(&order, (session, sequence))).then_some(Reply::Refused)
+            }
+            operation => {
+                let is_early = mutant == Some(Mutant::AnsweredAtOnce) && matches!(operation, Operation::Write { .. });
+                // A follower forwards the command to the leader. If it is lost, the client retries.
+                match paxos.append(Entry(Command {
+                    session,
+                    sequence,
+                    operation,
+                })) {
+                    Ok(()) => is_early.then_some(Reply::Done),
+                    // The log ends with a stop sign.
+                    Err(_) => Some(Reply::NotLeader { leader: None }),
+                }
+            }
+        }
+    }
+
+    /// Responds to a request, if its client waits at this server.
+    pub(super) fn respond(&mut self, (session, sequence): (u32, u64), reply: Reply, ctx: &mut Ctx<'_>) {
+        if let Some((_, client)) = self.clients.get(&session).filter(|(waits, _)| *waits == sequence) {
+            ctx.respond(*client, Response(sequence, reply, self.decided.len()));
+            self.clients.remove(&session);
+        }
     }
 
     /// Executes the effects of an input: applies decided entries, writes changes, and queues messages behind the
     /// writes.
     fn process_output(&mut self, ctx: &mut Ctx<'_>) {
+        // This comes first, because applying a stop sign drops the library.
+        self.collect_messages();
         self.apply(ctx);
-        let mut changes = std::mem::take(&mut *self.journal.borrow_mut());
-        if self.has(Mutant::PromiseForgotten) {
-            changes.retain(|change| !matches!(change, Change::Promise(_)));
+        self.write(ctx);
+        let token = self.disk.sync(ctx);
+        self.outgoing
+            .extend(self.queued.drain(..).map(|message| (token, message)));
+        self.send(ctx);
+    }
+
+    fn collect_messages(&mut self) {
+        let Some(paxos) = &mut self.paxos else { return };
+        let mut messages = Vec::new();
+        paxos.take_outgoing_messages(&mut messages);
+        for message in &mut messages {
+            workarounds::correct(message, paxos, &self.config);
         }
-        if self.has(Mutant::RoundForgotten) {
-            changes.retain(|change| !matches!(change, Change::AcceptedRound(_)));
+        for message in messages {
+            let to = node_of(message.get_receiver());
+            assert!(
+                self.members().any(|member| member == to),
+                "a message for {to}, which is no member"
+            );
+            self.queue(to, Body::Paxos(message));
         }
+    }
+
+    pub(super) fn queue(&mut self, to: NodeId, body: Body) {
+        let (boot, configuration, decided) = (self.boot, self.configuration(), self.applied);
+        let number = *self.sent.entry(to).and_modify(|number| *number += 1).or_insert(1);
+        self.queued.push((
+            to,
+            PaxosMessage {
+                boot,
+                number,
+                configuration,
+                decided,
+                body,
+            },
+        ));
+    }
+
+    fn write(&mut self, ctx: &mut Ctx<'_>) {
+        let mut changes = self.journal.take();
+        // "The trimmed entries are lost and cannot be read or recovered", so the store must be written with the trim.
+        if !self.config.sends_snapshots && changes.iter().any(|change| matches!(change, Change::Trim(_))) {
+            changes.push(Change::Checkpoint(self.checkpoint()));
+        }
+        changes.retain(|change| match change {
+            Change::Promise(_) => !self.has(Mutant::PromiseForgotten),
+            Change::AcceptedRound(_) => !self.has(Mutant::RoundForgotten),
+            Change::AppendOnPrefix(..) => !self.has(Mutant::SyncForgotten),
+            Change::Checkpoint(_) => !self.has(Mutant::TrimmedWithoutState),
+            Change::Begin(_) => !self.has(Mutant::StartForgotten),
+            _ => true,
+        });
         if self.has(Mutant::NotAtomic) {
             // One record per operation, so a crash may keep only a prefix.
             changes
@@ -241,12 +330,6 @@ impl Server {
         } else if !changes.is_empty() {
             self.disk.append(&changes, ctx);
         }
-        let token = self.disk.sync(ctx);
-        let mut messages = Vec::new();
-        self.paxos.take_outgoing_messages(&mut messages);
-        self.outgoing
-            .extend(messages.into_iter().map(|message| (token, message)));
-        self.send(ctx);
     }
 
     /// Sends the messages whose writes are now durable.
@@ -254,53 +337,8 @@ impl Server {
         while let Some((token, _)) = self.outgoing.front()
             && (self.disk.is_durable(*token) || self.has(Mutant::SentBeforeSync))
         {
-            let (_, message) = self.outgoing.pop_front().expect("there is a first");
-            let to = message.get_receiver();
-            let number = self.sent.entry(to).or_default();
-            *number += 1;
-            let (boot, number) = (ctx.boots(), *number);
-            ctx.send(NodeId(to as u16 - 1), PaxosMessage { boot, number, message });
+            let (_, (to, message)) = self.outgoing.pop_front().expect("there is a first");
+            ctx.send(to, message);
         }
     }
-
-    /// Applies decided entries and responds to clients.
-    fn apply(&mut self, ctx: &mut Ctx<'_>) {
-        for entry in self.paxos.read_decided_suffix(self.applied).unwrap_or_default() {
-            match entry {
-                LogEntry::Decided(Entry(command)) => {
-                    let reply = self.store.apply(&command);
-                    self.applied += 1;
-                    let waits = self.clients.get(&command.session);
-                    if let Some((_, client)) = waits.filter(|(sequence, _)| *sequence == command.sequence)
-                        && let Some(reply) = reply
-                    {
-                        ctx.respond(*client, Response(command.sequence, reply, self.applied as u64));
-                        self.clients.remove(&command.session);
-                    }
-                    self.decided.push(&digest(&command));
-                }
-                LogEntry::Snapshotted(entry) => {
-                    // The snapshot holds the whole prefix, part of which is already applied.
-                    for command in entry.snapshot.0.into_iter().skip(self.applied) {
-                        self.store.apply(&command);
-                        self.decided.push(&digest(&command));
-                    }
-                    self.applied = entry.trimmed_idx;
-                }
-                entry => unreachable!("what is decided is an entry or a snapshot: {entry:?}"),
-            }
-        }
-        // Without snapshot transfer, entries must be kept for lagging followers.
-        let every = self.config.snapshot_every;
-        if self.config.sends_snapshots && every > 0 && self.applied >= self.paxos.get_compacted_idx() + every {
-            // An error means that there is nothing to do.
-            let _ = self.paxos.snapshot(Some(self.applied), true);
-        }
-    }
-}
-
-/// Identifies a command by its session and sequence number, which are unique together.
-fn digest(command: &Command) -> [u8; 8] {
-    let Command { session, sequence, .. } = command;
-    (u64::from(*session) << 48 | sequence).to_le_bytes()
 }

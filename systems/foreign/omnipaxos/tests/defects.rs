@@ -3,6 +3,7 @@
 
 use omnipaxos::messages::Message;
 use omnipaxos::storage::{Entry, Snapshot};
+use omnipaxos::unicache::UniCache;
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, OmniPaxosConfig, ServerConfig};
 use omnipaxos_storage::memory_storage::MemoryStorage;
@@ -18,6 +19,31 @@ struct Numbers<const SNAPSHOTS: bool>(Vec<u64>);
 
 impl<const SNAPSHOTS: bool> Entry for Number<SNAPSHOTS> {
     type Snapshot = Numbers<SNAPSHOTS>;
+    type Encoded = ();
+    type Encodable = ();
+    type NotEncodable = u64;
+    type EncodeResult = u64;
+    type UniCache = NoCache<SNAPSHOTS>;
+}
+
+/// Sends entries as they are. The feature `unicache` demands a cache for every entry type.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct NoCache<const SNAPSHOTS: bool>;
+
+impl<const SNAPSHOTS: bool> UniCache for NoCache<SNAPSHOTS> {
+    type T = Number<SNAPSHOTS>;
+
+    fn new() -> Self {
+        Self
+    }
+
+    fn try_encode(&mut self, entry: &Self::T) -> u64 {
+        entry.0
+    }
+
+    fn decode(&mut self, number: u64) -> Self::T {
+        Number(number)
+    }
 }
 
 impl<const SNAPSHOTS: bool> Snapshot<Number<SNAPSHOTS>> for Numbers<SNAPSHOTS> {
@@ -38,11 +64,15 @@ type Node<const SNAPSHOTS: bool> = OmniPaxos<Number<SNAPSHOTS>, MemoryStorage<Nu
 
 /// Creates three nodes, and returns them with the indices of the leader and a follower.
 fn three<const SNAPSHOTS: bool>() -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
+    named([1, 2, 3])
+}
+
+fn named<const SNAPSHOTS: bool>(pids: [u64; 3]) -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
     let node = |pid| {
         let config = OmniPaxosConfig {
             cluster_config: ClusterConfig {
                 configuration_id: 1,
-                nodes: vec![1, 2, 3],
+                nodes: pids.to_vec(),
                 flexible_quorum: None,
             },
             server_config: ServerConfig {
@@ -55,9 +85,9 @@ fn three<const SNAPSHOTS: bool>() -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
         };
         config.build(MemoryStorage::default()).unwrap()
     };
-    let mut nodes: Vec<Node<SNAPSHOTS>> = (1..=3).map(node).collect();
+    let mut nodes: Vec<Node<SNAPSHOTS>> = pids.map(node).into();
     let leads = |nodes: &[Node<SNAPSHOTS>]| {
-        (0..3).find(|place| nodes[*place].get_current_leader() == Some((*place as u64 + 1, true)))
+        (0..3).find(|place| nodes[*place].get_current_leader() == Some((pids[*place], true)))
     };
     while leads(&nodes).is_none() {
         nodes.iter_mut().for_each(OmniPaxos::tick);
@@ -83,7 +113,8 @@ fn deliver<const SNAPSHOTS: bool>(nodes: &mut [Node<SNAPSHOTS>], cut: Option<usi
         let is_lost = |pid: u64| cut == Some(pid as usize - 1);
         for message in messages {
             if !is_lost(message.get_sender()) && !is_lost(message.get_receiver()) {
-                nodes[message.get_receiver() as usize - 1].handle_incoming(message);
+                let receiver = nodes.iter_mut().find(|node| node.get_pid() == message.get_receiver());
+                receiver.unwrap().handle_incoming(message);
             }
         }
     }
@@ -245,4 +276,18 @@ fn a_follower_that_reconnects_forgets_that_a_reconfiguration_is_decided() {
         deliver(&mut nodes, None);
     }
     assert!(nodes[follower].is_reconfigured().is_none());
+}
+
+/// docs/foreign/omnipaxos-8.md
+#[test]
+fn nothing_is_trimmed_if_the_ids_have_a_gap() {
+    let trimmed = |pids| {
+        let (mut nodes, leader, _) = named::<false>(pids);
+        nodes[leader].append(Number(1)).unwrap();
+        deliver(&mut nodes, None);
+        assert!(nodes.iter().all(|node| decided(node) == [1]));
+        nodes[leader].trim(None).unwrap();
+        nodes[leader].get_compacted_idx()
+    };
+    assert_eq!((trimmed([1, 2, 3]), trimmed([1, 2, 4])), (1, 0));
 }

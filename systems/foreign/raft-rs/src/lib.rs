@@ -119,6 +119,7 @@ impl System for RaftRs {
             only_voter_begins_anew: cluster.flag("only_voter_begins_anew"),
             removed_leader_quits: cluster.flag("removed_leader_quits"),
             waits_for_snapshot: cluster.flag("waits_for_snapshot"),
+            skips_syncs: cluster.flag("skips_syncs"),
             mutant: Mutant::of(cluster),
         }
     }
@@ -204,7 +205,7 @@ impl System for RaftRs {
     }
 }
 
-const SETTINGS: [Setting; 9] = [
+const SETTINGS: [Setting; 10] = [
     Setting::word(
         "reads",
         &["index", "lease"],
@@ -263,4 +264,9 @@ const SETTINGS: [Setting; 9] = [
         "`Config::batch_append`: entries join a message that has not left yet",
     )
     .drawn(&[SettingValue::Flag(false), SettingValue::Flag(true)]),
+    Setting::flag(
+        "skips_syncs",
+        false,
+        "whether a `Ready` is synced only if its `must_sync` says so",
+    ),
 ];

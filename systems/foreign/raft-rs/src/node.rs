@@ -30,6 +30,8 @@ pub struct ServerConfig {
     pub removed_leader_quits: bool,
     /// Whether the driver holds an election back until a received snapshot is durable.
     pub waits_for_snapshot: bool,
+    /// Whether a `Ready` is synced only if its `must_sync` says so.
+    pub skips_syncs: bool,
     /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }

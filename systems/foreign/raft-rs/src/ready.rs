@@ -38,7 +38,10 @@ impl Server {
             // 4. and 5. New entries and the hard state.
             self.write(&ready, ctx);
             // 6. Messages that wait until all of that is durable.
-            let until = self.disk.sync(ctx);
+            let until = match self.config.skips_syncs && !ready.must_sync() {
+                true => SyncToken(0),
+                false => self.disk.sync(ctx),
+            };
             if self.has(Mutant::ReadyOutOfOrder) && !ready.must_sync() {
                 self.send(ready.take_persisted_messages(), ctx);
             }

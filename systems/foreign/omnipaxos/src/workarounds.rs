@@ -1,0 +1,50 @@
+//! Corrects the messages that synchronize logs, so that snapshots and reconfiguration can be tested beyond the defects
+//! that `docs/foreign` describes.
+
+use super::node::{Paxos, ServerConfig};
+use super::{Entry, Snapshot};
+use omnipaxos::messages::Message;
+use omnipaxos::messages::sequence_paxos::PaxosMsg;
+use omnipaxos::storage::SnapshotType;
+use omnipaxos::util::LogEntry;
+
+/// Corrects a message that `paxos` has just produced.
+pub(crate) fn correct(message: &mut Message<Entry>, paxos: &Paxos, config: &ServerConfig) {
+    let Message::SequencePaxos(message) = message else {
+        return;
+    };
+    let sync = match &mut message.msg {
+        PaxosMsg::AcceptSync(sync) => Some(&mut sync.log_sync),
+        PaxosMsg::Promise(promise) => promise.log_sync.as_mut(),
+        _ => None,
+    };
+    let Some(sync) = sync else { return };
+    // omnipaxos-1: the receiver would merge a delta onto the wrong entries.
+    if config.whole_snapshots && matches!(sync.decided_snapshot, Some(SnapshotType::Delta(_))) {
+        sync.decided_snapshot = Some(SnapshotType::Complete(prefix(paxos, sync.sync_idx)));
+    }
+    // omnipaxos-4: a receiver that has the stop sign would count it twice.
+    if config.stop_sign_once && sync.stopsign.is_some() {
+        sync.sync_idx = sync.sync_idx.min(paxos.get_accepted_idx() - 1);
+    }
+}
+
+/// Returns whether `message` answers an old promise (omnipaxos-2) with entries that have been compacted since. The
+/// library would ask its storage to rewrite them.
+pub(crate) fn is_obsolete(message: &Message<Entry>, paxos: &Paxos) -> bool {
+    let Message::SequencePaxos(message) = message else {
+        return false;
+    };
+    matches!(&message.msg, PaxosMsg::AcceptSync(sync) if sync.log_sync.sync_idx < paxos.get_compacted_idx())
+}
+
+/// Returns the first `len` decided entries.
+fn prefix(paxos: &Paxos, len: usize) -> Snapshot {
+    let entries = paxos.read_decided_suffix(0).unwrap_or_default();
+    let commands = entries.into_iter().flat_map(|entry| match entry {
+        LogEntry::Decided(Entry(command)) => vec![command],
+        LogEntry::Snapshotted(entry) => entry.snapshot.0,
+        _ => Vec::new(),
+    });
+    Snapshot(commands.take(len).collect())
+}
