@@ -60,6 +60,7 @@ impl Host {
             Record::Vote(_) => self.has(Mutant::VoteForgotten),
             Record::Truncate(_) => self.has(Mutant::TruncationNotWritten),
             Record::Snapshot(_) => self.has(Mutant::SnapshotNotWritten),
+            Record::Committed(_) => !self.config.saves_committed,
             _ => false,
         };
         self.effect(move |io, ctx| {

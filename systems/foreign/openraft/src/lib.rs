@@ -13,6 +13,7 @@ mod runtime;
 mod service;
 mod settings;
 mod types;
+mod workarounds;
 
 pub use info::info;
 pub use mutants::Mutant;
@@ -28,14 +29,14 @@ use squall::prelude::*;
 pub struct OpenraftKv;
 
 /// The properties that can be judged from what the library stores and applies. `election-safety` holds by construction,
-/// because a reported term names its leader.
-const PROPERTIES: [&str; 13] = [
+/// because a reported term names its leader. `commit-own-term` is not this library's rule: a new leader also takes the
+/// commit index from a late message of its predecessor, which is safe.
+const PROPERTIES: [&str; 12] = [
     "leader-append-only",
     "log-matching",
     "leader-completeness",
     "state-machine-safety",
     "committed-durable",
-    "commit-own-term",
     "one-durable-vote",
     "monotonic-term",
     "monotonic-commit",

@@ -6,6 +6,7 @@ use crate::mutants::Mutant;
 use crate::observer;
 use crate::runtime::Runtime;
 use crate::types::{Raft, Snapshot, Types, Vote};
+use crate::workarounds;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{Stream, StreamExt};
@@ -115,6 +116,9 @@ pub(crate) async fn receive(host: Host, raft: Raft, from: NodeId, Message { call
         }
         Body::PreVote(request) => Body::Voted(raft.pre_vote(request).await.expect(RUNS)),
         Body::Snapshot(vote, state) => {
+            if host.config.probes_before_snapshot {
+                workarounds::probe_before_snapshot(&raft, vote, state.applied).await;
+            }
             let response = raft.install_full_snapshot(vote, state.into_snapshot()).await;
             Body::Installed(response.expect(RUNS).vote)
         }

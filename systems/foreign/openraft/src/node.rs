@@ -24,6 +24,9 @@ pub struct ServerConfig {
     pub(crate) founds: Option<BTreeSet<u16>>,
     pub(crate) reads: ReadPolicy,
     pub(crate) max_inflight: usize,
+    pub(crate) saves_committed: bool,
+    pub(crate) probes_before_snapshot: bool,
+    pub(crate) ends_failed_transfers: bool,
     pub(crate) mutant: Option<Mutant>,
 }
 

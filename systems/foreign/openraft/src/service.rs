@@ -2,10 +2,12 @@
 
 use crate::host::Host;
 use crate::mutants::Mutant;
+use crate::runtime::Runtime;
 use crate::types::{Proposal, Raft, Types};
+use crate::workarounds;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt};
+use openraft::{AsyncRuntime, ChangeMembers, EmptyNode, LogIdOptionExt};
 use serde::Serialize;
 use squall::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,11 +39,13 @@ pub(crate) async fn serve(host: Host, raft: Raft, client: ClientId, Request(sess
             leader: raft.current_leader().await,
         },
         Operation::Read { .. } => read(&host, &raft, &operation).await,
-        Operation::Transfer { to } => raft
-            .trigger()
-            .transfer_leader(to)
-            .await
-            .map_or(Reply::Refused, |()| Reply::Done),
+        Operation::Transfer { to } => {
+            if host.config.ends_failed_transfers {
+                drop(Runtime::spawn(workarounds::end_failed_transfer(host.clone())));
+            }
+            let begun = raft.trigger().transfer_leader(to).await;
+            begun.map_or(Reply::Refused, |()| Reply::Done)
+        }
         _ if operation.changes_members() => change_members(&raft, &operation).await.unwrap_or_else(refusal),
         _ => {
             let command = Command {

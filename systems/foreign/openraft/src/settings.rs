@@ -7,7 +7,7 @@ use squall::prelude::SettingValue::{Flag, Number};
 use squall::prelude::*;
 use squall::scenario::log;
 
-pub(crate) const SETTINGS: [Setting; 9] = [
+pub(crate) const SETTINGS: [Setting; 12] = [
     log::PRE_VOTE,
     log::MAX_ENTRIES_PER_APPEND,
     log::MAX_INFLIGHT,
@@ -40,6 +40,22 @@ pub(crate) const SETTINGS: [Setting; 9] = [
         "entries are replicated as soon as each `append` returns",
     )
     .drawn(&[Flag(false), Flag(true)]),
+    Setting::flag(
+        "saves_committed",
+        true,
+        "the commit index is written, which is optional",
+    )
+    .drawn(&[Flag(false), Flag(true)]),
+    Setting::flag(
+        "probes_before_snapshot",
+        true,
+        "a conflicting log is cut at a snapshot's last entry before the library sees the snapshot",
+    ),
+    Setting::flag(
+        "ends_failed_transfers",
+        true,
+        "a leader restarts if it has no successor four election timeouts after a transfer",
+    ),
 ];
 
 pub(crate) fn config(cluster: &Cluster<'_>, node: NodeId) -> ServerConfig {
@@ -75,6 +91,9 @@ pub(crate) fn config(cluster: &Cluster<'_>, node: NodeId) -> ServerConfig {
             _ => ReadPolicy::ReadIndex,
         },
         max_inflight: cluster.number("max_inflight") as usize,
+        saves_committed: cluster.flag("saves_committed"),
+        probes_before_snapshot: cluster.flag("probes_before_snapshot"),
+        ends_failed_transfers: cluster.flag("ends_failed_transfers"),
         mutant: Mutant::of(cluster),
     }
 }
