@@ -1,6 +1,6 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
-.PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
+.PHONY: help demo test outside foreign foreign-history truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants ci
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -26,6 +26,9 @@ foreign: ## run the tests and a short sweep of the third-party consensus crates 
 	target/apart/debug/omnipaxos-kv sweep --seeds 0..1 --out target/apart/sweeps/omnipaxos
 	target/apart/debug/noraft-kv sweep --seeds 0..1 --out target/apart/sweeps/noraft
 	target/apart/debug/quepaxa-kv sweep --seeds 0..1 --out target/apart/sweeps/quepaxa
+
+foreign-history: ## find the known bugs of old releases of those crates again (needs protoc and Python 3.11; a few minutes)
+	systems/foreign/history/run
 
 truth: ## check the explanations of 100 seeds per scenario and one failure per planted bug against what happened (an hour or so)
 	cargo test --release -p squall-cli --test truth -- --ignored --nocapture --test-threads 1

@@ -53,6 +53,7 @@ impl System for NoraftKv {
             broadcasts_early: cluster.flag("broadcasts_early"),
             reads_after_own_entry: cluster.flag("reads_after_own_entry"),
             ignores_disruption: cluster.flag("ignores_disruption"),
+            non_voters_vote: cluster.flag("non_voters_vote"),
             mutant: Mutant::of(cluster),
         }
     }
@@ -149,7 +150,7 @@ const PROPERTIES: [&str; 16] = [
     "quorum-overlap",
 ];
 
-const SETTINGS: [Setting; 5] = [
+const SETTINGS: [Setting; 6] = [
     Setting::count(
         "snapshot_every",
         50,
@@ -181,5 +182,10 @@ const SETTINGS: [Setting; 5] = [
         "ignores_disruption",
         true,
         "vote requests flagged by `could_be_disruptive_request_vote` are ignored",
+    ),
+    Setting::flag(
+        "non_voters_vote",
+        true,
+        "a non-voter ignores no vote request; otherwise one that missed its promotion never votes",
     ),
 ];

@@ -23,3 +23,7 @@ pub(crate) fn after(now: &ClusterConfig, order: &Operation) -> Option<ClusterCon
     next.non_voters = learners.difference(&now.voters).copied().collect();
     (!now.is_joint_consensus() && next != *now && !voters.is_empty()).then_some(next)
 }
+
+pub(crate) fn votes(config: &ClusterConfig, node: NodeId) -> bool {
+    config.voters.contains(&node) || config.new_voters.contains(&node)
+}

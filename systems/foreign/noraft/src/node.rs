@@ -32,6 +32,8 @@ pub struct ServerConfig {
     pub reads_after_own_entry: bool,
     /// Whether to ignore vote requests flagged by `could_be_disruptive_request_vote`.
     pub ignores_disruption: bool,
+    /// Whether a server that takes itself for a non-voter handles such requests anyway.
+    pub non_voters_vote: bool,
     /// The planted bug to enable, if any.
     pub mutant: Option<Mutant>,
 }
@@ -202,10 +204,12 @@ impl Server {
             let Some(input) = self.inbox.pop_front() else { return };
             let mut installed = self.handle(input, ctx);
             // Commands that are proposed one after the other share their actions: "pipelining".
-            while let Some(next) = self
-                .inbox
-                .pop_front_if(|next| self.config.merges_messages || matches!(next, Input::Request(..)))
-            {
+            // A sole voter's commands count once they are durable, which must be before its members change.
+            let is_alone = self.raft.config().voters.len() == 1;
+            while let Some(next) = self.inbox.pop_front_if(|next| match next {
+                Input::Request(_, request) => !(is_alone && request.2.changes_members()),
+                _ => self.config.merges_messages,
+            }) {
                 installed = self.handle(next, ctx).or(installed);
             }
             self.act(installed, ctx);
@@ -221,7 +225,8 @@ impl Server {
             Input::Message(from, message) => {
                 let id = noraft::NodeId::new(from.0.into());
                 let unpacked = message.unpack(id, &mut self.commands);
-                if self.config.ignores_disruption && self.raft.could_be_disruptive_request_vote(&unpacked) {
+                let filters = !self.config.non_voters_vote || members::votes(self.raft.config(), self.raft.id());
+                if self.config.ignores_disruption && filters && self.raft.could_be_disruptive_request_vote(&unpacked) {
                     return None;
                 }
                 self.raft
@@ -258,7 +263,10 @@ impl Server {
     }
 
     fn tell(&mut self, ctx: &mut Ctx<'_>) {
-        self.told.tell(&self.raft, &self.commands, ctx);
+        // A sole voter leads before its term is durable. Nobody can see that, so `finish` reports it.
+        if !(self.is_primary() && self.raft.actions().save_current_term) {
+            self.told.tell(&self.raft, &self.commands, ctx);
+        }
     }
 
     fn request(&mut self, client: ClientId, request: Request, ctx: &mut Ctx<'_>) {
@@ -384,6 +392,9 @@ impl Server {
 
     /// Sends messages and applies committed entries, now that the writes are durable.
     fn finish(&mut self, ctx: &mut Ctx<'_>) {
+        if self.is_primary() && self.written.hard.is_some() {
+            self.tell(ctx);
+        }
         self.told.durable(std::mem::take(&mut self.written));
         self.outbox.drain(..).for_each(|(to, message)| ctx.send(to, message));
         let commit = self.raft.commit_index().get();

@@ -71,9 +71,18 @@ impl Observer {
             noraft::Role::Leader => Role::Leader,
         };
         self.book.set_role(role, term, None, ctx);
+        let before = self.configurations.last().copied();
+        let config = before.and_then(|index| node.log().get_position_and_config(LogIndex::new(index)));
+        let was_joint = config.is_some_and(|(_, config)| config.is_joint_consensus());
         self.log(node.log().entries(), node, commands, ctx);
         if role == Role::Leader && commit <= self.durable {
             self.book.committed(commit, ctx);
+        } else if role == Role::Leader && before != self.configurations.last().copied() {
+            // It has become the sole voter: one input committed the joint configuration, and then the new one.
+            let own = |index: &u64| node.log().entries().get_term(LogIndex::new(*index)) == Some(node.current_term());
+            if let Some(joint) = before.filter(|_| was_joint).and_then(|joint| (joint..commit).find(own)) {
+                self.book.committed(joint, ctx);
+            }
         }
     }
 

@@ -167,3 +167,32 @@ fn a_consistent_query_by_heartbeat_misses_what_the_leader_before_has_committed()
     assert!(servers[1].node.role().is_leader());
     assert!(servers[1].node.commit_index() < command.index);
 }
+
+/// docs/foreign/noraft-3.md
+#[test]
+fn a_node_that_missed_its_promotion_takes_every_vote_request_for_disruptive() {
+    let (mut servers, new) = (cluster(3), NodeId::new(3));
+    servers.push(Server::new(3));
+    let mut config = servers[0].node.config().clone();
+    config.non_voters.insert(new);
+    servers[0].node.propose_config(config.clone());
+    let messages = servers[0].execute();
+    deliver(&mut servers, messages, |_, _, _| true);
+    servers[0].node.propose_config(config.to_joint_consensus(&[new], &[]));
+    let messages = servers[0].execute();
+    deliver(&mut servers, messages, |_, to, _| to != 3);
+
+    // The leader is gone, and three of four voters are left.
+    for candidate in [1, 2, 3].repeat(10) {
+        servers[candidate].node.handle_election_timeout();
+        let mut messages = servers[candidate].execute();
+        messages.retain(|(to, message)| *to != new || !servers[3].node.could_be_disruptive_request_vote(message));
+        deliver(&mut servers, messages, |_, to, _| to != 0);
+        assert!(!servers[candidate].node.role().is_leader());
+    }
+    // Without the filter the first election succeeds.
+    servers[1].node.handle_election_timeout();
+    let messages = servers[1].execute();
+    deliver(&mut servers, messages, |_, to, _| to != 0);
+    assert!(servers[1].node.role().is_leader());
+}

@@ -32,12 +32,6 @@ impl Server {
         if self.has(Mutant::AppliedWhenAccepted) {
             return paxos.read_entries(self.applied..).unwrap_or_default();
         }
-        let decided = paxos.get_decided_idx();
-        assert!(
-            decided >= self.applied,
-            "the decided index fell from {} to {decided}",
-            self.applied
-        );
         paxos.read_decided_suffix(self.applied).unwrap_or_default()
     }
 

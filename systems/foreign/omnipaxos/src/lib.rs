@@ -3,6 +3,7 @@
 
 mod apply;
 mod disk;
+mod held;
 mod info;
 mod members;
 mod message;
@@ -18,6 +19,7 @@ pub use mutants::Mutant;
 pub use node::{Server, ServerConfig};
 pub use unicache::Entry;
 
+use held::DecidedHeld;
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
 
@@ -76,6 +78,7 @@ impl System for OmniPaxosKv {
             whole_snapshots: cluster.flag("whole_snapshots"),
             trims_decided: cluster.flag("trims_decided"),
             stop_sign_once: cluster.flag("stop_sign_once"),
+            answers_stop_sign: cluster.flag("answers_stop_sign"),
             unicache: cluster.number("unicache") as usize,
             mutant: Mutant::of(cluster),
         }
@@ -112,10 +115,10 @@ impl System for OmniPaxosKv {
     }
 
     fn properties(&self) -> Vec<OwnProperty<Server>> {
-        vec![OwnProperty::new::<DecidedAgrees>(
-            DecidedAgrees::NAME,
-            DecidedAgrees::ABOUT,
-        )]
+        vec![
+            OwnProperty::new::<DecidedAgrees>(DecidedAgrees::NAME, DecidedAgrees::ABOUT),
+            OwnProperty::new::<DecidedHeld>(DecidedHeld::NAME, DecidedHeld::ABOUT),
+        ]
     }
 
     /// Requires every surviving member to have applied the leader's decided entries.
@@ -136,7 +139,7 @@ impl System for OmniPaxosKv {
     }
 }
 
-const SETTINGS: [Setting; 9] = [
+const SETTINGS: [Setting; 10] = [
     Setting::count(
         "snapshot_every",
         50,
@@ -168,6 +171,11 @@ const SETTINGS: [Setting; 9] = [
         "stop_sign_once",
         true,
         "whether the driver keeps a follower that is synchronized again from counting a stop sign twice",
+    ),
+    Setting::flag(
+        "answers_stop_sign",
+        true,
+        "whether a follower that is sent its stop sign again asks to be synchronized; the library stays silent",
     ),
     Setting::count(
         "unicache",

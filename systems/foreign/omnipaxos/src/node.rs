@@ -41,6 +41,8 @@ pub struct ServerConfig {
     pub trims_decided: bool,
     /// Whether the driver keeps a follower from counting a stop sign twice.
     pub stop_sign_once: bool,
+    /// Whether a follower that is sent its stop sign again asks to be synchronized.
+    pub answers_stop_sign: bool,
     /// The number of sessions in the UniCache, or 0 to disable it.
     pub unicache: usize,
     /// The planted bug to enable, if any.
@@ -173,7 +175,10 @@ impl Process for Server {
         {
             self.peers_decided.insert(from, decided);
             unicache::unpack(&mut message);
-            paxos.handle_incoming(message);
+            match workarounds::is_stranded(&message, paxos, &self.config) {
+                true => paxos.reconnected(pid_of(from)),
+                false => paxos.handle_incoming(message),
+            }
         }
         self.process_output(ctx);
     }

@@ -38,6 +38,26 @@ pub(crate) fn is_obsolete(message: &Message<Entry>, paxos: &Paxos) -> bool {
     matches!(&message.msg, PaxosMsg::AcceptSync(sync) if sync.log_sync.sync_idx < paxos.get_compacted_idx())
 }
 
+/// Returns whether `message` shows that the leader waits for an answer that this follower will never give.
+pub(crate) fn is_stranded(message: &Message<Entry>, paxos: &Paxos, config: &ServerConfig) -> bool {
+    let Message::SequencePaxos(message) = message else {
+        return false;
+    };
+    let last = || paxos.read(paxos.get_accepted_idx().saturating_sub(1));
+    let ballot = match &message.msg {
+        // omnipaxos-2: the follower has taken the answer to an earlier promise, and its latest was lost.
+        PaxosMsg::Prepare(prepare) => prepare.n,
+        // omnipaxos-9: its acknowledgement of the stop sign was lost.
+        PaxosMsg::AcceptStopSign(sign)
+            if config.answers_stop_sign && matches!(last(), Some(LogEntry::StopSign(..))) =>
+        {
+            sign.n
+        }
+        _ => return false,
+    };
+    ballot == paxos.get_promise() && paxos.get_current_leader() == Some((message.from, true))
+}
+
 /// Returns the first `len` decided entries.
 fn prefix(paxos: &Paxos, len: usize) -> Snapshot {
     let entries = paxos.read_decided_suffix(0).unwrap_or_default();

@@ -208,6 +208,36 @@ fn an_answer_to_an_old_promise_takes_decided_entries_away() {
     );
 }
 
+/// docs/foreign/omnipaxos-2.md
+#[test]
+fn an_answer_to_an_old_promise_leaves_a_follower_behind_forever() {
+    let (mut nodes, leader, follower) = three::<false>();
+    let leaders = leader as u64 + 1;
+    // The follower asks twice, and is sent two `Prepare`s.
+    nodes[follower].reconnected(leaders);
+    nodes[follower].reconnected(leaders);
+    for message in says(&mut nodes[follower]) {
+        nodes[leader].handle_incoming(message);
+    }
+    let mut prepares = says(&mut nodes[leader]);
+    // It promises and asks once more. Its second promise is lost; nothing is reordered.
+    nodes[follower].handle_incoming(prepares.remove(0));
+    nodes[follower].reconnected(leaders);
+    for message in says(&mut nodes[follower]) {
+        nodes[leader].handle_incoming(message);
+    }
+    nodes[follower].handle_incoming(prepares.remove(0));
+    says(&mut nodes[follower]);
+
+    nodes[leader].append(Number(1)).unwrap();
+    for _ in 0..3_000 {
+        deliver(&mut nodes, None);
+        nodes.iter_mut().for_each(OmniPaxos::tick);
+    }
+    assert_eq!(decided(&nodes[leader]), [1]);
+    assert!(decided(&nodes[follower]).is_empty());
+}
+
 /// docs/foreign/omnipaxos-3.md
 #[test]
 fn a_follower_that_missed_two_leaders_loses_what_was_trimmed() {
@@ -290,4 +320,28 @@ fn nothing_is_trimmed_if_the_ids_have_a_gap() {
         nodes[leader].get_compacted_idx()
     };
     assert_eq!((trimmed([1, 2, 3]), trimmed([1, 2, 4])), (1, 0));
+}
+
+/// docs/foreign/omnipaxos-9.md
+#[test]
+fn a_stop_sign_whose_acknowledgements_are_lost_closes_the_log_forever() {
+    let (mut nodes, leader, _) = three::<false>();
+    let next = ClusterConfig {
+        configuration_id: 2,
+        nodes: vec![1, 2, 3],
+        flexible_quorum: None,
+    };
+    nodes[leader].reconfigure(next, None).unwrap();
+    for message in says(&mut nodes[leader]) {
+        let follower = &mut nodes[message.get_receiver() as usize - 1];
+        follower.handle_incoming(message);
+        says(follower);
+    }
+    for _ in 0..3_000 {
+        nodes.iter_mut().for_each(OmniPaxos::tick);
+        deliver(&mut nodes, None);
+    }
+    for node in &mut nodes {
+        assert!(node.is_reconfigured().is_none() && node.append(Number(1)).is_err());
+    }
 }

@@ -29,9 +29,6 @@ use squall::prelude::*;
 #[derive(Clone, Copy, Debug)]
 pub struct RaftRs;
 
-/// Ticks of one heartbeat interval.
-const TICKS: u64 = 5;
-
 /// "We use a non-zero index to force new followers catch up logs by snapshot first" (the library's example
 /// `five_mem_node`).
 const FOUNDED_AT: (u64, u64) = (1, 1);
@@ -85,11 +82,12 @@ impl System for RaftRs {
     fn boot(&self, cluster: &Cluster<'_>, node: NodeId) -> ServerConfig {
         let id = u64::from(node.0) + 1;
         let times = &cluster.scenario.cluster;
-        let tick = times.heartbeat_ns / TICKS;
+        let heartbeat_ticks = cluster.number("heartbeat_ticks");
+        let tick = times.heartbeat_ns / heartbeat_ticks;
         let ticks = |ns: u64| ns.div_ceil(tick) as usize;
         let raft = Config {
             id,
-            heartbeat_tick: TICKS as usize,
+            heartbeat_tick: heartbeat_ticks as usize,
             election_tick: ticks(times.election.min_ns),
             max_election_tick: ticks(times.election.max_ns).max(ticks(times.election.min_ns) + 1),
             max_size_per_msg: cluster.number("max_size_per_msg"),
@@ -205,7 +203,7 @@ impl System for RaftRs {
     }
 }
 
-const SETTINGS: [Setting; 10] = [
+const SETTINGS: [Setting; 11] = [
     Setting::word(
         "reads",
         &["index", "lease"],
@@ -268,5 +266,11 @@ const SETTINGS: [Setting; 10] = [
         "skips_syncs",
         false,
         "whether a `Ready` is synced only if its `must_sync` says so",
+    ),
+    Setting::count(
+        "heartbeat_ticks",
+        5,
+        (1, 100),
+        "`Config::heartbeat_tick`: ticks of one heartbeat interval",
     ),
 ];
