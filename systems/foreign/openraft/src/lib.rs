@@ -9,6 +9,7 @@ mod mutants;
 mod network;
 mod node;
 mod observer;
+mod quorums;
 mod runtime;
 mod service;
 mod settings;
@@ -23,6 +24,7 @@ use node::{Server, ServerConfig};
 use openraft::{LogIdOptionExt, ServerState};
 use service::{Request, Response};
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +64,10 @@ impl System for OpenraftKv {
     }
 
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
-        let own = [("operator", include_str!("../scenarios/operator.toml"))];
+        let own = [
+            ("operator", include_str!("../scenarios/operator.toml")),
+            ("swarm", include_str!("../scenarios/swarm.toml")),
+        ];
         [squall::scenario::FOR_ANY_SYSTEM, &own].concat()
     }
 
@@ -135,6 +140,15 @@ impl System for OpenraftKv {
             decided: stored.committed.max(applied).next_index(),
             receiving: (0, 0),
         }
+    }
+
+    fn can_do_without(
+        &self,
+        lost: &BTreeSet<NodeId>,
+        all: &Survivors<'_, Server>,
+        (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    ) -> bool {
+        !scripted.iter().any(Operation::changes_members) && quorums::survive(lost, all, asked)
     }
 
     fn bugs(&self) -> &'static [PlantedBug] {

@@ -101,7 +101,7 @@ pub(crate) async fn receive(host: Host, raft: Raft, from: NodeId, Message { call
     const RUNS: &str = "the library has stopped";
     let body = match body {
         Body::Append(request) => {
-            if !host.calls.borrow_mut().is_in_order(from, call, after) && !host.has(Mutant::PipelineUnordered) {
+            if !host.calls.borrow_mut().is_in_order(from, call, after) {
                 return;
             }
             let mut responses = pin!(raft.stream_append(stream::iter([request])));

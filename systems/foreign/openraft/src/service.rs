@@ -89,7 +89,7 @@ async fn read(host: &Host, raft: &Raft, operation: &Operation) -> Reply {
 
 /// Follows `docs::cluster_control::dynamic_membership`: new nodes become learners first, then the voters change.
 async fn change_members(raft: &Raft, order: &Operation) -> Result<Reply, WriteError> {
-    let now = raft.metrics().borrow_watched().membership_config.membership().clone();
+    let mut now = raft.metrics().borrow_watched().membership_config.membership().clone();
     let old = Vec::from_iter(now.get_joint_config().last().into_iter().flatten().copied());
     let Some((voters, learners)) = order.members_after(&old, &Vec::from_iter(now.learner_ids())) else {
         return Ok(Reply::Refused);
@@ -102,11 +102,12 @@ async fn change_members(raft: &Raft, order: &Operation) -> Result<Reply, WriteEr
     if !new.is_empty() {
         raft.change_membership(ChangeMembers::AddNodes(new), true).await?;
     }
-    let demotes = now.voter_ids().any(|node| learners.contains(&node));
-    let voters = ChangeMembers::ReplaceAllVoters(voters.into_iter().collect());
-    let changed = raft.change_membership(voters, demotes).await?;
-    let left = changed.membership.iter().flat_map(|members| members.learner_ids());
-    let unwanted: BTreeSet<_> = left.filter(|node| !learners.contains(node)).collect();
+    let voters = BTreeSet::from_iter(voters);
+    if now.get_joint_config() != std::slice::from_ref(&voters) {
+        let demotes = now.voter_ids().any(|node| learners.contains(&node));
+        now = raft.change_membership(voters, demotes).await?.membership.unwrap_or(now);
+    }
+    let unwanted: BTreeSet<_> = now.learner_ids().filter(|node| !learners.contains(node)).collect();
     if !unwanted.is_empty() {
         raft.change_membership(ChangeMembers::RemoveNodes(unwanted), false)
             .await?;
