@@ -11,7 +11,7 @@ squall::planted_bugs! {
         ReadsLocally = "reads-locally", "a read is served from whatever the node has", breaks "linearizable";
         SyncForgotten = "sync-forgotten", "entries that replace the end of the log are not written", breaks "decided-agrees";
         AnsweredAtOnce = "answered-at-once", "a write is answered when it is proposed", breaks "linearizable";
-        AppliedWhenAccepted = "applied-when-accepted", "entries are applied whether or not they are decided", breaks "decided-agrees";
+        AppliedWhenAccepted = "applied-when-accepted", "entries are applied whether or not they are decided", breaks "decided-held";
         TrimmedWithoutState = "trimmed-without-state", "the log is trimmed, and the state that it led to is not written", breaks "panic";
         ConfigurationsMixed = "configurations-mixed", "messages of an earlier configuration reach the new instance", breaks "decided-agrees";
         StartForgotten = "start-forgotten", "the beginning of a new configuration is not written", breaks "decided-agrees";

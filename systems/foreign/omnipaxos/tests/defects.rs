@@ -89,7 +89,8 @@ fn named<const SNAPSHOTS: bool>(pids: [u64; 3]) -> (Vec<Node<SNAPSHOTS>>, usize,
     let leads = |nodes: &[Node<SNAPSHOTS>]| {
         (0..3).find(|place| nodes[*place].get_current_leader() == Some((pids[*place], true)))
     };
-    while leads(&nodes).is_none() {
+    // The first leader is replaced within a few rounds.
+    for _ in 0..10 {
         nodes.iter_mut().for_each(OmniPaxos::tick);
         deliver(&mut nodes, None);
     }
