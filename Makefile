@@ -25,6 +25,7 @@ foreign: ## run the tests and a short sweep of the third-party consensus crates 
 	target/apart/debug/raft-rs sweep --seeds 0..1 --out target/apart/sweeps/raft-rs
 	target/apart/debug/omnipaxos-kv sweep --seeds 0..1 --out target/apart/sweeps/omnipaxos
 	target/apart/debug/noraft-kv sweep --seeds 0..1 --out target/apart/sweeps/noraft
+	target/apart/debug/openraft-kv sweep operator --seeds 0..1 --out target/apart/sweeps/openraft
 	target/apart/debug/quepaxa-kv sweep --seeds 0..1 --out target/apart/sweeps/quepaxa
 
 foreign-history: ## find the known bugs of old releases of those crates again (needs protoc and Python 3.11; a few minutes)
