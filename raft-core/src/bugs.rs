@@ -74,6 +74,12 @@ impl Raft {
         mutate!(raft.server, ResumeLeaderAfterRestart, () => raft.resume_leadership());
         Ok(raft)
     }
+
+    /// Enables a bug in a running node. Bugs in the log, the storage and a follower's progress need
+    /// [`restore_with_bug`](Self::restore_with_bug) instead, because those parts keep what they started with.
+    pub fn plant(&mut self, bug: Bug) {
+        self.server.planted.bug = Some(bug);
+    }
 }
 
 /// Buggy code that is too long to sit next to the correct code. Each method's comment names its bug.
@@ -180,6 +186,13 @@ impl Rounds {
 
 #[cfg(feature = "bugs")]
 impl Server {
+    /// `ReadIndexWithoutTermCommit` does not compare the terms, and `ReadIndexByTermParity` only their lowest bits.
+    pub(crate) fn seems_to_have_committed_in_term(&self) -> bool {
+        let committed = self.storage.log().term(self.commit_index());
+        self.planted.bug == Some(Bug::ReadIndexWithoutTermCommit)
+            || committed.is_some_and(|term| term % 2 == self.term() % 2)
+    }
+
     /// `LocalLeaderRead` and `LocalFollowerRead`: answers a read from this node's applied state.
     pub(crate) fn read_locally(&mut self, id: RequestId) {
         self.reads.confirm(self.committed.applied, id);
@@ -383,6 +396,8 @@ pub enum Bug {
     // Reads, leases, transfer.
     /// A leader confirms reads before it has committed an entry of its own term.
     ReadIndexWithoutTermCommit,
+    /// A leader takes an entry committed two terms ago for one of its own, and confirms reads.
+    ReadIndexByTermParity,
     /// A leader answers reads without confirming that it still leads.
     LocalLeaderRead,
     /// One acknowledgement fewer than a quorum confirms a read.

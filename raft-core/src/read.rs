@@ -156,7 +156,8 @@ impl Leader {
     /// Reads may be confirmed only once an entry of the leader's own term is committed. Before that, its commit index
     /// may be behind what earlier leaders have answered.
     fn may_confirm_reads(server: &Server) -> bool {
-        mutate!(server, ReadIndexWithoutTermCommit, server.has_committed_in_term() => true)
+        mutate!(server, ReadIndexWithoutTermCommit | ReadIndexByTermParity,
+            server.has_committed_in_term() => server.seems_to_have_committed_in_term())
     }
 
     /// Starts a round if reads are waiting for one.

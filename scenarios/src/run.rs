@@ -4,6 +4,7 @@
 //! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
 //! and converge. Finally, the client history is checked against the model.
 
+mod branch;
 mod fork;
 mod judgement;
 mod node_report;
@@ -13,6 +14,7 @@ mod report;
 mod runner;
 mod watch;
 
+pub use branch::{Branch, run_branched, run_futures};
 pub use fork::Fork;
 pub use report::RunReport;
 pub use runner::register;
@@ -35,7 +37,7 @@ use checker::properties::Properties;
 use judgement::Judgement;
 use prepare::{is_listed, prepared};
 use runner::runner;
-use simulator::{ConfigError, DecisionSource, DigestAlgorithm, NodeId, PlannedFault, Step, Time, TraceSink};
+use simulator::{ConfigError, DecisionSource, DigestAlgorithm, NodeId, Step, Time, TraceSink};
 use std::any::Any;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -62,6 +64,8 @@ pub struct RunOptions {
     pub events_max: Option<u64>,
     /// The hash function of [`RunReport::digest`].
     pub digest: DigestAlgorithm,
+    /// Whether to record [`RunReport::sightings`].
+    pub sightings: bool,
 }
 
 /// A sample of the digest partway through a run, for comparing two runs.
@@ -76,12 +80,8 @@ pub struct DigestMark {
 /// Overrides and hooks for a run, in addition to its scenario, seed and options.
 #[derive(Default)]
 pub struct Steering<'a> {
-    /// Timed faults to inject instead of the ones drawn from the seed.
-    pub plan: Option<&'a [PlannedFault]>,
-    /// Whether to omit faults that are triggered by situations.
-    pub without_triggers: bool,
-    /// Collects the abstract states that the cluster passes through, possibly with duplicates.
-    pub states: Option<&'a mut Vec<u64>>,
+    /// The moments at which the run takes another way than its seed, in order.
+    pub branches: &'a [Branch],
     /// Receives trace events as they occur, instead of [`RunReport::trace`]. It does not affect the run.
     pub sink: Option<Box<dyn TraceSink>>,
     /// Inspects the world after each step.
@@ -120,8 +120,7 @@ pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunReport {
     run_steered(scenario, seed, options, Steering::default())
 }
 
-/// Like [`run`], but the result also depends on `steering`. The only random draws affected are those of the faults that
-/// it changes.
+/// Like [`run`], but the result also depends on `steering`.
 pub fn run_steered(scenario: &Scenario, seed: u64, options: RunOptions, steering: Steering<'_>) -> RunReport {
     match swarm::resolve(scenario, seed) {
         Ok(Cow::Borrowed(scenario)) => run_resolved(scenario, seed, options, steering),
@@ -224,35 +223,9 @@ fn execute<S: System>(
     mut steering: Steering<'_>,
 ) -> Result<RunReport, ConfigError> {
     let mut run = prepared(system, given, options, &mut steering)?;
-    let scenario = given.scenario;
     run.probe = steering.probe.take();
-    let drive = panics::caught(|| run.drive()).unwrap_or_else(Err);
-    if let (Some(wanted), Some(states)) = (steering.states, run.states.take()) {
-        wanted.extend(states);
-    }
-    let mut failure = drive.err().filter(|failure| is_listed(scenario, &failure.property));
-    // An undetected corrupt frame takes precedence, since any other failure follows from it.
-    failure = run.undetected_damage().or(failure);
-    let seen = run.seen();
-    if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
-        let judgement = Judgement::of(scenario.workload.model, &seen);
-        judgement.tell(&mut run.world);
-        failure = judgement.failure().map(Box::new);
-    }
-    if let Some(failure) = failure.as_deref() {
-        run.tell(failure);
-    }
-    let is_recorded = options.run_plan && given.chance != DecisionSource::Drawn;
-    let recorded = is_recorded.then(|| RunPlan {
-        damageable: given.draw.damageable,
-        flips: setup::flips(scenario, given.run_plan),
-        ..RunPlan::of::<S>(&run.world, run.phase.recovery().map(|recovery| recovery.struck))
-    });
-    let report = run.report(given.seed, *given.draw, failure.map(|failure| *failure), seen.history);
-    Ok(RunReport {
-        run_plan: recorded.map(Box::new),
-        ..report
-    })
+    let ended = panics::caught(|| run.drive(steering.branches)).unwrap_or_else(Err);
+    Ok(run.conclude(given, options, ended))
 }
 
 /// The current phase of a run.
@@ -303,14 +276,12 @@ struct Run<'a, S: System> {
     mark_every: Option<NonZeroU64>,
     events_max: Option<u64>,
     effects: EffectIndexes,
-    /// The abstract states visited, if the caller asked for them.
-    states: Option<Vec<u64>>,
-    /// Whether anything was observed since the last abstract state was recorded.
-    has_changed: bool,
     /// The online linearizability check, or `None` if the history is only checked at the end.
     online: Option<Online>,
     /// Inspects the world after each step.
     probe: Option<Probe<'a>>,
+    /// The planted bug, if it waits for situations.
+    gated: Option<&'static PlantedBug>,
     /// Whether the nodes report log observations.
     observes: bool,
     seed: u64,
@@ -324,6 +295,34 @@ struct Run<'a, S: System> {
 }
 
 impl<S: System> Run<'_, S> {
+    /// Checks the history of a run that has `ended`, and reports on it.
+    fn conclude(mut self, given: &RunInputs<'_>, options: RunOptions, ended: Checked) -> RunReport {
+        let scenario = given.scenario;
+        let mut failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));
+        // An undetected corrupt frame takes precedence, since any other failure follows from it.
+        failure = self.undetected_damage().or(failure);
+        let seen = self.seen();
+        if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
+            let judgement = Judgement::of(scenario.workload.model, &seen);
+            judgement.tell(&mut self.world);
+            failure = judgement.failure().map(Box::new);
+        }
+        if let Some(failure) = failure.as_deref() {
+            self.tell(failure);
+        }
+        let is_recorded = options.run_plan && given.chance != DecisionSource::Drawn;
+        let recorded = is_recorded.then(|| RunPlan {
+            damageable: given.draw.damageable,
+            flips: setup::flips(scenario, given.run_plan),
+            ..RunPlan::of::<S>(&self.world, self.phase.recovery().map(|recovery| recovery.struck))
+        });
+        let report = self.report(given.seed, *given.draw, failure.map(|failure| *failure), seen.history);
+        RunReport {
+            run_plan: recorded.map(Box::new),
+            ..report
+        }
+    }
+
     /// Returns a copy that continues identically, or `None` if the system's processes cannot be copied.
     fn copied(&self) -> Option<Self> {
         Some(Self {
@@ -347,11 +346,10 @@ impl<S: System> Run<'_, S> {
             mark_every: self.mark_every,
             events_max: self.events_max,
             effects: self.effects.clone(),
-            states: self.states.clone(),
-            has_changed: self.has_changed,
             // A fork checks the client history only at the end, and has no probe.
             online: None,
             probe: None,
+            gated: self.gated,
             observes: self.observes,
             seed: self.seed,
             faults_end: self.faults_end,

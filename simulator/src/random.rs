@@ -127,6 +127,11 @@ impl Stream {
         self
     }
 
+    /// Continues with the generator of `other`, and keeps the tape.
+    pub(crate) fn draw_from(&mut self, other: Self) {
+        self.generator = other.generator;
+    }
+
     /// Sets the subject of subsequent decisions.
     #[inline]
     pub(crate) fn about(&mut self, topic: Topic, scope: impl Into<DecisionScope>) {

@@ -1,7 +1,7 @@
 //! How long the harness takes to find each planted bug.
 //!
 //! A *trial* runs one bug over its own seed range until a run fails or its CPU budget is spent. Scenarios are chosen by
-//! share or by a search (`order`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
+//! share or by a search (`trial`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
 //! trials, which check only client-visible behaviour and assertions, not white-box properties. A trial that finds
 //! nothing is *censored*: it counts as longer than its budget and is never dropped.
 //!
@@ -9,25 +9,22 @@
 //! module owns trials and their statistics (`report`); it does not define runs, print, or write files.
 
 mod ablation;
-mod order;
 mod report;
 #[cfg(all(test, feature = "bugs"))]
 mod tests;
+mod trial;
 
 pub use ablation::{ABLATIONS, Ablation};
 pub use report::{BugReport, Quantile, median_of_medians};
 
-use crate::clock::ThreadStopwatch;
-use crate::explore::{self, Strategy};
+use crate::explore::Strategy;
 use crate::recovery::RECOVERS;
-use crate::run::{LINEARIZABLE, RunOptions};
+use crate::run::LINEARIZABLE;
 use crate::scenario::Scenario;
 use crate::sweep::threads;
 use crate::system::PlantedBug;
 use crate::verdict::FailureKind;
-use order::Source;
 use serde::{Deserialize, Serialize};
-use simulator::PlannedFault;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::time::Duration;
@@ -84,11 +81,11 @@ pub struct Trial {
 pub struct Finding {
     /// The scenario's name.
     pub scenario: String,
-    /// The seed that reproduces the failure.
+    /// The run's seed.
     pub seed: u64,
-    /// The timed faults, if a search generated them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub plan: Option<Vec<PlannedFault>>,
+    /// Whether a search steered the run, so that the seed alone does not reproduce it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub steered: bool,
     /// The kind of failure.
     pub kind: FailureKind,
     /// The violated property, which identifies the oracle that fired first.
@@ -162,16 +159,18 @@ pub fn resume(
     });
     let next = AtomicU64::new(0);
     let (sender, receiver) = sync_channel(tasks.len().max(1));
+    let is_gated = |task: &TrialKey| plan.bugs[task.bug].is_gated();
+    let can_share = |one: &TrialKey, other: &TrialKey| {
+        is_gated(one) && is_gated(other) && (one.range, one.blind) == (other.range, other.blind)
+    };
+    let groups: Vec<&[TrialKey]> = tasks.chunk_by(can_share).collect();
     let work = |sender: &std::sync::mpsc::SyncSender<(TrialKey, Trial)>| {
-        while let Some(task) = tasks.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
-            let scenarios = if task.blind { &blind } else { plan.scenarios };
-            let trial = trial(plan, scenarios, *task, interrupted);
-            if interrupted.load(Ordering::Relaxed) && trial.found.is_none() {
-                return; // neither found nor out of budget: it says nothing
-            }
-            if sender.send((*task, trial)).is_err() {
-                return;
-            }
+        while let Some(group) = groups.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
+            let scenarios = if group[0].blind { &blind } else { plan.scenarios };
+            // Sending fails only if the observer has panicked.
+            trial::run(plan, scenarios, group, interrupted, |task, trial| {
+                drop(sender.send((task, trial)))
+            });
         }
     };
     threads(plan.jobs, sender, &work, || {
@@ -220,52 +219,4 @@ fn blinded(scenario: &Scenario) -> Scenario {
     let recovery = &mut blind.recovery;
     [recovery.elect, recovery.converge, recovery.serve, recovery.durable] = [UNBOUNDED; 4];
     blind
-}
-
-fn trial(plan: &Plan<'_>, scenarios: &[Scenario], task: TrialKey, interrupted: &AtomicBool) -> Trial {
-    let watch = ThreadStopwatch::start();
-    let options = RunOptions {
-        bug: Some(plan.bugs[task.bug]),
-        trace: false,
-        ..RunOptions::default()
-    };
-    let mut trial = Trial {
-        first_seed: task.range * RANGE,
-        runs: 0,
-        events: 0,
-        cpu_us: 0,
-        found: None,
-    };
-    let mut source = Source::new(scenarios, plan.strategy, trial.first_seed);
-    let budget = if task.blind { plan.blind_budget } else { plan.budget };
-    while trial.runs < plan.runs && watch.cpu() < budget && !interrupted.load(Ordering::Relaxed) {
-        let candidate = source.next();
-        let scenario = &scenarios[candidate.scenario];
-        let ablated = plan.ablation.and_then(|ablation| ablation.of(scenario, candidate.seed));
-        let scenario = ablated.as_ref().unwrap_or(scenario);
-        let outcome = explore::attempt(scenario, &candidate, options, source.wants_states());
-        trial.runs += 1;
-        trial.events += outcome.events;
-        // A checker giving up is not a detection.
-        let failure = outcome
-            .failure
-            .as_ref()
-            .filter(|failure| failure.kind != FailureKind::Inconclusive);
-        // Clients that are served do not notice a member that stays behind.
-        let failure = failure.filter(|failure| !(task.blind && outcome.served && failure.property == RECOVERS));
-        if let Some(failure) = failure {
-            trial.found = Some(Finding {
-                scenario: scenario.name.clone(),
-                seed: candidate.seed,
-                plan: candidate.plan,
-                kind: failure.kind,
-                property: failure.property.clone(),
-                signature: failure.signature.clone(),
-            });
-            break;
-        }
-        source.passed(candidate, outcome);
-    }
-    trial.cpu_us = u64::try_from(watch.cpu().as_micros()).unwrap_or(u64::MAX);
-    trial
 }

@@ -16,7 +16,7 @@ pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
 pub use render::{to_rust_test, to_scenario};
 pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
 
-use crate::explore::{self, Candidate};
+use crate::explore::Candidate;
 use crate::run::{RunOptions, RunReport, guarded, run_with_plan};
 use crate::scenario::{self, Scenario};
 use crate::setup::Parameters;
@@ -176,8 +176,8 @@ impl Capsule {
         candidate: &Candidate,
         bug: Option<&'static PlantedBug>,
     ) -> Result<Self, CaptureError> {
-        Self::of_run(name, scenario, candidate.seed, bug, |resolved, options| {
-            explore::rerun(resolved, candidate, options, None)
+        Self::of_run(name, &candidate.resolve(scenario), candidate.seed, bug, |_, options| {
+            candidate.run(scenario, options)
         })
     }
 

@@ -1,4 +1,4 @@
-//! `squall explore`: searches for failures by state coverage, by injecting a few faults, or by random seeds.
+//! `squall explore`: searches for deep bugs by branching from rare moments.
 
 use super::error::CliError;
 use super::output::{self, BAD, GOOD, grouped, span};
@@ -20,31 +20,29 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The default scenario.
-const DEFAULT: &str = "gusts";
 /// The time limit if neither `--runs` nor `--time` is given.
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
 /// The default directory for capsules. It is created only if there are any.
 const OUT_DEFAULT: &str = "target/squall";
 
 const EXAMPLES: &str = "\
-Prefer `squall sweep`: on the planted Raft bugs, neither strategy finds more than plain seeds do.
+A sweep finds shallow bugs and checks coverage goals. This finds bugs that need several rare things in one run.
 
 Examples:
-  squall explore                                   a minute, guided by state coverage
+  squall explore                                   a minute, over all built-in scenarios
   squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
-  squall explore --bug R1 --strategy pct           a few faults at random times
+  squall explore --bug G1                          a planted bug that plain seeds seldom find
   squall explore --time 10m --max-fail 0           every failure found in ten minutes";
 
 /// Arguments of `squall explore`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ExploreArgs {
-    /// Built-in scenarios or paths to .toml files (default: `gusts`, where each seed draws its own configuration)
+    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
-    /// How runs are chosen: random, pct or coverage
-    #[arg(long, value_name = "STRATEGY", default_value = "coverage", value_parser = parse_strategy)]
+    /// How runs are chosen: branch or random
+    #[arg(long, value_name = "STRATEGY", default_value = "branch", value_parser = parse_strategy)]
     strategy: Strategy,
     /// The first seed, for both the runs and the search's choices
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = seed::parse, allow_negative_numbers = true)]
@@ -71,16 +69,12 @@ pub struct ExploreArgs {
 /// Parses the name of a strategy.
 pub fn parse_strategy(text: &str) -> Result<Strategy, String> {
     let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
-    named.ok_or_else(|| "write random, pct or coverage".to_owned())
+    named.ok_or_else(|| "write branch or random".to_owned())
 }
 
 /// Runs `squall explore`.
 pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
-    let names = match &args.scenarios[..] {
-        [] => &[DEFAULT.to_owned()][..],
-        named => named,
-    };
-    let subjects = Subject::load_all(names, &args.changes)?;
+    let subjects = Subject::load_all(&args.scenarios, &args.changes)?;
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let exploration = Exploration {
         scenarios: &scenarios,
@@ -103,7 +97,7 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
             let tell = || {
                 output::found(
                     global,
-                    Some(found.candidate.seed),
+                    found.candidate.is_plain().then_some(found.candidate.seed),
                     &failed.scenario,
                     &failed.failure,
                     &failed.replay,
@@ -163,7 +157,7 @@ fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: Exp
 /// The JSON output of `squall explore`.
 #[derive(Debug, Serialize)]
 struct ExploreResult {
-    /// `squall-explore/1`.
+    /// `squall-explore/2`.
     schema: &'static str,
     tool: &'static str,
     exit_code: u8,
@@ -171,11 +165,9 @@ struct ExploreResult {
     strategy: Strategy,
     seed: String,
     runs: u64,
-    /// The number of runs whose faults the search generated.
+    /// The number of runs that a seed alone does not reproduce.
     steered: u64,
-    /// The number of runs that reached new states (coverage strategy only).
-    with_news: u64,
-    /// The number of abstract states (coverage strategy only).
+    /// The number of distinct situations, orders of two situations, and shapes of the cluster.
     states: usize,
     events: u64,
     failed: u64,
@@ -191,7 +183,7 @@ struct ExploreFailure {
     count: u64,
     scenario: String,
     seed: String,
-    /// The capsule of the run, if the search generated its faults.
+    /// The capsule of the run, if the search steered it.
     capsule: Option<PathBuf>,
     replay: String,
 }
@@ -208,9 +200,9 @@ impl ExploreFailure {
             })?;
             artifacts::write_capsule(out, &found.failure.signature, &capsule)
         };
-        let (capsule, replay) = match found.candidate.plan {
-            None => (None, subject.replay_line(of)),
-            Some(_) => match output::catch_panic(write) {
+        let (capsule, replay) = match found.candidate.is_plain() {
+            true => (None, subject.replay_line(of)),
+            false => match output::catch_panic(write) {
                 Ok(path) => {
                     let replay = format!(
                         "{} replay {} --expect fail",
@@ -243,7 +235,7 @@ impl ExploreResult {
     fn new(exploration: &Exploration<'_>, report: &ExplorationReport, failures: Vec<ExploreFailure>) -> Self {
         let gravest = failures.iter().map(|failed| failed.failure.kind).max();
         Self {
-            schema: "squall-explore/1",
+            schema: "squall-explore/2",
             tool: TOOL,
             exit_code: match gravest {
                 _ if report.interrupted => signals::exit_code(),
@@ -255,7 +247,6 @@ impl ExploreResult {
             seed: seed::shown(exploration.seed),
             runs: report.runs,
             steered: report.steered,
-            with_news: report.with_news,
             states: report.states,
             events: report.events,
             failed: report.failed,
@@ -273,21 +264,18 @@ impl ExploreResult {
             let _ = writeln!(text, "     runs:   {} with this signature", grouped(failed.count));
             let _ = writeln!(text, "     replay: {}\n", failed.replay);
         }
-        let _ = write!(text, "{}", self.strategy.name());
-        if self.strategy == Strategy::Coverage {
-            let _ = write!(
-                text,
-                ": {} abstract states, {} runs reached new ones",
-                grouped(self.states as u64),
-                grouped(self.with_news)
-            );
-        }
+        let _ = write!(
+            text,
+            "{}: {} abstract states",
+            self.strategy.name(),
+            grouped(self.states as u64)
+        );
         let cpu = self
             .cpu_ns
             .map_or_else(String::new, |cpu| format!(", {} CPU", span(cpu)));
         let _ = writeln!(
             text,
-            "; {} of {} runs with faults generated by the search\n{} wall{cpu}, {} events",
+            "; {} of {} runs steered by the search\n{} wall{cpu}, {} events",
             grouped(self.steered),
             grouped(self.runs),
             span(self.wall_ns),

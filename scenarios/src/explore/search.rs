@@ -1,49 +1,50 @@
-//! The strategies that choose what to run next.
-//!
-//! A search produces candidates in fixed-size *generations*. It draws a whole generation before seeing any result, then
-//! learns from the results in order. Its choices therefore depend on the first seed and the runs' behaviour, never on
-//! thread scheduling.
+//! Chooses what to run next.
 
-use super::plan::{self, Bounds, Episode};
-use crate::nemesis;
+use super::ambush::{Ambush, Recipes};
+use super::archive::{Archive, Moment};
+use super::candidate::{Batch, Candidate, CandidateOutcome, Turn};
+use super::needs::Needs;
+use super::shares::Shares;
+use super::weighted;
 use crate::scenario::Scenario;
-use crate::setup::Parameters;
+use crate::situations::Situation;
 use crate::swarm;
 use serde::{Deserialize, Serialize};
-use simulator::{PlannedFault, Stream, Time};
-use std::collections::BTreeSet;
+use simulator::{Ratio, Stream};
+use std::collections::BTreeMap;
 
-/// The number of candidates per generation.
-pub const GENERATION: usize = 32;
-/// The maximum number of runs kept for mutation.
-const CORPUS_MAX: usize = 1_024;
-/// The maximum number of episodes in a delay-bounded (PCT) plan.
-const DEPTH: u64 = 6;
+/// The number of plain seeds that come first. They show what is rare, and find shallow bugs as soon as a sweep would.
+const WARM_UP: u64 = if cfg!(test) { 8 } else { 300 };
+/// The part of the later batches that are plain seeds too.
+const PLAIN: Ratio = Ratio::from_percent(15);
+/// The part of the others that start a pairwise swarm with added ingredients. The rest branch.
+const ENRICHED: Ratio = Ratio::from_percent(60);
+/// The number of futures that share the way to one moment.
+const FUTURES: usize = 4;
+/// The most ambushes that wait in one future.
+const AMBUSHES_MAX: u64 = 10;
+/// The part of the ambushes that are learned ones. The others are new.
+const LEARNED: Ratio = Ratio::from_percent(85);
 
-/// How candidates are chosen.
+/// How runs are chosen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
     /// Runs consecutive seeds.
     Random,
-    /// Injects a few faults at random times. Most bugs need a few events in the right order, and the fewer events there
-    /// are, the likelier any given order is. Based on probabilistic concurrency testing (Burckhardt et al. 2010), with
-    /// held messages and the scenario's faults in place of priority changes.
-    Pct,
-    /// Keeps runs that reached new states and mutates their faults.
-    Coverage,
+    /// Returns to moments that few runs reach, and goes on from them in other ways.
+    Branch,
 }
 
 impl Strategy {
     /// All strategies, in report order.
-    pub const ALL: [Self; 3] = [Self::Random, Self::Pct, Self::Coverage];
+    pub const ALL: [Self; 2] = [Self::Random, Self::Branch];
 
     /// Returns the name used on the command line and in reports.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Random => "random",
-            Self::Pct => "pct",
-            Self::Coverage => "coverage",
+            Self::Branch => "branch",
         }
     }
 
@@ -51,64 +52,23 @@ impl Strategy {
     pub const fn about(self) -> &'static str {
         match self {
             Self::Random => "seeds, one after the other",
-            Self::Pct => "a few faults and delays at random times",
-            Self::Coverage => "runs that reach new states are rerun with other faults",
+            Self::Branch => "branches from rare moments",
         }
     }
 }
 
-/// The inputs of a run that a search proposes.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Candidate {
-    /// An index into the search's scenarios.
-    pub scenario: usize,
-    /// The seed for everything that `plan` does not override.
-    pub seed: u64,
-    /// The timed faults, or `None` to use those that the seed draws.
-    pub plan: Option<Vec<PlannedFault>>,
-    /// Whether to omit faults that are triggered by situations.
-    pub without_triggers: bool,
-    /// The index of the kept run that this candidate was mutated from.
-    #[serde(skip)]
-    parent: Option<usize>,
-}
-
-impl Candidate {
-    /// Creates a candidate that runs a seed unmodified.
-    pub fn of_seed(scenario: usize, seed: u64) -> Self {
-        Self {
-            scenario,
-            seed,
-            plan: None,
-            without_triggers: false,
-            parent: None,
-        }
-    }
-}
-
-/// A run that is kept for mutation.
-#[derive(Clone, Debug)]
-struct CorpusRun {
-    scenario: usize,
-    seed: u64,
-    plan: Vec<PlannedFault>,
-    bounds: Bounds,
-    /// The number of states first reached by this run or its mutations.
-    new_states: u64,
-    /// The number of times this run has been mutated.
-    tried: u64,
-}
-
-/// A search over scenarios, starting from a given seed.
+/// A search over scenarios. Its choices depend only on its first seed and on the order of calls.
 #[derive(Clone, Debug)]
 pub struct Search<'a> {
     scenarios: &'a [Scenario],
     strategy: Strategy,
     stream: Stream,
-    next_seed: u64,
-    next_scenario: usize,
-    seen: BTreeSet<u64>,
-    kept: Vec<CorpusRun>,
+    proposed: u64,
+    shares: Shares,
+    archive: Archive,
+    recipes: Recipes,
+    /// What was learned about each pairwise swarm, by its index in `scenarios`.
+    needs: BTreeMap<usize, Needs>,
 }
 
 impl<'a> Search<'a> {
@@ -119,125 +79,81 @@ impl<'a> Search<'a> {
             scenarios,
             strategy,
             stream: Stream::new(first_seed, "explore", 0),
-            next_seed: first_seed,
-            next_scenario: 0,
-            seen: BTreeSet::new(),
-            kept: Vec::new(),
+            proposed: 0,
+            shares: Shares::new(scenarios, first_seed),
+            archive: Archive::default(),
+            recipes: Recipes::default(),
+            needs: BTreeMap::new(),
         }
     }
 
-    /// Returns the number of distinct states seen so far.
+    /// Returns the number of distinct situations, orders of two situations, and shapes of the cluster seen so far.
     pub fn seen(&self) -> usize {
-        self.seen.len()
+        self.archive.visited()
     }
 
-    /// Draws the next generation of candidates.
-    pub fn generation(&mut self) -> Vec<Candidate> {
-        (0..GENERATION).map(|_| self.candidate()).collect()
+    /// Chooses the next runs. [`Strategy::Branch`] needs them run with [`RunOptions::sightings`](crate::run::RunOptions).
+    pub fn propose(&mut self) -> Batch {
+        self.proposed += 1;
+        let steers = self.strategy == Strategy::Branch && self.proposed > WARM_UP && !self.stream.chance(PLAIN);
+        let steered = steers.then(|| self.enriched().or_else(|| self.branches())).flatten();
+        steered.unwrap_or_else(|| Batch(vec![self.shares.next()]))
     }
 
-    fn candidate(&mut self) -> Candidate {
-        match self.strategy {
-            Strategy::Random => self.fresh(),
-            Strategy::Pct => self.few_episodes(),
-            // Spend half of the budget on new starting points.
-            Strategy::Coverage if self.kept.is_empty() || self.stream.below(2) == 0 => self.fresh(),
-            Strategy::Coverage => self.changed(),
-        }
+    fn enriched(&mut self) -> Option<Batch> {
+        let (scenario, needs) = weighted(self.needs.iter().map(|swarm| (swarm, 1)), &mut self.stream)?;
+        let added = self.stream.chance(ENRICHED).then(|| needs.draw(&mut self.stream))?;
+        let seed = Candidate::of_seed(*scenario, self.stream.next_u64());
+        (!added.is_empty()).then(|| Batch(vec![Candidate { added, ..seed }]))
     }
 
-    /// The next seed of the next scenario.
-    fn fresh(&mut self) -> Candidate {
-        let (scenario, seed) = (self.next_scenario, self.next_seed);
-        self.next_scenario = (scenario + 1) % self.scenarios.len();
-        if self.next_scenario == 0 {
-            self.next_seed = seed.wrapping_add(1);
-        }
-        Candidate::of_seed(scenario, seed)
+    fn branches(&mut self) -> Option<Batch> {
+        let moment = self.archive.draw(&mut self.stream)?;
+        Some(Batch((0..FUTURES).map(|_| self.future(&moment)).collect()))
     }
 
-    /// Returns the next seed with a few episodes: about half are its own faults at new times, and the rest hold
-    /// messages.
-    fn few_episodes(&mut self) -> Candidate {
-        let mut candidate = self.fresh();
-        let Some((plan, bounds)) = drawn(&self.scenarios[candidate.scenario], candidate.seed) else {
-            return candidate;
-        };
-        let at_start = |episode: &Episode| episode[0].at == Time(0);
-        let (mut chosen, drawn): (Vec<Episode>, Vec<Episode>) = plan::episodes(&plan).into_iter().partition(at_start);
-        for _ in 0..self.stream.range(1, DEPTH) {
-            let own = self.stream.pick(&drawn).cloned();
-            let episode = match own {
-                Some(mut episode) if self.stream.below(2) == 0 => {
-                    plan::place(&mut episode, bounds, &mut self.stream);
-                    episode
-                }
-                _ => plan::held(bounds, &mut self.stream),
-            };
-            chosen.push(episode);
+    /// Draws a way to go on from `moment`.
+    fn future(&mut self, moment: &Moment) -> Candidate {
+        let stream = &mut self.stream;
+        let mut ambushes = Vec::new();
+        if stream.below(2) == 0 {
+            let variant = stream.next_u64();
+            ambushes.push(Ambush { on: None, variant });
         }
-        candidate.plan = Some(plan::join_episodes(chosen));
-        candidate.without_triggers = true;
-        candidate
+        for _ in 0..stream.range(0, AMBUSHES_MAX) {
+            let learned = stream.chance(LEARNED).then(|| self.recipes.draw(stream)).flatten();
+            ambushes.push(learned.unwrap_or_else(|| Ambush {
+                on: stream.pick(&moment.situations).copied(),
+                variant: stream.next_u64(),
+            }));
+        }
+        let mut future = Candidate::clone(&moment.run);
+        let (at, seed) = (moment.at, stream.next_u64());
+        future.turns.push(Turn { at, seed, ambushes });
+        future
     }
 
-    /// Mutates the faults of a kept run, chosen as the best of three by new states per mutation.
-    fn changed(&mut self) -> Candidate {
-        let drawn: [usize; 3] = std::array::from_fn(|_| self.stream.below(self.kept.len() as u64) as usize);
-        let worth = |index: &usize| (self.kept[*index].new_states << 16) / (1 + self.kept[*index].tried);
-        let parent = drawn.into_iter().max_by_key(worth).expect("there are three");
-        let kept = &mut self.kept[parent];
-        kept.tried += 1;
-        Candidate {
-            scenario: kept.scenario,
-            seed: kept.seed,
-            plan: Some(plan::mutated(&kept.plan, kept.bounds, &mut self.stream)),
-            without_triggers: false,
-            parent: Some(parent),
+    /// Learns from a proposed run.
+    pub fn learn(&mut self, outcome: &CandidateOutcome) {
+        let run = &outcome.candidate;
+        if run.is_plain() {
+            self.shares.settle(run.scenario, outcome.events);
+        }
+        if outcome.sightings.is_empty() {
+            return;
+        }
+        let reached = outcome
+            .situations()
+            .fold(0, |set, (situation, _)| set | situation.bit());
+        let reached: Vec<Situation> = Situation::all().filter(|one| reached & one.bit() != 0).collect();
+        self.archive.add(outcome, &reached);
+        if let Some(turn) = run.turns.last() {
+            self.recipes.credit(turn, outcome);
+        } else if self.strategy == Strategy::Branch {
+            let ingredients = swarm::ingredients_of(&self.scenarios[run.scenario], run.seed, &run.added);
+            if !ingredients.is_empty() {
+                self.needs.entry(run.scenario).or_default().add(&ingredients, &reached);
+            }
         }
     }
-
-    /// Records the states that a candidate reached, in any order. Returns how many are new.
-    pub fn learn(&mut self, candidate: Candidate, states: &[u64]) -> u64 {
-        if self.strategy != Strategy::Coverage {
-            return 0;
-        }
-        let new_states = states.iter().filter(|state| self.seen.insert(**state)).count() as u64;
-        if let Some(parent) = candidate.parent {
-            self.kept[parent].new_states += new_states;
-        }
-        if new_states == 0 {
-            return 0;
-        }
-        let Some((plan, bounds)) = drawn(&self.scenarios[candidate.scenario], candidate.seed) else {
-            return new_states;
-        };
-        let kept = CorpusRun {
-            scenario: candidate.scenario,
-            seed: candidate.seed,
-            plan: candidate.plan.unwrap_or(plan),
-            bounds,
-            new_states,
-            tried: 0,
-        };
-        if self.kept.len() < CORPUS_MAX {
-            self.kept.push(kept);
-        } else {
-            let index = self.stream.below(CORPUS_MAX as u64) as usize;
-            self.kept[index] = kept;
-        }
-        new_states
-    }
-}
-
-/// Returns a seed's fault plan and its mutation bounds, or `None` if the seed's draw conflicts with the overrides.
-fn drawn(scenario: &Scenario, seed: u64) -> Option<(Vec<PlannedFault>, Bounds)> {
-    let scenario = swarm::resolve(scenario, seed).ok()?;
-    let draw = Parameters::new(&scenario, seed);
-    let bounds = Bounds {
-        nodes: draw.all_nodes(),
-        end: Time(scenario.time.chaos_ns),
-        message_kinds: scenario.known.message_kinds,
-    };
-    Some((nemesis::plan(&scenario, &draw, seed), bounds))
 }

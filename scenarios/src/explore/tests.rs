@@ -1,144 +1,121 @@
-//! Tests that the search is determined by its seed, mutates plans within their bounds, and finds bugs.
-
-use super::plan::{Bounds, begins, episodes, join_episodes, mutated};
+use super::ambush::Ambush;
+use super::needs::Needs;
 use super::*;
+use crate::capsule::Capsule;
 use crate::raft_kv::find;
 use crate::scenario::parse;
-use crate::setup::Parameters;
-use crate::{nemesis, swarm};
-use simulator::{FaultAction, Stream, Time};
+use crate::situations::{Landmark, Sighting, Situation};
+use simulator::Time;
 
 fn scenario(name: &str) -> Scenario {
     parse(name, find(name).unwrap().text, &[], &crate::raft_kv::known()).unwrap()
 }
 
-fn explored(strategy: Strategy, runs: u64, jobs: usize, bug: Option<&str>) -> ExplorationReport {
-    let exploration = Exploration {
-        scenarios: &[scenario("gusts")],
-        strategy,
-        seed: 1 << 40,
-        bug: bug.map(|name| crate::raft_kv::bug(name).unwrap()),
-        jobs,
-        runs: Some(runs),
-        time: None,
-        max_fail: usize::from(bug.is_some()),
-    };
-    explore(&exploration, &AtomicBool::new(false), |_, _| {})
+fn sighted() -> RunOptions {
+    RunOptions {
+        sightings: true,
+        ..RunOptions::default()
+    }
 }
 
-/// Returns the fault plans of some seeds, each with its scenario and parameters.
-fn plans() -> impl Iterator<Item = (u64, Scenario, Parameters, Vec<simulator::PlannedFault>)> {
-    let swarm = scenario("gusts");
-    (0..60).map(move |seed| {
-        let drawn = swarm::resolve(&swarm, seed).unwrap().into_owned();
-        let draw = Parameters::new(&drawn, seed);
-        let plan = nemesis::plan(&drawn, &draw, seed);
-        (seed, drawn, draw, plan)
-    })
-}
-
-fn bounds(scenario: &Scenario, draw: &Parameters) -> Bounds {
-    Bounds {
-        nodes: draw.all_nodes(),
-        end: Time(scenario.time.chaos_ns),
-        message_kinds: scenario.known.message_kinds,
+/// Returns the first futures that have two branches, and every run before them.
+fn twice_branched(swarm: &Scenario) -> (Vec<CandidateOutcome>, Vec<CandidateOutcome>) {
+    let (mut search, mut before) = (
+        Search::new(std::slice::from_ref(swarm), Strategy::Branch, 0),
+        Vec::new(),
+    );
+    loop {
+        let outcomes = search.propose().run(swarm, sighted());
+        if outcomes[0].candidate.turns.len() == 2 {
+            return (outcomes, before);
+        }
+        outcomes.iter().for_each(|outcome| search.learn(outcome));
+        before.extend(outcomes);
+        assert!(before.len() < 300, "no branch was branched");
     }
 }
 
 #[test]
 fn a_search_is_the_same_on_any_number_of_threads() {
-    for strategy in Strategy::ALL {
-        let (one, three) = (explored(strategy, 40, 1, None), explored(strategy, 40, 3, None));
-        let told = |report: &ExplorationReport| {
-            (
-                report.runs,
-                report.steered,
-                report.with_news,
-                report.states,
-                report.events,
-                report.failed,
-            )
+    let explored = |jobs| {
+        let exploration = Exploration {
+            scenarios: &[scenario("pairwise")],
+            strategy: Strategy::Branch,
+            seed: 1 << 40,
+            bug: None,
+            jobs,
+            runs: Some(55),
+            time: None,
+            max_fail: 0,
         };
-        assert_eq!(told(&one), told(&three), "{}", strategy.name());
-        assert_eq!(one.runs, 40);
+        let report = explore(&exploration, &AtomicBool::new(false), |_, _| {});
+        assert!(report.runs == 55 && report.steered > 8, "{report:?}");
+        (report.steered, report.states, report.events, report.failed)
+    };
+    assert_eq!(explored(1), explored(3));
+}
+
+#[test]
+fn a_future_shares_its_parents_past_and_is_the_same_on_a_copy_alone_and_as_a_capsule() {
+    let swarm = scenario("pairwise");
+    let (futures, before) = twice_branched(&swarm);
+    assert_ne!(futures[0].sightings, futures[1].sightings);
+    for future in futures {
+        let mut parent = future.candidate.clone();
+        let at = parent.turns.pop().unwrap().at;
+        let parent = before.iter().find(|run| run.candidate == parent).unwrap();
+        let past = parent.sightings.partition_point(|sighting| sighting.at <= at);
+        assert_eq!(future.sightings[..past], parent.sightings[..past]);
+
+        let alone = future.candidate.run(&swarm, sighted());
+        assert_eq!((alone.events, &alone.sightings), (future.events, &future.sightings));
+        let capsule = Capsule::of_candidate("pairwise", &swarm, &future.candidate, None).unwrap();
+        assert_eq!(capsule.run(sighted()).sightings, future.sightings);
     }
 }
 
 #[test]
-fn coverage_sees_states_and_changes_what_reached_new_ones() {
-    let report = explored(Strategy::Coverage, 80, 2, None);
-    assert!(report.states > 400, "{report:?}");
-    assert!(report.steered > 8 && report.steered < 72, "{report:?}");
-    let random = explored(Strategy::Random, 20, 2, None);
-    assert_eq!((random.steered, random.states), (0, 0));
-}
-
-#[test]
-#[cfg(feature = "bugs")]
-fn every_strategy_finds_a_shallow_bug_and_its_run_can_be_made_again() {
-    for strategy in Strategy::ALL {
-        let report = explored(strategy, 400, 2, Some("E7"));
-        let found = &report
-            .found
-            .first()
-            .unwrap_or_else(|| panic!("{} found nothing", strategy.name()));
-        let options = RunOptions {
-            bug: Some(crate::raft_kv::bug("E7").unwrap()),
-            trace: true,
-            ..RunOptions::default()
+fn the_archive_returns_to_what_is_rare() {
+    let mut run = Batch(vec![Candidate::of_seed(0, 0)])
+        .run(&scenario("gusts"), sighted())
+        .remove(0);
+    let mut archive = archive::Archive::default();
+    for seed in 0..200 {
+        let situation = if seed == 77 {
+            Situation::FigureEight
+        } else {
+            Situation::LeaderElected
         };
-        let again = rerun(&scenario("gusts"), &found.candidate, options, None);
-        assert_eq!(
-            again.failure.map(|failure| failure.signature),
-            Some(found.failure.signature.clone())
-        );
+        run.candidate.seed = seed;
+        run.sightings = vec![Sighting {
+            landmark: Landmark::Situation(situation),
+            at: Time(5),
+        }];
+        archive.add(&run, &[situation]);
     }
+    let stream = &mut Stream::new(0, "test", 0);
+    let rare = (0..20).filter(|_| archive.draw(stream).unwrap().run.seed == 77);
+    assert!(rare.count() >= 18);
 }
 
 #[test]
-fn a_plan_that_is_taken_apart_and_put_together_does_the_same() {
-    for (seed, _, _, plan) in plans() {
-        let again = join_episodes(episodes(&plan));
-        let times = |plan: &[simulator::PlannedFault]| plan.iter().map(|planned| planned.at).collect::<Vec<_>>();
-        assert_eq!(times(&again), times(&plan), "seed {seed}");
-        let kinds = |plan: &[simulator::PlannedFault]| {
-            let mut kinds: Vec<_> = plan.iter().map(|planned| planned.action.kind()).collect();
-            kinds.sort_unstable();
-            kinds
-        };
-        assert_eq!(kinds(&again), kinds(&plan), "seed {seed}");
+fn a_needed_ingredient_is_told_from_bystanders() {
+    let mut needs = Needs::default();
+    for run in 0..300 {
+        let reached = [Situation::LeaseHeld; 1];
+        needs.add(&[run % 10, 10 + run % 3], &reached[..usize::from(run % 10 == 4)]);
     }
+    assert_eq!(needs.draw(&mut Stream::new(0, "test", 0)), [4]);
 }
 
-/// After any mutation, clocks keep their drawn rates, no additional disk is damaged, faults start in time, every cut
-/// heals, and the plan is valid for the world.
 #[test]
-fn changed_plans_stay_within_what_the_scenario_may_do() {
-    let mut changed = 0;
-    for (seed, scenario, draw, plan) in plans() {
-        let bounds = bounds(&scenario, &draw);
-        let mut stream = Stream::new(seed, "test", 0);
-        for _ in 0..20 {
-            let new = mutated(&plan, bounds, &mut stream);
-            changed += u32::from(new != plan);
-            assert!(new.is_sorted_by_key(|planned| planned.at));
-            for planned in &new {
-                planned.action.check(draw.all_nodes(), draw.clients).unwrap();
-                match &planned.action {
-                    FaultAction::Disk { .. } | FaultAction::ClockDrift { .. } => {
-                        assert!(
-                            plan.iter().any(|old| old.action == planned.action),
-                            "seed {seed}: {planned:?}"
-                        );
-                    }
-                    FaultAction::Mend { id } | FaultAction::Release { id } => {
-                        let begun = new.iter().filter(|begun| begins(&begun.action) == Some(*id));
-                        assert_eq!(begun.count(), 1, "seed {seed}");
-                    }
-                    _ => assert!(planned.at < bounds.end, "seed {seed}: {planned:?}"),
-                }
-            }
+fn a_written_scenario_gets_no_kind_of_fault_that_it_lacks() {
+    for (name, has_faults) in [("calm", false), ("leader-isolation", true)] {
+        let scenario = scenario(name);
+        for variant in 0..20 {
+            let fault = Ambush { on: None, variant }.fault(&scenario, false, Time(1));
+            assert_eq!(fault.is_some(), has_faults);
+            assert!(fault.is_none_or(|fault| scenario.faults.iter().any(|own| own.kind.name() == fault.kind.name())));
         }
     }
-    assert!(changed > 1_000, "{changed}");
 }

@@ -55,24 +55,29 @@ struct Armed {
     stream: Stream,
 }
 
+/// Arms those of `faults` that wait for a situation. They are numbered from `first`.
+fn arm(faults: &[Fault], first: usize, seed: u64) -> Vec<Armed> {
+    let armed = |(fault, of): (usize, &Fault)| {
+        let When::Reached(trigger) = of.when else { return None };
+        Some(Armed {
+            fault,
+            situation: Situation::from_name(trigger.situation)?,
+            trigger,
+            kind: of.kind,
+            left: trigger.limit,
+            stream: Stream::new(seed, "trigger", fault as u64),
+        })
+    };
+    (first..).zip(faults).filter_map(armed).collect()
+}
+
 impl<'a> Triggers<'a> {
     /// Creates the triggers of one run and registers their situations with `watcher`.
     pub fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64, watcher: &mut Watcher) -> Self {
         let mut planner = Planner::new(scenario, draw, seed);
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
-        let armed = |(fault, of): (usize, &Fault)| {
-            let When::Reached(trigger) = of.when else { return None };
-            Some(Armed {
-                fault,
-                situation: Situation::from_name(trigger.situation)?,
-                trigger,
-                kind: of.kind,
-                left: trigger.limit,
-                stream: Stream::new(seed, "trigger", fault as u64),
-            })
-        };
-        let armed: Vec<Armed> = scenario.faults.iter().enumerate().filter_map(armed).collect();
+        let armed = arm(&scenario.faults, 0, seed);
         let until = |fault: &Fault| fault.until.and_then(Situation::from_name);
         let until: Vec<Option<Situation>> = scenario.faults.iter().map(until).collect();
         let wanted = armed.iter().map(|armed| armed.situation);
@@ -115,9 +120,19 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// Stops all triggers from firing again.
-    pub fn disarm(&mut self) {
-        self.armed.clear();
+    /// Draws from `seed` from now on, and replaces the faults of the previous branch with `faults`.
+    pub fn branch(&mut self, scenario: &Scenario, seed: u64, faults: &[Fault], watcher: &mut Watcher) {
+        let first = scenario.faults.len();
+        self.armed.retain(|armed| armed.fault < first);
+        for armed in &mut self.armed {
+            armed.stream = Stream::new(seed, "trigger", armed.fault as u64);
+        }
+        self.armed.extend(arm(faults, first, seed));
+        self.armed.iter().for_each(|armed| watcher.want(armed.situation));
+        for (number, fault) in (first..).zip(faults) {
+            self.planner.numbered(number, fault, seed, self.end);
+            self.take_planned(number, None);
+        }
     }
 
     /// Creates a queue that replays the given faults, with no armed triggers.

@@ -17,7 +17,6 @@ pub(super) struct NodeReport<'a> {
     pub watcher: &'a mut Watcher,
     pub effects: &'a mut EffectIndexes,
     pub online: Option<&'a mut Online>,
-    pub has_changed: &'a mut bool,
 }
 
 impl Reporter for NodeReport<'_> {
@@ -25,7 +24,6 @@ impl Reporter for NodeReport<'_> {
 
     #[inline]
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Box<Violation>> {
-        *self.has_changed = true;
         let in_true_time;
         let observation = match observation {
             Observation::LeaseHeld { until } => {
@@ -67,7 +65,6 @@ impl Reporter for NodeReport<'_> {
 
     #[track_caller]
     fn sometimes(&mut self, name: &str) {
-        *self.has_changed = true;
         let Some(situation) = Situation::from_name(name) else {
             panic!("the system declares no situation `{name}`")
         };
@@ -75,7 +72,6 @@ impl Reporter for NodeReport<'_> {
     }
 
     fn signal(&mut self, signal: ServiceSignal) {
-        *self.has_changed = true;
         self.watcher.signal(self.node, signal);
     }
 }

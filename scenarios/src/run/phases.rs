@@ -1,7 +1,7 @@
 //! The two phases of a run: faults are injected while clients work, then the faults end and the cluster must recover.
 
 use super::watch::links;
-use super::{Checked, Phase, Recovering, Run};
+use super::{Branch, Checked, Phase, Recovering, Run};
 use crate::recovery::{self, Milestone, RecoveryProgress};
 use crate::scenario::PermanentLoss;
 use crate::setup;
@@ -16,8 +16,9 @@ use std::collections::BTreeSet;
 const BACK_WITHIN: Duration = Duration::from_millis(1_000);
 
 impl<S: System> Run<'_, S> {
-    pub(super) fn drive(&mut self) -> Checked {
+    pub(super) fn drive(&mut self, branches: &[Branch]) -> Checked {
         self.observe_all()?;
+        branches.iter().try_for_each(|branch| self.take(branch))?;
         self.resume()
     }
 
@@ -150,7 +151,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Runs the fault phase.
-    fn run_fault_phase(&mut self) -> Checked {
+    pub(super) fn run_fault_phase(&mut self) -> Checked {
         loop {
             let until = self
                 .triggers

@@ -6,7 +6,7 @@ use crate::parameters::Parameters;
 use crate::scenario::{Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
 use crate::situations::{Situation, Watcher};
-use crate::system::{self, Cluster, System};
+use crate::system::{self, Cluster, PlantedBug, System};
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
 use checker::properties::{PROPERTIES, Properties, Timing};
@@ -26,37 +26,38 @@ pub(super) fn prepared<'a, S: System>(
         run_plan,
         ref chance,
     } = *given;
-    let (plan, origins) = match (steering.plan, run_plan) {
-        (Some(plan), _) => (plan.to_vec(), Vec::new()),
-        (None, Some(run_plan)) => (run_plan.planned().collect(), Vec::new()),
-        (None, None) => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
+    let (plan, origins) = match run_plan {
+        Some(run_plan) => (run_plan.planned().collect(), Vec::new()),
+        None => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
-    let is_own = steering.plan.is_none() && run_plan.is_none();
+    let gated = options.bug.filter(|bug| bug.is_gated());
+    let bug = options.bug.filter(|_| gated.is_none());
     let inputs = WorldInputs {
         seed,
         chance,
         run_plan,
-        bug: options.bug,
+        bug,
         trace: options.trace,
         digest: options.digest,
     };
     let world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
     let info = system::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
-    let mut triggers = match run_plan {
+    watcher.wait_for(gated.into_iter().flat_map(PlantedBug::gate));
+    if options.sightings {
+        watcher.record_sightings();
+    }
+    let triggers = match run_plan {
         None => Triggers::new(scenario, draw, seed, &mut watcher),
         Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
-    if steering.without_triggers {
-        triggers.disarm();
-    }
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);
     let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE);
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
-        bug: options.bug,
+        bug,
         ..Cluster::new(scenario, draw)
     };
     let own = system.properties().into_iter();
@@ -74,15 +75,14 @@ pub(super) fn prepared<'a, S: System>(
         phase: Phase::Faults,
         stop: None,
         origins,
-        struck: is_own.then(nemesis::FaultEffects::default),
+        struck: run_plan.is_none().then(nemesis::FaultEffects::default),
         marks: Vec::new(),
         mark_every: options.marks,
         events_max: options.events_max,
         effects: EffectIndexes::default(),
-        states: steering.states.is_some().then(Vec::new),
-        has_changed: false,
         online: online.then(|| Online::new(scenario.workload.model, draw.clients)),
         probe: None,
+        gated,
         broken_promises: vec![0; draw.all_nodes().into()],
         statuses: vec![None; draw.all_nodes().into()],
         observes: !system.log_properties().is_empty(),

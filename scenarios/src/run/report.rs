@@ -5,7 +5,7 @@ use crate::parameters::Parameters;
 use crate::recovery::Reached;
 use crate::run_plan::RunPlan;
 use crate::scenario::Scenario;
-use crate::situations::{Situation, Situations};
+use crate::situations::{Sighting, Situation, Situations};
 use crate::system::System;
 use crate::verdict::Failure;
 use checker::history::History;
@@ -36,6 +36,8 @@ pub struct RunReport {
     pub effective: Vec<bool>,
     /// How often each situation was reached.
     pub situations: Situations,
+    /// The landmarks that the run passed, in order; empty unless [`RunOptions::sightings`](super::RunOptions) is set.
+    pub sightings: Vec<Sighting>,
     /// The time from the end of the faults to each [`Milestone`](crate::recovery::Milestone), in thousandths of the
     /// maximum election timeout, rounded up. `None` if the run did not reach it.
     pub recovered: [Option<u64>; 4],
@@ -94,6 +96,7 @@ impl<S: System> Run<'_, S> {
             exposure: self.world.exposure().clone(),
             effective,
             situations,
+            sightings: self.watcher.take_sightings(),
             recovered: self
                 .phase
                 .recovery()
@@ -126,6 +129,7 @@ impl RunReport {
             exposure: Exposure::default(),
             effective: Vec::new(),
             situations: Situations::default(),
+            sightings: Vec::new(),
             recovered: [None; 4],
             events: 0,
             end: Time(0),

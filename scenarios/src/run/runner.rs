@@ -3,6 +3,7 @@
 //! The layers above a run (sweeps, shrinking, capsules, the command line) are not generic over the system. Starting a
 //! run takes one dynamic call, and everything inside it is monomorphized.
 
+use super::branch::{Branch, on_copies};
 use super::fork::{Forked, PausedRun};
 use super::{RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
@@ -20,6 +21,14 @@ pub(super) trait Runner: Send + Sync {
         steering: Steering<'_>,
     ) -> Result<RunReport, ConfigError>;
 
+    /// See [`on_copies`].
+    fn futures(
+        &self,
+        given: RunInputs<'_>,
+        options: RunOptions,
+        branches: (&[Branch], &[Branch]),
+    ) -> Option<Vec<RunReport>>;
+
     /// Creates a run paused before its first event.
     fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError>;
 }
@@ -34,6 +43,15 @@ impl<S: System> Runner for SystemRunner<S> {
         steering: Steering<'_>,
     ) -> Result<RunReport, ConfigError> {
         execute(self.0, &given, options, steering)
+    }
+
+    fn futures(
+        &self,
+        given: RunInputs<'_>,
+        options: RunOptions,
+        branches: (&[Branch], &[Branch]),
+    ) -> Option<Vec<RunReport>> {
+        on_copies(self.0, &given, options, branches)
     }
 
     fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError> {

@@ -4,7 +4,7 @@ use super::judgement::Judgement;
 use super::node_report::NodeReport;
 use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
 use crate::situations::Connectivity;
-use crate::system::{Moment, NodeStatus, System};
+use crate::system::{Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
@@ -30,7 +30,20 @@ impl<S: System> Run<'_, S> {
     pub(super) fn stepped(&mut self, step: &Step) -> Checked {
         self.seen_by_checkers(step)?;
         self.own_properties_hold(Some(step))?;
+        if let Some(bug) = self.gated.filter(|_| !self.watcher.is_waiting()) {
+            self.plant(bug);
+        }
         self.nothing_forbidden(step)
+    }
+
+    /// Enables a gated bug on all nodes that are up.
+    #[cold]
+    fn plant(&mut self, bug: &PlantedBug) {
+        for node in self.world.nodes() {
+            if let Some(process) = self.world.process_mut(node) {
+                self.system.plant(process, bug);
+            }
+        }
     }
 
     /// Checks the system's custom properties after a step, or at the end of the run if `step` is `None`.
@@ -124,7 +137,7 @@ impl<S: System> Run<'_, S> {
             _ => {}
         }
         let verdict = self.observe(at, node);
-        self.note_state();
+        self.watcher.event_over();
         verdict
     }
 
@@ -157,22 +170,6 @@ impl<S: System> Run<'_, S> {
     fn restarted(&mut self, node: NodeId) {
         if !self.observes {
             self.watcher.observe(node.0.into(), &UP);
-        }
-    }
-
-    /// Records the cluster's abstract state, if requested and if anything was observed.
-    fn note_state(&mut self) {
-        let Some(states) = &mut self.states else { return };
-        if std::mem::take(&mut self.has_changed) {
-            let kinds = self.scenario.known.message_kinds;
-            let kind_bit = |kind| {
-                kinds
-                    .iter()
-                    .position(|known| *known == kind)
-                    .map_or(0, |place| 1 << place)
-            };
-            let under_way = self.world.kinds_in_flight().fold(0, |set, kind| set | kind_bit(kind));
-            states.push(self.watcher.abstraction(under_way));
         }
     }
 
@@ -238,7 +235,6 @@ impl<S: System> Run<'_, S> {
             watcher: &mut self.watcher,
             effects: &mut self.effects,
             online: self.online.as_mut(),
-            has_changed: &mut self.has_changed,
         };
         let verdict = self.system.observe(process, &mut told);
         let status = self.system.status(process);

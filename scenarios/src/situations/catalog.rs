@@ -129,7 +129,7 @@ pub struct Sometimes {
 static DECLARED: RwLock<Vec<Sometimes>> = RwLock::new(Vec::new());
 
 /// The maximum number of situations in a program.
-pub(super) const SITUATIONS_MAX: usize = 128;
+pub(crate) const SITUATIONS_MAX: usize = 128;
 
 impl Situation {
     /// Registers a situation unless its name is already known. Systems that declare the same name share one situation.
@@ -161,12 +161,12 @@ impl Situation {
     }
 
     /// Returns the index among all situations.
-    pub(super) fn index(self) -> usize {
+    pub(crate) fn index(self) -> usize {
         self.0.into()
     }
 
     /// Returns this situation's bit in a set of situations.
-    pub(super) fn bit(self) -> u128 {
+    pub(crate) fn bit(self) -> u128 {
         1 << self.0
     }
 

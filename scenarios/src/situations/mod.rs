@@ -2,12 +2,12 @@
 //!
 //! Situations have three uses: reports count them, `[expect] reach` requires them, and a `[[fault]]` can fire `when`
 //! one is reached. [`Situation`] lists them. [`Watcher`] detects them from a run's observations, signals and steps.
-//! Internally, `view` tracks one node, `cluster` derives cluster-wide conditions, and `abstraction` hashes the
-//! cluster's state for coverage-guided search. Correctness is left to the checker.
+//! Internally, `view` tracks one node, `cluster` derives cluster-wide conditions, and `landmark` is what a
+//! search sees. Correctness is left to the checker.
 
-mod abstraction;
 mod catalog;
 mod cluster;
+mod landmark;
 mod view;
 mod watcher;
 
@@ -16,9 +16,10 @@ mod tests;
 
 pub use catalog::{Situation, Sometimes};
 pub use cluster::Connectivity;
+pub use landmark::{ClusterShape, Landmark, Sighting};
 pub use watcher::Watcher;
 
-use catalog::SITUATIONS_MAX;
+pub(crate) use catalog::SITUATIONS_MAX;
 
 /// An event that is reported only to detect situations. No property needs it, so it is not an
 /// [`Observation`](checker::properties::Observation).

@@ -1,6 +1,7 @@
 //! Detects situations from the nodes' observations and signals and the world's steps.
 
 use super::cluster::{Connectivity, NodeMask, States, bit};
+use super::landmark::{ClusterShape, Landmark, Sighting, Trail};
 use super::view::{Lease, MemberMasks, NodeView};
 use super::{ServiceSignal, Situation, Situations};
 use checker::properties::{EntryMark, Observation, Role};
@@ -37,6 +38,10 @@ pub struct Watcher {
     forbidden_from: u64,
     /// The first forbidden situation that was reached.
     broken: Option<(Situation, Option<u32>)>,
+    /// The sightings so far, if they are recorded.
+    trail: Option<Trail>,
+    /// The situations that are still awaited, the next one last.
+    awaited: Vec<Situation>,
 }
 
 impl Watcher {
@@ -59,6 +64,8 @@ impl Watcher {
             forbidden: 0,
             forbidden_from: 0,
             broken: None,
+            trail: None,
+            awaited: Vec::new(),
         }
     }
 
@@ -85,24 +92,58 @@ impl Watcher {
         self.wanted |= situation.bit();
     }
 
+    /// Waits for `situations` to be reached in this order.
+    pub fn wait_for(&mut self, situations: impl DoubleEndedIterator<Item = Situation>) {
+        self.awaited = situations.rev().collect();
+    }
+
+    /// Returns whether a situation given to [`wait_for`](Self::wait_for) has yet to come.
+    pub fn is_waiting(&self) -> bool {
+        !self.awaited.is_empty()
+    }
+
+    /// Records sightings from now on.
+    pub fn record_sightings(&mut self) {
+        self.trail = Some(Trail::default());
+    }
+
+    /// Stops recording, and returns the sightings in order.
+    pub fn take_sightings(&mut self) -> Vec<Sighting> {
+        self.trail.take().map(|trail| trail.sightings).unwrap_or_default()
+    }
+
+    /// Records the cluster's shape if the event that has just ended changed it.
+    #[inline]
+    pub fn event_over(&mut self) {
+        if let (Some(trail), Some(latest)) = (&mut self.trail, self.latest)
+            && std::mem::take(&mut trail.is_stale)
+        {
+            let shape = ClusterShape::of(&self.views, latest);
+            if std::mem::replace(&mut trail.shape, shape) != shape {
+                self.sight(Landmark::Shape(shape));
+            }
+        }
+    }
+
+    fn sight(&mut self, landmark: Landmark) {
+        if let Some(trail) = &mut self.trail {
+            let at = simulator::Time(self.now);
+            trail.sightings.push(Sighting { landmark, at });
+        }
+    }
+
+    /// Notes that the shape may have changed, if `is_so` holds of the nodes.
+    #[inline]
+    fn reshaped_if(&mut self, is_so: impl FnOnce(&[NodeView]) -> bool) {
+        if let Some(trail) = &mut self.trail {
+            trail.is_stale |= is_so(&self.views);
+        }
+    }
+
     /// Removes and returns the oldest queued occurrence, with its node if it has one.
     #[inline]
     pub fn take(&mut self) -> Option<(Situation, Option<u32>)> {
         (!self.fresh.is_empty()).then(|| self.fresh.remove(0))
-    }
-
-    pub(super) fn views(&self) -> &[NodeView] {
-        &self.views
-    }
-
-    /// Returns the latest leader's configuration.
-    pub(super) fn members(&self) -> MemberMasks {
-        self.members_by(&self.views)
-    }
-
-    /// Returns whether any link to or from `node` is cut.
-    pub(super) fn has_cut_links(&self, node: usize) -> bool {
-        self.links.is_cut_around(node)
     }
 
     /// Returns the counts so far.
@@ -150,6 +191,8 @@ impl Watcher {
 
     fn count(&mut self, situation: Situation, node: Option<usize>) {
         self.situations.reached(situation, 1);
+        self.sight(Landmark::Situation(situation));
+        self.awaited.pop_if(|next| *next == situation);
         if self.forbidden & situation.bit() != 0 && self.now >= self.forbidden_from {
             self.broken.get_or_insert((situation, node.map(|node| node as u32)));
         }
@@ -166,6 +209,7 @@ impl Watcher {
 
     /// Counts the cluster-wide conditions that have started to hold.
     fn refresh(&mut self) {
+        self.reshaped_if(|_| true);
         let mut states = std::mem::take(&mut self.states);
         let (views, links) = (std::mem::take(&mut self.views), std::mem::take(&mut self.links));
         let members = self.members_by(&views);
@@ -455,6 +499,7 @@ impl Watcher {
 
     #[cold]
     fn truncated(&mut self, node: usize, from: u64) {
+        self.reshaped_if(|_| true);
         let view = &mut self.views[node];
         let (removed, was_durable) = ((view.last + 1).saturating_sub(from), view.durable >= from);
         view.last = from - 1;
@@ -468,6 +513,7 @@ impl Watcher {
     }
 
     fn appended(&mut self, node: usize, entry: EntryMark) {
+        self.reshaped_if(|views| views[node].terms.at(entry.index) != Some(entry.term));
         let latest = self.latest_term();
         let view = &mut self.views[node];
         let before = std::mem::replace(&mut view.last, entry.index);
@@ -481,6 +527,7 @@ impl Watcher {
     }
 
     fn committed(&mut self, node: usize, index: u64) {
+        self.reshaped_if(|views| views[node].terms.at(index) != views[node].terms.at(views[node].commit));
         self.committed = self.committed.max(index);
         let view = &mut self.views[node];
         view.commit = index;

@@ -67,10 +67,10 @@ pub(super) fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
         .collect()
 }
 
-/// Returns the ingredients of `seed`.
-pub(super) fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64) -> Vec<&'a Ingredient> {
+/// Returns the ingredients of `seed`, with those at the indexes `added`.
+pub(super) fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usize]) -> Vec<&'a Ingredient> {
     let mut chosen = Vec::new();
-    for index in design::block(all.len(), seed) {
+    for index in added.iter().copied().chain(design::block(all.len(), seed)) {
         add(&mut chosen, &all[index]);
     }
     let mut draws = Draws::new(seed, "swarm-favour", 0);

@@ -18,7 +18,7 @@ mod draws;
 mod ingredients;
 mod masks;
 mod pairwise;
-mod scales;
+pub(crate) mod scales;
 #[cfg(test)]
 mod tests;
 
@@ -34,11 +34,33 @@ use std::borrow::Cow;
 /// # Errors
 /// Fails if an override does not fit the drawn scenario, for example if it refers to a fault that this seed lacks.
 pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, ScenarioError> {
+    resolve_with(scenario, seed, &[])
+}
+
+/// Returns the features and fault classes that [`resolve_with`] gives a seed of a pairwise swarm, as numbers that are
+/// the same for all its seeds. Other scenarios have none.
+pub(crate) fn ingredients_of(scenario: &Scenario, seed: u64, added: &[usize]) -> Vec<usize> {
+    let Some(swarm) = scenario.swarm.as_ref().filter(|swarm| swarm.pairwise) else {
+        return Vec::new();
+    };
+    let all = ingredients::all(&scenario.known, swarm);
+    let chosen = ingredients::choose(&all, swarm, seed, added);
+    (0..all.len())
+        .filter(|index| ingredients::has_any(&chosen, &[&all[*index].name]))
+        .collect()
+}
+
+/// Like [`resolve`], but a pairwise swarm has the `added` ingredients too, as far as they go together.
+pub(crate) fn resolve_with<'a>(
+    scenario: &'a Scenario,
+    seed: u64,
+    added: &[usize],
+) -> Result<Cow<'a, Scenario>, ScenarioError> {
     let chosen = scenario.of_seed(seed)?;
     let Some(swarm) = &scenario.swarm else {
         return Ok(chosen);
     };
-    let mut drawn = draw(&chosen, swarm, seed);
+    let mut drawn = draw(&chosen, swarm, seed, added);
     if swarm.overrides.is_empty() {
         return Ok(Cow::Owned(drawn));
     }
@@ -75,11 +97,11 @@ fn keep_removals_harmless(drawn: &mut Scenario, overrides: &[(String, String)]) 
     }
 }
 
-fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64) -> Scenario {
+fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
     if swarm.pairwise {
-        pairwise::draw(&mut drawn, swarm, seed);
+        pairwise::draw(&mut drawn, swarm, seed, added);
     } else {
         draw_independently(&mut drawn, swarm, seed);
     }

@@ -14,10 +14,10 @@ use crate::scenario::{
 /// The classes that act only on a minority of the voters.
 const DESTRUCTIVE: [&str; 5] = ["wipe", "disk-lie", "disk-rot", "disk-misdirect", "tail-rot"];
 
-pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64) {
+pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[usize]) {
     let known = scenario.known;
     let all = ingredients::all(&known, swarm);
-    let chosen = ingredients::choose(&all, swarm, seed);
+    let chosen = ingredients::choose(&all, swarm, seed, added);
     let mut draws = Draws::new(seed, "swarm-features", 0);
     for setting in known
         .settings

@@ -8,7 +8,7 @@ const MILLISECOND: u64 = 1_000_000;
 
 /// How long things take in a scenario, in nanoseconds.
 #[derive(Clone, Copy)]
-pub(super) struct Scales {
+pub(crate) struct Scales {
     /// A request, a sync and the answer.
     pub round_trip: u64,
     pub heartbeat: u64,
@@ -33,7 +33,7 @@ impl Scales {
     }
 
     /// Draws a range around one of the scales. The longest is two elections, after which a leader may be back.
-    pub fn any(self, draws: &mut Draws) -> DurationRange {
+    pub(super) fn any(self, draws: &mut Draws) -> DurationRange {
         let Self {
             round_trip,
             heartbeat,
@@ -45,13 +45,13 @@ impl Scales {
     }
 
     /// Draws the interval between injections: a few elections, but short enough that a fault fires in every run.
-    pub fn interval(self, draws: &mut Draws) -> DurationRange {
+    pub(super) fn interval(self, draws: &mut Draws) -> DurationRange {
         around((self.election * draws.of(&[1, 2, 3])).min(self.chaos / 2))
     }
 }
 
 /// Returns the range from half of `scale` to one and a half times it.
-pub(super) fn around(scale: u64) -> DurationRange {
+pub(crate) fn around(scale: u64) -> DurationRange {
     DurationRange {
         min_ns: scale / 2,
         max_ns: scale + scale / 2,
@@ -59,7 +59,7 @@ pub(super) fn around(scale: u64) -> DurationRange {
 }
 
 /// Returns the range from zero to `scale`.
-pub(super) fn within(scale: u64) -> DurationRange {
+pub(crate) fn within(scale: u64) -> DurationRange {
     DurationRange {
         min_ns: 0,
         max_ns: scale,

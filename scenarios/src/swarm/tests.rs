@@ -172,7 +172,7 @@ fn every_two_ingredients_that_do_not_conflict_meet_in_a_few_rounds() {
     for seed in 0..1_000 {
         let drawn = drawn(&scenario, seed);
         let features = crate::features::Feature::of_run(&drawn, &crate::parameters::Parameters::new(&drawn, seed));
-        let chosen = ingredients::choose(&all, swarm, seed);
+        let chosen = ingredients::choose(&all, swarm, seed, &[]);
         // A feature counts only if the drawn scenario really has it.
         let is_on = |at: &usize| match all[*at].feature {
             Some(feature) => features.contains(&feature),

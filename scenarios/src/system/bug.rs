@@ -1,5 +1,6 @@
 //! Describes and looks up planted bugs. Each system implements the bugs in its own code.
 
+use crate::situations::Situation;
 use serde::Serialize;
 use std::fmt;
 
@@ -20,6 +21,10 @@ pub struct PlantedBug {
     pub exposed_by: &'static str,
     /// The conditions that mask the bug.
     pub masked_by: &'static str,
+    /// The situations that a run must reach, in this order, before the bug is enabled; empty for most bugs. See
+    /// [`System::plant`](super::System::plant).
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub after: &'static [&'static str],
 }
 
 impl PlantedBug {
@@ -33,12 +38,29 @@ impl PlantedBug {
             breaks,
             exposed_by: "",
             masked_by: "",
+            after: &[],
         }
     }
 
     /// Returns whether the bug is expected to violate a property, which a control is not.
     pub fn is_harmful(&self) -> bool {
         self.breaks.is_some()
+    }
+
+    /// Returns whether the bug waits for situations.
+    pub fn is_gated(&self) -> bool {
+        !self.after.is_empty()
+    }
+
+    /// Returns the situations of [`after`](Self::after).
+    ///
+    /// # Panics
+    /// Panics if no registered system has one of them.
+    pub fn gate(&self) -> impl DoubleEndedIterator<Item = Situation> {
+        self.after.iter().map(|name| {
+            Situation::from_name(name)
+                .unwrap_or_else(|| panic!("the bug {} waits for `{name}`, which is no situation", self.id))
+        })
     }
 
     /// Returns whether `name` matches the bug's ID or name, ignoring case.

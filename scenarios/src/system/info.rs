@@ -25,6 +25,8 @@ pub struct Info {
     pub scenarios: Vec<Builtin>,
     /// The planted bugs available in this build.
     pub bugs: &'static [PlantedBug],
+    /// The gated bugs on which a search is measured.
+    pub ladder: &'static [PlantedBug],
     /// Unlisted switches that are enabled like planted bugs.
     pub drills: &'static [PlantedBug],
     /// Documented bugs that are not planted, and why.
@@ -151,6 +153,7 @@ impl Info {
             own_properties,
             scenarios: system.scenarios().into_iter().map(builtin).collect(),
             bugs: system.bugs(),
+            ladder: system.ladder(),
             drills: system.drills(),
             not_planted: system.not_planted(),
             known,
@@ -162,7 +165,12 @@ impl Info {
     /// # Errors
     /// Returns an error if this build has no such bug.
     pub fn bug(&self, name: &str) -> Result<&'static PlantedBug, UnknownBug> {
-        let found = self.bugs.iter().chain(self.drills).find(|bug| bug.is_called(name));
+        let found = self
+            .bugs
+            .iter()
+            .chain(self.ladder)
+            .chain(self.drills)
+            .find(|bug| bug.is_called(name));
         let is_named = |bug: &&NotPlanted| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name);
         let names = || self.bugs.iter().flat_map(|bug| [bug.id, bug.name]).collect::<Vec<_>>();
         found.ok_or_else(|| UnknownBug {

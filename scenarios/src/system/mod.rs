@@ -163,6 +163,20 @@ pub trait System: Sized + Send + Sync + 'static {
         &[]
     }
 
+    /// Returns the *ladder*: gated bugs that plain seeds seldom find, for measuring a search.
+    fn ladder(&self) -> &'static [PlantedBug] {
+        &[]
+    }
+
+    /// Enables a [gated](PlantedBug::after) bug in a running node. Nodes boot without such a bug, and this is called
+    /// after every event once its situations have been reached.
+    ///
+    /// # Panics
+    /// The default panics, so a system with gated bugs must implement this.
+    fn plant(&self, _process: &mut Self::Process, bug: &PlantedBug) {
+        panic!("the bug {} is gated: implement `System::plant`", bug.id);
+    }
+
     /// Returns unlisted switches that are enabled like planted bugs. They exist to test Squall itself.
     fn drills(&self) -> &'static [PlantedBug] {
         &[]

@@ -132,6 +132,14 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
+    /// Like [`reseed`](Self::reseed), but every stream keeps its tape.
+    pub fn redraw(&mut self, seed: u64) {
+        let seed = Stream::new(seed, "fork", u64::MAX).next_u64();
+        for name in self.stream_names() {
+            self.stream_mut(name).draw_from(name.drawn(seed));
+        }
+    }
+
     /// Reseeds all streams from `seed`. The new streams differ from those that a new world starts with.
     pub fn reseed(&mut self, seed: u64) {
         let seed = Stream::new(seed, "fork", u64::MAX).next_u64();

@@ -30,6 +30,12 @@ impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
 }
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// Draws the world's random decisions from `seed` from now on. Unlike [`reseed`](Self::reseed), this leaves the
+    /// processes' own generators alone and goes on recording, so [`decisions`](Self::decisions) still replays the run.
+    pub fn redraw(&mut self, seed: u64) {
+        self.kernel.redraw(seed);
+    }
+
     /// Reseeds the network, disks, processes and clients. Past events, the fault plan and everything in flight are
     /// unaffected.
     ///

@@ -201,6 +201,16 @@ impl System for RaftKv {
         bugs::planted_bugs()
     }
 
+    #[cfg(feature = "bugs")]
+    fn ladder(&self) -> &'static [PlantedBug] {
+        bugs::ladder::rungs()
+    }
+
+    #[cfg(feature = "bugs")]
+    fn plant(&self, process: &mut KvNode, bug: &PlantedBug) {
+        process.raft.plant(bugs::ladder::core_bug(bug));
+    }
+
     fn drills(&self) -> &'static [PlantedBug] {
         bugs::drills()
     }

@@ -15,10 +15,6 @@ use std::fmt::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The default scenario for comparing strategies. Each of its seeds is different, so no strategy has more to choose
-/// from than the others.
-const COMMON: &str = "gusts";
-
 /// Arguments of `squall bugs compare`.
 #[derive(Args, Debug)]
 pub struct CompareArgs {
@@ -61,11 +57,7 @@ pub fn compare(args: &CompareArgs, global: &Global) -> Done {
         strategy: Some(strategy),
         ablation: None,
     };
-    let mut effort = args.effort.scenario.clone();
-    if effort.is_empty() {
-        effort.push(COMMON.to_owned());
-    }
-    let scenarios = super::load(&effort)?;
+    let scenarios = args.effort.scenarios()?;
     let variants: Vec<MeasuredVariant> = Strategy::ALL.into_iter().map(of).collect();
     measured(&args.effort, &scenarios, (args.budget, args.ranges), &variants, global)
 }

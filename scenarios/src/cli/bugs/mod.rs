@@ -34,6 +34,7 @@ Examples:
   squall bugs run --out trials.jsonl               records each trial as it ends
   squall bugs run --resume trials.jsonl            resumes after a kill or an interruption
   squall bugs compare                              the strategies of `squall explore`, side by side
+  squall bugs compare --ladder --budget 300s       the same on deep bugs
   squall bugs ablate                               what is found without crashes, without disk faults, …";
 
 /// Arguments of `squall bugs`.
@@ -65,6 +66,9 @@ struct MeasurementArgs {
     /// Read more names from a file, one per line; `#` starts a comment
     #[arg(long, value_name = "FILE")]
     list: Option<PathBuf>,
+    /// Measure the ladder: deep bugs that are enabled only after several rare situations
+    #[arg(long, conflicts_with_all = ["names", "list"])]
+    ladder: bool,
     /// Maximum number of runs per trial, each with its own seed
     #[arg(long, value_name = "N", default_value_t = 1 << 32, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     runs: u64,
@@ -199,6 +203,14 @@ fn load(names: &[String]) -> Result<Vec<Scenario>, CliError> {
 }
 
 fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> {
+    if args.ladder {
+        return match super::system().ladder {
+            [] => Err(CliError::Nothing(
+                "this build of the system has no ladder: leave out --ladder".to_owned(),
+            )),
+            ladder => Ok(ladder.iter().collect()),
+        };
+    }
     let mut names = args.names.clone();
     if let Some(path) = &args.list {
         let text = files::scenario(path)?;

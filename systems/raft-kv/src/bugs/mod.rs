@@ -8,6 +8,8 @@
 #[cfg(feature = "bugs")]
 mod catalogue;
 #[cfg(feature = "bugs")]
+pub(super) mod ladder;
+#[cfg(feature = "bugs")]
 pub mod sabotage;
 #[cfg(test)]
 mod tests;
@@ -117,6 +119,7 @@ impl Planted {
             breaks: self.breaks,
             exposed_by: self.exposed_by,
             masked_by: self.masked_by,
+            after: &[],
         }
     }
 }
