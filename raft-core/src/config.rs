@@ -21,7 +21,8 @@ pub struct Config {
     /// follower does not answer, the pause doubles with each heartbeat, up to half of `election_timeout_min`, rounded
     /// up to a whole interval.
     pub heartbeat_interval: u64,
-    /// Whether a node asks for pre-votes before it starts an election (thesis, section 9.6).
+    /// Whether a node asks for pre-votes before it starts an election (thesis, section 9.6). Keep it on if members
+    /// are ever removed: otherwise one that misses its removal can depose every leader, even with `check_quorum`.
     pub pre_vote: bool,
     /// Whether a leader steps down when no quorum has answered it for `election_timeout_max` (thesis, section 6.2), and
     /// a voter ignores candidates if it has heard from a leader within `election_timeout_min` (section 4.2.3).

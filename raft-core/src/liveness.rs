@@ -133,7 +133,7 @@ impl Raft {
     }
 
     /// Thesis, section 4.2.3: while a leader is active, vote requests are ignored, unless the leader itself told the
-    /// candidate to campaign. This keeps removed servers from disrupting the others, and makes leases safe.
+    /// candidate to campaign. This keeps removed servers from disrupting its followers, and makes leases safe.
     pub(crate) fn ignores(&self, body: &Body) -> bool {
         let is_uncalled = matches!(body, Body::RequestVote { transfer: false, .. });
         mutate!(self.server, IgnoreHigherTermInReply, false => body.is_reply())

@@ -86,8 +86,8 @@ pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
             "{no_pre_vote} and {no_check_quorum}, while {removes} takes nodes out of the cluster: one that misses its removal may \
              campaign forever and depose every leader (Raft thesis, section 4.2.3)"
         ),
-        "keep pre-vote or check-quorum on in all nodes all the time, or remove no nodes, or write verdict = \"liveness-violation\" \
-         in [expect] if that is what the scenario should show",
+        "keep pre-vote on in all nodes all the time (check-quorum alone only makes this rare), or remove no nodes, or \
+         write verdict = \"liveness-violation\" in [expect] if that is what the scenario should show",
     ))
 }
 

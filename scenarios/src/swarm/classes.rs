@@ -420,7 +420,12 @@ fn when(scenario: &mut Scenario, draws: &mut Draws, situation: &'static str, usu
 pub(super) fn order(scenario: &mut Scenario, draws: &mut Draws, mix: OrderMix) {
     let (every, timeout_ns) = match draws.mask.scales {
         Some(scales) => (
-            around(draws.of(&[scales.heartbeat, scales.timeout, scales.election])),
+            // Commands are at least a millisecond apart.
+            around(
+                draws
+                    .of(&[scales.heartbeat, scales.timeout, scales.election])
+                    .max(2 * MILLISECOND),
+            ),
             scales.timeout,
         ),
         None => (draws.around(200, 1_500), 1_500 * MILLISECOND),

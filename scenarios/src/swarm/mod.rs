@@ -10,7 +10,8 @@
 //! classes (`ingredients`, `pairwise`), and its faults follow the protocol's time `scales`.
 //!
 //! Each class and the masks draw from separate streams, so adding a class does not shift the others. Combinations
-//! outside Raft's guarantees are never drawn; a comment at each exclusion explains why.
+//! outside Raft's guarantees are never drawn; a comment at each exclusion explains why. The exception is removing
+//! members without pre-vote, which is safe but need not be live.
 
 mod classes;
 mod design;
@@ -24,7 +25,10 @@ mod tests;
 
 pub use classes::CLASSES;
 
-use crate::scenario::{self, FaultKind, Flip, Flips, Scenario, ScenarioError, SettingValue, Swarm, When, log};
+use crate::scenario::{
+    self, FaultKind, Flip, Flips, Operator, Scenario, ScenarioError, SettingValue, Swarm, Verdict, When, log,
+};
+use crate::verdict::RECOVERS;
 use draws::Draws;
 use simulator::{Ratio, Stream};
 use std::borrow::Cow;
@@ -39,10 +43,47 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
         return Ok(chosen);
     };
     let mut drawn = draw(&chosen, swarm, seed);
-    if swarm.overrides.is_empty() {
-        return Ok(Cow::Owned(drawn));
+    if !swarm.overrides.is_empty() {
+        fit_min_voters(&mut drawn, &chosen, swarm);
+        drawn = overridden(drawn, swarm, seed)?;
     }
-    keep_removals_harmless(&mut drawn, &swarm.overrides);
+    let is_demanded = is_set(swarm, "expect.properties") || drawn.expect.verdict == Verdict::LivenessViolation;
+    if may_be_disrupted_forever(&drawn) && !is_demanded {
+        drawn.expect.properties.retain(|property| property != RECOVERS);
+    }
+    Ok(Cow::Owned(drawn))
+}
+
+/// Returns whether members are removed without pre-vote. A node that missed its removal then raises terms forever.
+/// Check-quorum shields only nodes that hear a leader, and a node whose term is already higher hears none. See
+/// "Removals without pre-vote" in `docs/swarm.md`.
+fn may_be_disrupted_forever(drawn: &Scenario) -> bool {
+    let removes = |Operator { mix, .. }| mix.change + mix.replace + mix.single > 0;
+    drawn.operator.is_some_and(removes) && !drawn.log_rules().pre_vote
+}
+
+fn is_set(swarm: &Swarm, path: &str) -> bool {
+    swarm.overrides.iter().any(|(set, _)| set == path)
+}
+
+/// Lowers a drawn `min_voters` to the size that the cluster has with the overrides, which `given` already includes.
+fn fit_min_voters(drawn: &mut Scenario, given: &Scenario, swarm: &Swarm) {
+    let cluster = |path| {
+        if is_set(swarm, path) {
+            &given.cluster
+        } else {
+            &drawn.cluster
+        }
+    };
+    let size = cluster("cluster.nodes").nodes.smallest() + cluster("cluster.spares").spares.smallest();
+    if let Some(operator) = &mut drawn.operator {
+        operator.min_voters = operator.min_voters.min(size);
+    }
+}
+
+/// Applies the swarm's overrides to what `seed` drew.
+fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario, ScenarioError> {
+    keep_check_quorum(&mut drawn, &swarm.overrides);
     // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
     // the last instant of the phase.
     let last = drawn.time.chaos_ns - 1;
@@ -51,14 +92,14 @@ pub fn resolve(scenario: &Scenario, seed: u64) -> Result<Cow<'_, Scenario>, Scen
             pause.min_ns = pause.min_ns.min(last);
         }
     }
-    let name = format!("{} as drawn by seed {seed:#018x}", scenario.name);
-    let overridden = scenario::parse(&name, &drawn.to_toml(), &swarm.overrides, &scenario.known)?;
-    Ok(Cow::Owned(overridden.of_seed(seed)?.into_owned()))
+    let name = format!("{} as drawn by seed {seed:#018x}", drawn.name);
+    let overridden = scenario::parse(&name, &drawn.to_toml(), &swarm.overrides, &drawn.known)?;
+    Ok(overridden.of_seed(seed)?.into_owned())
 }
 
 /// Keeps check-quorum on if an override disables pre-vote, which the swarm enables whenever the membership changes.
-/// Without either, a node that missed its removal can disrupt the cluster forever (Raft thesis, section 4.2.3).
-fn keep_removals_harmless(drawn: &mut Scenario, overrides: &[(String, String)]) {
+/// Without either, a node that missed its removal deposes every leader (Raft thesis, section 4.2.3).
+fn keep_check_quorum(drawn: &mut Scenario, overrides: &[(String, String)]) {
     let sets_pre_vote = overrides
         .iter()
         .any(|(path, value)| path == "cluster.pre_vote" && value.trim() != "true");
@@ -142,6 +183,11 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
             }
             section => said.push(format!("{}.{line}", section.trim_matches(['[', ']']))),
         }
+    }
+    if drawn.expect.properties != base.expect.properties {
+        said.push(format!(
+            "`{RECOVERS}` is not checked: members are removed without pre-vote"
+        ));
     }
     said
 }

@@ -5,15 +5,14 @@ use crate::raft_kv::find;
 use crate::scenario::{Choice, parse};
 
 fn swarm(overrides: &[(&str, &str)]) -> Scenario {
+    builtin("swarm", overrides)
+}
+
+fn builtin(name: &str, overrides: &[(&str, &str)]) -> Scenario {
     let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
     let overrides: Vec<_> = overrides.iter().map(owned).collect();
-    parse(
-        "swarm",
-        find("swarm").unwrap().text,
-        &overrides,
-        &crate::raft_kv::known(),
-    )
-    .unwrap_or_else(|error| panic!("{error}"))
+    parse(name, find(name).unwrap().text, &overrides, &crate::raft_kv::known())
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn drawn(scenario: &Scenario, seed: u64) -> Scenario {
@@ -36,12 +35,11 @@ fn a_draw_is_a_scenario_like_any_other() {
 #[test]
 fn every_class_is_drawn_by_some_seeds_and_not_by_others() {
     let scenario = swarm(&[]);
+    let none = swarm(&[("swarm.share", "1ppm")]);
+    let plain: Vec<String> = (0..40).map(|seed| drawn(&none, seed).to_toml()).collect();
     for class in CLASSES {
         let only = swarm(&[("swarm.classes", &format!("[\"{}\"]", class.name))]);
-        let is_on = |seed: u64| {
-            let none = swarm(&[("swarm.share", "1ppm")]);
-            drawn(&only, seed).to_toml() != drawn(&none, seed).to_toml()
-        };
+        let is_on = |seed: u64| drawn(&only, seed).to_toml() != plain[seed as usize];
         let on = (0..40).filter(|seed| is_on(*seed)).count();
         assert!((1..40).contains(&on), "{} is on in {on} of 40 seeds", class.name);
     }
@@ -144,13 +142,40 @@ fn of_lists_only_what_they_drew_is_told() {
 }
 
 fn pairwise() -> Scenario {
-    parse(
-        "pairwise",
-        find("pairwise").unwrap().text,
-        &[],
-        &crate::raft_kv::known(),
-    )
-    .unwrap()
+    builtin("pairwise", &[])
+}
+
+#[test]
+fn recovery_is_demanded_unless_members_are_removed_without_pre_vote() {
+    let recovers = |drawn: &Scenario| drawn.expect.properties.iter().any(|name| name == RECOVERS);
+    let scenario = pairwise();
+    let with_pre_vote = builtin("pairwise", &[("cluster.pre_vote", "true")]);
+    let demanding = builtin("pairwise", &[("expect.properties", "[\"recovers\"]")]);
+    let mut exempt = 0;
+    for seed in 0..132 {
+        let plain = drawn(&scenario, seed);
+        let removes = plain
+            .operator
+            .is_some_and(|Operator { mix, .. }| mix.total() > mix.transfer + mix.campaign);
+        assert_eq!(recovers(&plain), plain.log_rules().pre_vote || !removes, "seed {seed}");
+        if !recovers(&plain) {
+            exempt += 1;
+            assert_eq!(plain.expect.properties.len() + 1, scenario.expect.properties.len());
+            assert!(difference(&scenario, &plain).concat().contains("is not checked"));
+            assert!(recovers(&drawn(&with_pre_vote, seed)) && recovers(&drawn(&demanding, seed)));
+        }
+    }
+    assert!(exempt > 0);
+}
+
+#[test]
+fn the_drawn_operator_fits_a_short_heartbeat_and_a_small_cluster() {
+    for set in [("cluster.heartbeat", "1ms"), ("cluster.nodes", "1")] {
+        let scenario = builtin("pairwise", &[set]);
+        for seed in 0..132 {
+            drawn(&scenario, seed);
+        }
+    }
 }
 
 #[test]

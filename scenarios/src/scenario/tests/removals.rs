@@ -27,7 +27,7 @@ mine.toml:4:8: the 1st [[fault]] flips `pre_vote` and the 1st [[fault]] flips `c
   |
 4 | kind = "upgrade"
   |        ^^^^^^^^^
-  = keep pre-vote or check-quorum on in all nodes all the time, or remove no nodes, or write verdict = "liveness-violation" in [expect] if that is what the scenario should show
+  = keep pre-vote on in all nodes all the time (check-quorum alone only makes this rare), or remove no nodes, or write verdict = "liveness-violation" in [expect] if that is what the scenario should show
 "#,
     );
     let flips = |names: &str| format!("{UPGRADE}flips = [{names}]\n");
@@ -42,7 +42,7 @@ mine.toml:4:8: the 1st [[fault]] flips `pre_vote` and the 1st [[fault]] flips `c
         flips("\"pre-vote\"")
     ));
     assert!(error.contains("`cluster.check_quorum` may be false"), "{error}");
-    // Either setting is enough if it is always on, and neither is needed without removals.
+    // Either setting is accepted if it is always on, and neither is needed without removals.
     is_read(&format!("{}{CHANGES}", flips("\"pre-vote\"")));
     is_read(&format!("{}{CHANGES}", flips("\"check-quorum\", \"batches\"")));
     is_read(&format!(
