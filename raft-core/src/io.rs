@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 /// An external event, passed to [`crate::Raft::handle`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Input {
-    /// A message has arrived. It may be late, duplicated or reordered, but not forged.
+    /// A message has arrived. It may be late, duplicated or reordered, but not forged. One for another node is dropped.
     Message(Message),
     /// A client proposes a command. Only a leader accepts it. Gets exactly one [`Answer`].
     Propose {

@@ -93,6 +93,9 @@ impl Raft {
         if self.server.is_cut_off_from(&input) {
             return;
         }
+        if matches!(&input, Input::Message(message) if message.to != self.server.config.id) {
+            return;
+        }
         self.wake_for(&input);
         match input {
             Input::Message(message) => self.receive(message),
@@ -154,8 +157,7 @@ impl Raft {
 
     /// Applies the rules for all servers (figure 2), and then the rule for this kind of message.
     fn receive(&mut self, message: Message) {
-        let Message { from, to, term, body } = message;
-        assert_eq!(to, self.server.config.id, "a message reaches the node that it is for");
+        let Message { from, term, body, .. } = message;
         if term > self.term() && self.ignores(&body) {
             return;
         }

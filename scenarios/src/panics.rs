@@ -68,6 +68,15 @@ fn failure_at(place: &str, message: &str) -> Failure {
     Failure::new(FailureKind::Panic, PANIC, place, message)
 }
 
+/// Returns the file and the text of a panic, given its failure's signature and message. Unlike the line, they survive
+/// unrelated edits. Returns `None` for other failures.
+pub(crate) fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<(&'a str, &'a str)> {
+    let (PANIC | HARNESS, place) = signature.split_once('/')? else {
+        return None;
+    };
+    Some((place.rsplit_once(':')?.0, message.split_once(&format!("{place}: "))?.1))
+}
+
 /// Returns whether a location is in the harness. Paths are anchored at this file's workspace, so a project under test
 /// may use the same directory names.
 fn is_ours(place: &str) -> bool {

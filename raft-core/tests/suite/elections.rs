@@ -344,3 +344,17 @@ fn section_5_2_a_split_vote_is_followed_by_an_election_in_the_next_term() {
     cluster.settle();
     assert_eq!((cluster.role(1), cluster.raft(1).term()), (Role::Leader, 2));
 }
+
+#[test]
+fn a_message_for_another_node_is_dropped() {
+    let mut raft = core(3, 4, &[1, 4], defaults);
+    let deadline = raft.next_deadline();
+    let stray = Message {
+        from: NodeId(2),
+        to: NodeId(3),
+        term: 9,
+        body: append((2, 4), &[9], 0),
+    };
+    assert_eq!(replies(&mut raft, Input::Message(stray)), []);
+    assert_eq!((raft.term(), raft.next_deadline()), (4, deadline));
+}

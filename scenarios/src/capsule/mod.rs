@@ -302,6 +302,22 @@ impl Recorded {
             marks: Marks::default(),
         }
     }
+
+    /// Returns whether both runs pass, or fail in the same way. A panic may have moved to another line of its file.
+    pub(crate) fn ends_like(&self, other: &Self) -> bool {
+        self.signature == other.signature || self.panic().is_some_and(|panic| Some(panic) == other.panic())
+    }
+
+    fn panic(&self) -> Option<(&str, &str)> {
+        panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)
+    }
+}
+
+/// Returns whether two hexadecimal digests stand for the same events. A run that failed before its first event has
+/// only zeros, whose number depends on the version that recorded it.
+pub(crate) fn is_same_digest(one: &str, other: &str) -> bool {
+    let is_blank = |digest: &str| !digest.is_empty() && digest.bytes().all(|digit| digit == b'0');
+    one == other || is_blank(one) && is_blank(other)
 }
 
 /// Returns the signature of the run's failure, if any.

@@ -3,7 +3,7 @@
 //! A mark is a truncated digest of the run so far, taken at regular event counts. Two runs of the same plan are
 //! identical up to their last common mark.
 
-use super::{Capsule, Recorded};
+use super::{Capsule, Recorded, is_same_digest};
 use crate::run::{RunOptions, RunReport};
 use serde::{Deserialize, Serialize};
 use simulator::{EventLine, TraceSink};
@@ -133,13 +133,13 @@ pub fn compare_recorded(
     let marks = NonZeroU64::new(capsule.outcome.marks.every);
     let report = capsule.run_recorded(RunOptions { marks, ..options }, sink);
     let recorded = &capsule.outcome;
-    let now = super::signature(&report);
-    let outcome = match (recorded.signature.as_deref(), now) {
-        (before, now) if before == now => Outcome::Reproduced,
-        (_, None) => Outcome::Gone,
-        (_, Some(_)) => Outcome::Another,
+    let now = Recorded::of(&report);
+    let outcome = match now.verdict {
+        _ if now.ends_like(recorded) => Outcome::Reproduced,
+        Expectation::Pass => Outcome::Gone,
+        Expectation::Fail => Outcome::Another,
     };
-    let stale = report.digest.to_string() != recorded.digest;
+    let stale = !is_same_digest(&now.digest, &recorded.digest);
     let parts = stale.then(|| parts(recorded, &report)).flatten();
     let first_difference = parts.and_then(|(same, _)| first_after(capsule, &report, same));
     let comparison = Comparison {

@@ -18,7 +18,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
-Exit code 0 if they are the same, 103 if they are not, 98 if a trace is cut short before they diverge.
+Exit code 0 if they are the same, 103 if they are not, 98 if a trace is cut short before they diverge or
+lists of digests were made with different hash functions.
 
 A file whose lines are `SCENARIO SEED DIGEST`, such as `squall/tests/digests.txt`, is compared line by line.
 
@@ -33,6 +34,8 @@ const DETAIL: usize = 110;
 const NAME: usize = 40;
 /// The maximum number of differences listed, whether between digests, headers or two events.
 const LISTED: usize = 20;
+/// The number of digits in a digest that folds many runs together.
+const FOLDED: usize = 16;
 
 /// Arguments of `squall diff`.
 #[derive(Args, Debug)]
@@ -91,9 +94,8 @@ fn read(path: &Path) -> Result<DiffInput, CliError> {
 fn listed(text: &str) -> Option<BTreeMap<String, String>> {
     let run = |line: &str| {
         let (run, digest) = line.rsplit_once(' ')?;
-        // A digest that folds many runs together is shorter.
         let number = digest.strip_prefix("0x").unwrap_or(digest);
-        let is_digest = [16, 32, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let is_digest = [FOLDED, 32, 64].contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_digest.then(|| (run.to_owned(), digest.to_owned()))
     };
     let digests: Option<BTreeMap<_, _>> = text.lines().filter(|line| !line.trim().is_empty()).map(run).collect();
@@ -105,7 +107,8 @@ fn listed(text: &str) -> Option<BTreeMap<String, String>> {
 struct DiffResult {
     /// `squall-diff/1`.
     schema: &'static str,
-    /// Whether the inputs are the same; null if a trace is truncated before any difference.
+    /// Whether the inputs are the same; null if a trace is truncated before any difference, or if the only digests
+    /// that differ are by different hash functions.
     same: Option<bool>,
     /// The number of equal events before the first difference, or the total number of equal digests.
     equal: usize,
@@ -445,12 +448,20 @@ fn is_layout(c: char) -> bool {
 
 fn digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> (DiffResult, String) {
     let runs: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
-    let differing: Vec<String> = runs
+    // Digests by different hash functions say nothing about each other. That includes those that fold many runs, whose
+    // length does not show the function.
+    let algorithm = |digest: &String| DigestAlgorithm::of_recorded(digest);
+    let both = |run: &String| a.get(run).zip(b.get(run));
+    let is_mixed = |run: &String| both(run).is_some_and(|(one, other)| algorithm(one) != algorithm(other));
+    let is_folded = |run: &String| both(run).is_some_and(|(one, _)| one.trim_start_matches("0x").len() == FOLDED);
+    let any_mixed = a.keys().any(is_mixed);
+    let (open, differing): (Vec<String>, Vec<String>) = runs
         .iter()
         .filter(|run| a.get(**run) != b.get(**run))
         .map(|run| (*run).clone())
-        .collect();
-    let equal = runs.len() - differing.len();
+        .partition(|run| is_mixed(run) || any_mixed && is_folded(run));
+    let equal = runs.len() - differing.len() - open.len();
+    let same = (open.is_empty() || !differing.is_empty()).then_some(differing.is_empty());
     let mut text = String::new();
     let shown = |digest: Option<&String>| digest.map_or("(missing)".to_owned(), |digest| digest[..16].to_owned());
     let names: Vec<String> = differing.iter().take(LISTED).map(|run| cut(run, DETAIL)).collect();
@@ -462,9 +473,21 @@ fn digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> (DiffR
     if differing.len() > LISTED {
         let _ = writeln!(text, "and {} more", differing.len() - LISTED);
     }
-    let _ = match differing.is_empty() {
-        true => writeln!(text, "{GOOD}SAME{GOOD:#} {equal} digests"),
-        false => writeln!(
+    if any_mixed {
+        let _ = writeln!(
+            text,
+            "{} not compared, as the hash functions differ: make both lists with the same one",
+            open.len()
+        );
+    }
+    let _ = match same {
+        None => writeln!(
+            text,
+            "{BAD}INCONCLUSIVE{BAD:#} {equal} of {} digests are known to be equal",
+            runs.len()
+        ),
+        Some(true) => writeln!(text, "{GOOD}SAME{GOOD:#} {equal} digests"),
+        Some(false) => writeln!(
             text,
             "{BAD}DIFFERENT{BAD:#} {} of {} digests",
             differing.len(),
@@ -473,7 +496,7 @@ fn digests(a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> (DiffR
     };
     let result = DiffResult {
         schema: "squall-diff/1",
-        same: Some(differing.is_empty()),
+        same,
         equal,
         events: None,
         differing,

@@ -9,7 +9,7 @@ use super::results::{self, RunResult};
 use super::run::{self, Outputs};
 use super::subject::{self, Changes, Subject};
 use super::{Done, Global, exit, failure_path, files, seed};
-use crate::capsule::{Capsule, Comparison, Size};
+use crate::capsule::{Capsule, Comparison, Size, is_same_digest};
 use crate::program;
 use crate::run::{RunOptions, guarded_with_sink};
 use crate::scenario;
@@ -117,7 +117,7 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts();
     let digest = DigestAlgorithm::of_recorded(&footer.digest);
     let (report, mut result) = run::recorded(&subject, seed, digest, &args.outputs, global);
-    let same = result.digest == footer.digest;
+    let same = is_same_digest(&result.digest, &footer.digest);
     result.comparison = Some(results::ReplayComparison {
         same,
         recorded_digest: footer.digest,

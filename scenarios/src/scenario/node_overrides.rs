@@ -1,8 +1,8 @@
 //! `[[node]]`: per-node overrides of settings.
 //!
-//! Any setting that a system declares can differ per node. For example, one node can have a window of one message while
-//! the rest have wide windows. Settings common to all systems (`election`, `heartbeat`) are cluster-wide, because
-//! properties and recovery depend on them.
+//! A setting that a system declares can differ per node, unless it is [`Setting::cluster_wide`]. For example, one node
+//! can have a window of one message while the rest have wide windows. Settings common to all systems (`election`,
+//! `heartbeat`) are cluster-wide, because properties and recovery depend on them.
 
 use super::document::{SourceMark, TomlValue};
 use super::error::ReadError;
@@ -48,6 +48,7 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) ->
     for (index, item) in items.iter().enumerate() {
         let (prefix, title) = (format!("node.{index}."), super::numbered("node", index));
         let section = Section::of(item, &prefix, &title, "[[node]] above the keys of each")?;
+        refuse_cluster_wide(&section, known)?;
         section.only(known.node_keys)?;
         let path = section.path("nodes");
         let Some(words) = section.words("nodes", "[\"n2\"]")? else {
@@ -65,7 +66,11 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) ->
             }
         };
         let nodes: Vec<u16> = words.iter().map(number).collect::<Result<_>>()?;
-        let given = known.settings.iter().enumerate();
+        let given = known
+            .settings
+            .iter()
+            .enumerate()
+            .filter(|(_, setting)| !setting.is_cluster_wide());
         let given = given.filter(|(_, setting)| section.is_observed() || section.get(setting.name).is_some());
         let values: Result<Vec<_>> = given.map(|(at, setting)| Ok((at, setting.read(&section)?))).collect();
         let apart = NodeOverrides { nodes, values: values? };
@@ -79,6 +84,18 @@ pub(super) fn nodes(top: &Section<'_>, cluster: &Cluster, known: &KnownNames) ->
         all.push(apart);
     }
     Ok(all)
+}
+
+fn refuse_cluster_wide(section: &Section<'_>, known: &KnownNames) -> Result<()> {
+    let is_misplaced = |setting: &&Setting| setting.is_cluster_wide() && section.get(setting.name).is_some();
+    let Some(setting) = known.settings.iter().find(is_misplaced) else {
+        return Ok(());
+    };
+    Err(ReadError::unfit(
+        section.mark_of(&[setting.name]),
+        format!("`{}` must be the same on all nodes", setting.name),
+        format!("set `{}` instead", setting.path()),
+    ))
 }
 
 /// Returns the cluster-wide value of a setting, followed by each of its per-node overrides.

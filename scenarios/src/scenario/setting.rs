@@ -25,6 +25,7 @@ pub struct Setting {
     drawn: &'static [SettingValue],
     /// For a `[cluster]` key, the position in the `setup` stream of the draw that selects from its list of values.
     in_cluster: Option<u32>,
+    cluster_wide: bool,
 }
 
 /// The type and bounds of a setting.
@@ -79,6 +80,7 @@ impl Setting {
             default,
             drawn: &[],
             in_cluster: None,
+            cluster_wide: false,
         }
     }
 
@@ -165,6 +167,20 @@ impl Setting {
     #[must_use]
     pub const fn drawn(self, values: &'static [SettingValue]) -> Self {
         Self { drawn: values, ..self }
+    }
+
+    /// Declares that all nodes must have the same value, so that `[[node]]` refuses the setting.
+    #[must_use]
+    pub const fn cluster_wide(self) -> Self {
+        Self {
+            cluster_wide: true,
+            ..self
+        }
+    }
+
+    /// Whether all nodes must have the same value.
+    pub(crate) fn is_cluster_wide(&self) -> bool {
+        self.cluster_wide
     }
 
     /// Makes this a `[cluster]` key whose list of values is sampled by draw number `place` of the `setup` stream. This

@@ -115,25 +115,24 @@ pub fn shrink(
     observer: &mut dyn ShrinkObserver,
 ) -> Result<Shrunk, ShrinkError> {
     assert!(options.jobs > 0, "shrinking needs a thread to run on");
-    let signature = capsule.signature().ok_or(ShrinkError::Passes)?.to_owned();
+    let recorded = capsule.signature().ok_or(ShrinkError::Passes)?;
+    let stale = |now| ShrinkError::Stale {
+        before: recorded.to_owned(),
+        now,
+    };
+    let watch = Stopwatch::start();
+    let own = Variant::own(capsule.clone());
+    let now = pool::evaluate(&own, None).map_err(|now| now.map_or(ShrinkError::Passes, stale))?;
+    let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
+    if !now.outcome.ends_like(&capsule.outcome) {
+        return Err(stale(signature));
+    }
     let pool = Pool {
         signature: &signature,
         options,
         interrupted,
-        watch: Stopwatch::start(),
+        watch,
     };
-    let own = Variant::own(capsule.clone());
-    let now = pool::evaluate(&own, None).map_err(|now| match now {
-        None => ShrinkError::Passes,
-        Some(now) => ShrinkError::Stale {
-            before: signature.clone(),
-            now,
-        },
-    })?;
-    if now.signature() != Some(&*signature) {
-        let now = now.signature().unwrap_or("pass").to_owned();
-        return Err(ShrinkError::Stale { before: signature, now });
-    }
     let before = if capsule.origin.size.events > 0 {
         capsule.origin.size
     } else {

@@ -62,6 +62,29 @@ fn what_passes_or_has_become_stale_is_not_shrunk() {
 }
 
 #[test]
+fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
+    use crate::capsule::{Outcome, compare};
+    let now = failing("gusts", 1, "S5");
+    let edited = |from: &str, to: &str| {
+        let mut old = now.clone();
+        for text in [&mut old.outcome.signature, &mut old.outcome.message]
+            .into_iter()
+            .flatten()
+        {
+            *text = text.replace(".rs:", ".rs:1").replace(from, to);
+        }
+        old
+    };
+    let outcome = |old: &Capsule| compare(old, crate::run::RunOptions::default()).0.outcome;
+    let moved = edited("", "");
+    assert_ne!(moved.signature(), now.signature());
+    assert_eq!(outcome(&moved), Outcome::Reproduced);
+    assert_eq!(shrunk(&moved, 1, 5).capsule.signature(), now.signature());
+    assert_eq!(outcome(&edited(".rs", "2.rs")), Outcome::Another);
+    assert_eq!(outcome(&edited(": ", ": not ")), Outcome::Another);
+}
+
+#[test]
 fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
     use simulator::{FaultAction, NodeId, Target};
     let mut capsule = failing("slow-links", 0, "Q1");

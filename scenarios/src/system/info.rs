@@ -135,7 +135,12 @@ impl Info {
             system_keys: leak(std::iter::once("name").chain(keys(settings, false)).collect()),
             node_keys: leak(
                 std::iter::once("nodes")
-                    .chain(settings.iter().map(|setting| setting.name))
+                    .chain(
+                        settings
+                            .iter()
+                            .filter(|setting| !setting.is_cluster_wide())
+                            .map(|setting| setting.name),
+                    )
                     .collect(),
             ),
             cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),

@@ -231,6 +231,28 @@ fn two_lists_of_digests_are_compared_by_run() {
     );
 }
 
+#[test]
+fn digests_by_different_hash_functions_are_not_compared() {
+    let list = |name: &str, digit: &str, digits: usize, more: &str| {
+        let text = format!(
+            "calm 0 {}\nswarm 0..9 0x{}\n{more}",
+            digit.repeat(digits),
+            digit.repeat(16)
+        );
+        file(name, "digests.txt", &text)
+    };
+    let new = list("diff-new", "a", 32, "");
+    let open = squall(&["diff", &new, &list("diff-old", "b", 64, "")]);
+    assert!(
+        open.code == Some(98) && open.out.starts_with("2 not compared"),
+        "{open:?}"
+    );
+    let changed = squall(&["diff", &new, &list("diff-changed", "b", 32, "")]);
+    assert!(changed.out.ends_with("DIFFERENT 2 of 2 digests\n"), "{changed:?}");
+    let longer = list("diff-longer", "b", 64, &format!("calm 1 {}", "b".repeat(64)));
+    assert_eq!(squall(&["diff", &new, &longer]).code, Some(103));
+}
+
 /// Writes a copy of a file truncated to the given percentage.
 fn cut(folder: &Path, name: &str, whole: &str, hundredths: usize) -> String {
     let bytes = std::fs::read(whole).unwrap();

@@ -88,6 +88,7 @@ pub(super) const SESSION_LIFETIME: Setting = Setting::count(
     (0, 1_000_000),
     "a client's session expires when unused for more than this many entries, the same on all nodes; 0 for never",
 )
+.cluster_wide()
 .drawn(&[
     SettingValue::Number(0),
     SettingValue::Number(0),

@@ -122,6 +122,12 @@ impl Process for KvNode {
     }
 
     fn on_message(&mut self, _from: simulator::NodeId, message: RaftMessage, ctx: &mut Ctx<'_>) {
+        // The core would drop it, which would look like a loss in the network.
+        assert_eq!(
+            message.0.to.0,
+            u64::from(ctx.id().0),
+            "a message reaches the node that it is for"
+        );
         self.observer.clock(now(ctx).0);
         self.observer.received(&message.0, &self.raft);
         self.input(Input::Message(message.0), ctx);

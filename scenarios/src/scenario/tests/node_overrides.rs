@@ -63,3 +63,14 @@ fn the_schema_has_every_setting_of_the_system() {
         "{node}"
     );
 }
+
+#[test]
+fn a_cluster_wide_setting_is_refused_and_not_offered() {
+    let error = refused("[[node]]\nnodes = [\"n1\"]\nsession_lifetime = 8\n");
+    assert!(
+        error.contains("mine.toml:5:20") && error.contains("set `system.session_lifetime`"),
+        "{error}"
+    );
+    let node = &json_schema(&known())["properties"]["node"]["items"]["properties"];
+    assert_eq!(node.get("session_lifetime"), None);
+}
