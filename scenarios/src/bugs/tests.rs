@@ -98,7 +98,15 @@ fn an_interrupted_measurement_gives_what_is_there() {
 fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss() {
     let [outage, hidden] = ["R2", "L13"].map(|id| crate::raft_kv::bug(id).unwrap());
     assert!(measured(&[outage], 5, 1)[0].is_only_an_outage());
-    let report = &measured_in("follower-reads", &[hidden], 8, 1)[0];
-    assert_eq!(report.typical().unwrap().property, RECOVERS);
+    // The contract may see this bug first, so show separately that a run of the blind trial fails to recover.
+    let blind = blinded(&scenario("follower-reads"));
+    let options = RunOptions {
+        bug: Some(hidden),
+        ..RunOptions::default()
+    };
+    let mut failures = (0..3).filter_map(|seed| crate::run::run(&blind, seed, options).failure);
+    assert!(failures.any(|failure| failure.property == RECOVERS));
+    let report = &measured_in("follower-reads", &[hidden], 3, 1)[0];
+    assert_eq!(report.times_found(), 1, "{report:?}");
     assert_eq!(report.times_found_blind(), 0, "{report:?}");
 }

@@ -244,7 +244,9 @@ fn an_empty_trace_has_a_page() {
 
 #[test]
 fn two_traces_stand_on_one_page_from_where_they_part_on() {
-    let (a, _) = traced("leader-isolation", 1, None);
+    let (mut a, _) = traced("leader-isolation", 1, None);
+    // Still too many for the smallest page.
+    a.events.truncate(15_000);
     let mut b = a.clone();
     let at = 400;
     for event in &mut b.events[at..] {
@@ -304,7 +306,7 @@ fn two_traces_stand_on_one_page_from_where_they_part_on() {
     assert_eq!(data["lives"].as_array().unwrap().len(), 6);
     let least = comparison(&a, &b, SIZE_LEAST);
     assert!(
-        least.html.len() <= SIZE_LEAST && least.shown > 100,
+        least.html.len() <= SIZE_LEAST && (101..least.events).contains(&least.shown),
         "{} {}",
         least.html.len(),
         least.shown

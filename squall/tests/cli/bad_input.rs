@@ -195,10 +195,12 @@ fn traces_of_another_version_cut_short_or_without_a_scenario() {
         3,
         &["`run` is missing", "record the trace again"],
     );
+    let line = text[..text.find("[cluster]").unwrap()].matches("\\n").count() + 1;
+    let place = format!("scenario in the header of trace.jsonl:{line}:2");
     refused(
         &replay(&text.replacen("[cluster]", "[cloister]", 1)),
         3,
-        &["scenario in the header of trace.jsonl:13:2", "did you mean `cluster`"],
+        &[&place, "did you mean `cluster`"],
     );
     refused(
         &replay(&text.replacen("\"seed\":\"0x", "\"seed\":\"x", 1)),

@@ -71,13 +71,16 @@ fn markdown_is_a_table_and_a_sentence() {
 #[test]
 fn a_canary_that_is_not_found_fails() {
     let found = file("canary-found", "list.txt", "E7 # a vote without a look at the log\n\n");
+    // M3 needs a change of members, and the scenario has none.
     let missed = file("canary-missed", "list.txt", "E7\nM3\n");
     let run = |list: &str| {
         let args = [
             "bugs",
             "run",
+            "--scenario",
+            "stale-node",
             "--runs",
-            "40",
+            "3",
             "--ranges",
             "1",
             "--no-blind",

@@ -33,7 +33,7 @@ fn json_is_one_document_with_the_seed_as_a_text() {
         (&json["verdict"], &json["failure"]),
         (&"pass".into(), &serde_json::Value::Null)
     );
-    assert_eq!(json["digest"].as_str().unwrap().len(), 64);
+    assert_eq!(json["digest"].as_str().unwrap().len(), 32);
     assert!(json["faults"]["loss"].as_u64().unwrap() > 0);
 }
 

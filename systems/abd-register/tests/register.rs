@@ -37,7 +37,9 @@ fn every_scenario_for_any_system_is_one_for_the_register() {
 
 #[test]
 fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
-    let storm = storm();
+    let mut storm = storm();
+    // One check at the end gives the same verdict for less. The other tests check online.
+    storm.expect.online = false;
     for bug in info().bugs {
         let options = RunOptions {
             bug: Some(bug),

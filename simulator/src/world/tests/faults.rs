@@ -362,19 +362,23 @@ fn isolating_the_primary_is_counted_only_if_it_was_the_primary() {
 
 #[test]
 fn healing_ends_all_faults() {
-    let mut config = stormy(3);
-    plan(&mut config, 750, crash(0, None));
-    plan(
-        &mut config,
-        760,
-        FaultAction::Pause {
+    let at_its_height = |seed| {
+        let mut config = stormy(seed);
+        plan(&mut config, 750, crash(0, None));
+        let pause = FaultAction::Pause {
             target: Target::Node(NodeId(1)),
             resume_after: None,
-        },
-    );
-    let mut world = storm(config);
-    world.run_until(at(770));
-    assert!(!world.is_up(NodeId(0)) && world.is_paused(NodeId(1)));
+        };
+        plan(&mut config, 760, pause);
+        let mut world = storm(config);
+        world.run_until(at(770));
+        world
+    };
+    // The storm's own faults may preempt or undo these two.
+    let mut world = (0..50)
+        .map(at_its_height)
+        .find(|world| !world.is_up(NodeId(0)) && world.is_paused(NodeId(1)))
+        .expect("some storm leaves one node down and one paused");
     world.heal();
     world.run_until(at(770));
     assert!(world.nodes().all(|node| world.is_up(node) && !world.is_paused(node)));
