@@ -188,7 +188,7 @@ impl Rounds {
 impl Server {
     /// `ReadIndexWithoutTermCommit` does not compare the terms, and `ReadIndexByTermParity` only their lowest bits.
     pub(crate) fn seems_to_have_committed_in_term(&self) -> bool {
-        let committed = self.storage.log().term(self.commit_index());
+        let committed = self.storage.log().term(self.committed.index);
         self.planted.bug == Some(Bug::ReadIndexWithoutTermCommit)
             || committed.is_some_and(|term| term % 2 == self.term() % 2)
     }

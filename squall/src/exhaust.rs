@@ -83,7 +83,9 @@ fn parse_bug(name: &str) -> Result<&'static PlantedBug, String> {
     let bug = raft_kv::bug(name).map_err(|error| error.to_string())?;
     if Scope::has(bug) {
         Ok(bug)
-    } else {
+    } else if bug.is_gated() {
+Err("this bug waits for situations, which are not tracked here; use `squall explore --bug`".to_owned())
+} else {
         Err("this bug is in the service around the core, which is not searched; use `squall run --bug`".to_owned())
     }
 }

@@ -231,7 +231,7 @@ enum CliCommand {
     Diff(diff::DiffArgs),
     /// Check a recorded history against a model
     Check(check::CheckArgs),
-    /// Experimental: vary the faults of runs that reach new states
+    /// Search for deep bugs by branching from rare moments
     Explore(explore::ExploreArgs),
     /// Measure how long it takes to find the planted bugs
     Bugs(bugs::BugsArgs),

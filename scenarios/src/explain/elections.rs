@@ -49,7 +49,7 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
     let times = match rounds.len() {
         0 => {
             return format!(
-                "{name} has not campaigned {since}; {}",
+                "{name} has asked nobody for a vote {since}; {}",
                 silence(scene, node, (from, focus))
             );
         }

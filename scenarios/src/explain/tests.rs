@@ -289,7 +289,7 @@ fn hostile_and_empty_traces_are_explained_all_the_same() {
 fn why_nobody_is_elected_is_told() {
     // Every message resets the timer, so a node that keeps receiving requests never campaigns.
     let told = first_failure("follower-reads", "E19", "recovers");
-    let what = "has not campaigned since the faults ended; it never went without a message for more than";
+    let what = "has asked nobody for a vote since the faults ended; it never went without a message for more than";
     assert!(
         told.remarks.iter().any(|remark| remark.contains(what)),
         "{:?}",

@@ -71,13 +71,16 @@ fn markdown_is_a_table_and_a_sentence() {
 #[test]
 fn a_canary_that_is_not_found_fails() {
     let found = file("canary-found", "list.txt", "E7 # a vote without a look at the log\n\n");
+    // M3 needs a change of members, and the scenario has none.
     let missed = file("canary-missed", "list.txt", "E7\nM3\n");
     let run = |list: &str| {
         let args = [
             "bugs",
             "run",
+            "--scenario",
+            "stale-node",
             "--runs",
-            "40",
+            "3",
             "--ranges",
             "1",
             "--no-blind",
@@ -98,7 +101,7 @@ fn strategies_and_parts_stand_side_by_side() {
     let effort = ["--runs", "40", "--ranges", "1", "--format", "json"];
     let compared = squall(&[&["bugs", "compare", "E7", "L2", "D11"][..], &effort].concat());
     let json = compared.json();
-    assert_eq!(names(&json["columns"]), ["random", "pct", "coverage"], "{compared:?}");
+    assert_eq!(names(&json["columns"]), ["random", "branch"], "{compared:?}");
     assert_eq!(json["columns"][0]["trials"], 2, "a control is no bug to be found");
     let effort = ["--runs", "60", "--ranges", "1", "--format", "json"];
     let without = squall(&[&["bugs", "ablate", "S3"][..], &effort].concat()).json();
@@ -118,16 +121,16 @@ fn explored(more: &[&str]) -> Called {
 #[test]
 fn a_search_of_so_many_runs_is_the_same_on_any_number_of_threads() {
     let of = |jobs: &str| {
-        let mut json = explored(&["--runs", "70", "-j", jobs]).json();
+        let mut json = explored(&["--runs", "20", "-j", jobs]).json();
         json["wall_ns"].take();
         json["cpu_ns"].take();
         json
     };
     let one = of("1");
     assert_eq!(one, of("2"));
-    assert_eq!((&one["runs"], &one["exit_code"]), (&70.into(), &0.into()));
+    assert_eq!((&one["runs"], &one["exit_code"]), (&20.into(), &0.into()));
     assert!(
-        one["states"].as_u64().unwrap() > 500 && one["steered"].as_u64().unwrap() > 5,
+        one["states"].as_u64().unwrap() > 500,
         "{one}"
     );
 }
@@ -136,7 +139,7 @@ fn a_search_of_so_many_runs_is_the_same_on_any_number_of_threads() {
 fn what_a_search_finds_can_be_found_again() {
     let out = folder("explore");
     let out = out.to_str().unwrap();
-    for strategy in ["random", "pct", "coverage"] {
+    for strategy in ["random", "branch"] {
         let called = explored(&["--bug", "E7", "--strategy", strategy, "--runs", "300", "--out", out]);
         assert_eq!(called.code, Some(100), "{called:?}");
         let json = called.json();

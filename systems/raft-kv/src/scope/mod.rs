@@ -108,7 +108,7 @@ impl Scope {
 
     /// Whether a planted bug is in the core, and not in the service around it.
     pub fn has(bug: &PlantedBug) -> bool {
-        Self::mutation(bug).is_some()
+        !bug.is_gated() && Self::mutation(bug).is_some()
     }
 
     #[cfg(feature = "bugs")]
