@@ -84,8 +84,8 @@ fn parse_bug(name: &str) -> Result<&'static PlantedBug, String> {
     if Scope::has(bug) {
         Ok(bug)
     } else if bug.is_gated() {
-Err("this bug waits for situations, which are not tracked here; use `squall explore --bug`".to_owned())
-} else {
+        Err("this bug waits for situations, which are not tracked here; use `squall explore --bug`".to_owned())
+    } else {
         Err("this bug is in the service around the core, which is not searched; use `squall run --bug`".to_owned())
     }
 }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::raft_kv::find;
+use crate::run::RunOptions;
 use crate::scenario::parse;
 use std::sync::atomic::AtomicBool;
 
@@ -36,7 +37,7 @@ fn trial(first_seed: u64, cpu_us: u64, found: Option<&str>) -> Trial {
         found: found.map(|property| Finding {
             scenario: "s".to_owned(),
             seed: first_seed,
-            plan: None,
+            steered: false,
             kind: FailureKind::Safety,
             property: property.to_owned(),
             signature: property.to_owned(),
@@ -109,4 +110,40 @@ fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss()
     let report = &measured_in("follower-reads", &[hidden], 3, 1)[0];
     assert_eq!(report.times_found(), 1, "{report:?}");
     assert_eq!(report.times_found_blind(), 0, "{report:?}");
+}
+
+/// Returns a rung's bug behind another gate.
+fn regated(rung: &PlantedBug, after: &'static [&'static str]) -> &'static PlantedBug {
+    Box::leak(Box::new(PlantedBug { after, ..*rung }))
+}
+
+#[test]
+fn gated_bugs_that_share_their_runs_are_found_by_the_same_run_as_alone() {
+    let rung = &crate::raft_kv::info().ladder[0];
+    let open = regated(rung, &["leader-elected", "two-leaders", "entries-truncated"]);
+    let shut = regated(rung, &["leader-elected", "members-refused"]);
+    let told = |report: &BugReport| (report.trials[0].runs, report.trials[0].found.clone());
+    let shared = measured_in("pairwise", &[open, shut], 30, 1);
+    assert!(matches!(told(&shared[0]), (2.., Some(_))), "{shared:?}");
+    assert_eq!(told(&shared[0]), told(&measured_in("pairwise", &[open], 30, 1)[0]));
+    assert_eq!(told(&shared[1]), (30, None));
+}
+
+#[test]
+fn a_bug_of_the_ladder_changes_nothing_before_its_gate_opens() {
+    let digest = |bug| {
+        crate::run::run(
+            &scenario("gusts"),
+            1,
+            RunOptions {
+                bug,
+                ..RunOptions::default()
+            },
+        )
+        .digest
+    };
+    let plain = digest(None);
+    for rung in crate::raft_kv::info().ladder {
+        assert_eq!(digest(Some(rung)), plain, "{}", rung.id);
+    }
 }

@@ -95,9 +95,9 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
         for found in &found[failures.len()..] {
             let failed = ExploreFailure::new(found, &subjects, out);
             let tell = || {
-                output::found(
+                output::found_in(
                     global,
-                    found.candidate.is_plain().then_some(found.candidate.seed),
+                    &format!("in run {}", grouped(found.run)),
                     &failed.scenario,
                     &failed.failure,
                     &failed.replay,
@@ -181,6 +181,8 @@ struct ExploreResult {
 struct ExploreFailure {
     failure: Failure,
     count: u64,
+    /// The number of the first run that failed so, from 1.
+    run: u64,
     scenario: String,
     seed: String,
     /// The capsule of the run, if the search steered it.
@@ -223,6 +225,7 @@ impl ExploreFailure {
         Self {
             failure: found.failure.clone(),
             count: found.count,
+            run: found.run,
             scenario: subject.scenario.name.clone(),
             seed: seed::shown(of),
             capsule,

@@ -128,10 +128,15 @@ pub fn ahead(text: &str) {
 /// output. The other formats are a single document, so they use standard error.
 pub fn found(global: &Global, of: Option<u64>, scenario: &str, failure: &dyn Display, replay: &str) {
     let seed = of.map_or_else(|| "(whole sweep)".to_owned(), seed::shown);
+    found_in(global, &seed, scenario, failure, replay);
+}
+
+/// Like [`found`], for a run that has another name than its seed.
+pub fn found_in(global: &Global, run: &str, scenario: &str, failure: &dyn Display, replay: &str) {
     let (scenario, failure) = (plain::line(scenario), failure.to_string());
     let failure = plain::line(&failure);
     let head = fitted(
-        &format!("{BAD}found{BAD:#} {seed}  {scenario}  {BAD}{failure}{BAD:#}"),
+        &format!("{BAD}found{BAD:#} {run}  {scenario}  {BAD}{failure}{BAD:#}"),
         6,
     );
     let text = format!("{head}\n      replay: {}\n", plain::line(replay));

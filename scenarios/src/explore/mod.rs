@@ -84,6 +84,8 @@ pub struct ExplorationFailure {
     pub failure: Failure,
     /// The candidate that reproduces the failure.
     pub candidate: Candidate,
+    /// Its number among the runs, from 1.
+    pub run: u64,
     /// The number of runs that failed with this signature.
     pub count: u64,
 }
@@ -198,6 +200,7 @@ impl ExplorationReport {
             None => self.found.push(ExplorationFailure {
                 failure,
                 candidate,
+                run: self.runs,
                 count: 1,
             }),
         }

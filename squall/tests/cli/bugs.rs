@@ -129,10 +129,7 @@ fn a_search_of_so_many_runs_is_the_same_on_any_number_of_threads() {
     let one = of("1");
     assert_eq!(one, of("2"));
     assert_eq!((&one["runs"], &one["exit_code"]), (&20.into(), &0.into()));
-    assert!(
-        one["states"].as_u64().unwrap() > 500,
-        "{one}"
-    );
+    assert!(one["states"].as_u64().unwrap() > 500, "{one}");
 }
 
 #[test]
