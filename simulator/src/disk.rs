@@ -19,6 +19,7 @@ mod fault;
 mod files;
 mod image;
 mod settled;
+mod stray;
 
 use crate::latency::Latency;
 use crate::random::Stream;
@@ -34,6 +35,7 @@ use serde::{Deserialize, Serialize};
 use settled::Settling;
 use std::collections::VecDeque;
 use std::ops::Range;
+use stray::Stray;
 
 /// The sector size. A write tears either at a sector boundary or at an arbitrary byte, and a sector becomes unreadable
 /// as a whole.
@@ -158,6 +160,7 @@ pub(crate) struct Disk {
     settling: Settling,
     /// The intended range of the last misdirected write.
     misdirected: Option<Range<u64>>,
+    stray: Option<Stray>,
     pub faults: ActiveFaults,
     broken_promises: u64,
 }
@@ -175,6 +178,11 @@ impl Disk {
     /// Returns the number of times that data covered by a completed sync was lost or changed.
     pub fn broken_promises(&self) -> u64 {
         self.broken_promises
+    }
+
+    /// Returns whether a misdirected write is lost without a trace.
+    pub fn has_silent_loss(&self) -> bool {
+        self.stray.as_ref().is_some_and(|stray| stray.is_erased)
     }
 
     /// Lends the image to a booting process. Until it is put back, the disk accepts writes and syncs but completes
@@ -322,11 +330,13 @@ impl Disk {
             let offset = misdirected.unwrap_or(write.offset);
             self.resolve(&VolatileWrite { offset, ..write }, Some(write.len));
             if !write.discards {
+                self.stray.take_if(|stray| stray.is_vouched_by(self.resolved));
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
             if let Some(misdirected) = misdirected {
                 // The overwritten range is freshly written too: no later write vouches for it yet.
                 let bytes = misdirected..misdirected + write.len as u64;
+                self.stray = Some(Stray::new(bytes.clone()));
                 self.settling.add(bytes, now, config.settle_age, self.vouchers());
             }
         }
@@ -375,6 +385,7 @@ impl Disk {
         self.durable = Pages::default();
         self.settling = Settling::default();
         self.misdirected = None;
+        self.stray = None;
         held
     }
 
@@ -397,12 +408,18 @@ impl Disk {
             }
             outcome(decided);
         }
+        if let Some(stray) = &mut self.stray {
+            stray.known_at = Some(self.made);
+        }
         self.settling.writes_lost(self.made - self.discards_made);
         self.compact();
     }
 
     /// Records that the process has been notified of every completed sync.
     pub fn notified(&mut self) {
+        if let Some(stray) = &mut self.stray {
+            stray.known_at.get_or_insert(self.made);
+        }
         self.settling.notified(self.made - self.discards_made);
     }
 
@@ -460,9 +477,8 @@ impl Disk {
             return None;
         }
         let place = self.settled_place(bytes.end - bytes.start, config, stream, now)?;
-        // Further on, among the leftovers of a crash, the next appends would erase its only trace. No recovery could
-        // tell that from a lying sync, which is a fault of its own.
-        (place.end <= bytes.start).then_some(place.start)
+        let apart = place.end <= bytes.start || bytes.end <= place.start;
+        apart.then_some(place.start)
     }
 
     /// Picks a random settled range of `len` bytes.
@@ -500,6 +516,9 @@ impl Disk {
         self.consumed += write.len;
         self.resolved += 1;
         self.discards_resolved += u64::from(write.discards);
+        if let (Some(stray), Some(len)) = (&mut self.stray, survives) {
+            stray.overwrite(write.offset..write.offset + len as u64);
+        }
         match survives {
             Some(_) if write.discards => self.durable.discard(write.offset),
             Some(survives) => self.durable.write(write.offset, &self.bytes[source..source + survives]),

@@ -145,6 +145,13 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.nodes[self.node.index()].wiped
     }
 
+    /// Returns whether the main file has lost a synced write in a way that no recovery can see: the write was
+    /// misdirected, and the next ones erased it before any could vouch for it. A real process is not told. Asking at
+    /// boot declares that the protocol, as with a lying sync, does not claim to survive this unaided.
+    pub fn has_silent_loss(&self) -> bool {
+        self.kernel.nodes[self.node.index()].disk.has_silent_loss()
+    }
+
     /// Returns the version of the settings this process runs with, which is 0 until an upgrade.
     pub fn version(&self) -> u32 {
         self.kernel.nodes[self.node.index()].version
@@ -266,6 +273,12 @@ impl<'a, P: Process> Context<'a, P> {
     #[inline]
     pub fn set_timer(&mut self, deadline: Option<LocalTime>) {
         self.kernel.set_timer(self.node, deadline);
+    }
+
+    /// Returns the deadline of this node's timer, if it is set.
+    #[inline]
+    pub fn timer(&self) -> Option<LocalTime> {
+        self.kernel.nodes[self.node.index()].timer.deadline().map(LocalTime)
     }
 
     /// Returns 64 random bits from this node's stream, which continues across crashes.

@@ -26,6 +26,11 @@ pub(crate) struct Timer {
 }
 
 impl Timer {
+    #[inline]
+    pub fn deadline(&self) -> Option<u64> {
+        self.deadline
+    }
+
     /// Sets, moves or clears the deadline. If a new event must be queued, returns its generation.
     #[inline]
     pub fn set(&mut self, deadline: Option<u64>) -> Option<u32> {

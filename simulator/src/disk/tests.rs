@@ -358,3 +358,27 @@ fn a_write_that_vouches_for_one_that_went_astray_does_not_go_astray_itself() {
     assert!(!write(&mut disk, 2_030, at(5)), "this one vouches");
     assert!(write(&mut disk, 2_040, at(5)));
 }
+
+#[test]
+fn a_misdirected_write_is_lost_silently_from_its_erasure_until_a_write_vouches_for_it() {
+    let config = DiskConfig::default();
+    let (mut disk, mut stream) = (Disk::default(), Stream::new(1, "disk", 0));
+    let mut write = |disk: &mut Disk, offset, len, now| {
+        disk.write(offset, &vec![7; len], 0, now, LIMIT).unwrap();
+        disk.sync(SyncToken(offset), 0, now, Duration(0));
+        disk.complete(&config, &mut stream, now).1
+    };
+    let later = Time::ZERO + config.settle_age;
+    write(&mut disk, 0, 1_000, Time::ZERO);
+    disk.notified();
+    write(&mut disk, 0, 1, later);
+    disk.faults.misdirects = true;
+    let landed = write(&mut disk, 1, 10, later).expect("there is room ahead");
+    write(&mut disk, landed + 10, 1, later);
+    assert!(!disk.has_silent_loss());
+    write(&mut disk, landed + 9, 1, later);
+    disk.notified();
+    assert!(disk.has_silent_loss());
+    write(&mut disk, 1_000, 1, later);
+    assert!(!disk.has_silent_loss());
+}

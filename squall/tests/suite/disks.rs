@@ -123,10 +123,13 @@ fn decay_that_the_budget_does_not_bound_takes_the_cluster_down() {
     assert!(!failures.is_empty(), "majorities lost their data, and all went well");
 }
 
-/// This write once landed just ahead of the log's end, where the next appends erased it.
+/// This write lands just ahead of the log's end, where the next appends erase it.
 #[test]
-fn a_misdirected_write_leaves_a_trace() {
+fn a_node_is_told_of_a_misdirected_write_that_left_no_trace() {
     let builtin = raft_kv::find("lone-stray-write").unwrap();
     let scenario = scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
-    assert_eq!(run(&scenario, 315, RunOptions::default()).failure, None);
+    let report = run(&scenario, 315, RunOptions::default());
+    assert_eq!(report.failure, None);
+    let amnesia = squall::situations::Situation::from_name("started-with-amnesia").unwrap();
+    assert!(squall::tally::Tally::of(&report).situations.count(amnesia) > 0);
 }
