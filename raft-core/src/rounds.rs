@@ -23,7 +23,7 @@ pub(crate) enum Reader {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rounds {
     /// The rounds that no quorum has answered yet, oldest first, and when each began.
-    begun: VecDeque<(u64, Time)>,
+    pub(crate) begun: VecDeque<(u64, Time)>,
     /// The start time of the latest round that a quorum has acknowledged.
     pub(crate) confirmed_at: Option<Time>,
     /// The reads not yet assigned to a round.

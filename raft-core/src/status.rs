@@ -110,6 +110,15 @@ impl Raft {
         }
     }
 
+    /// The number of heartbeat rounds that a leader remembers because no quorum has answered them. At most 64.
+    #[must_use]
+    pub fn rounds_pending(&self) -> usize {
+        match &self.role {
+            RoleState::Leader(leader) => leader.rounds.begun.len(),
+            _ => 0,
+        }
+    }
+
     /// Whether the group is quiet, as far as this node knows: there are neither heartbeats nor elections.
     #[must_use]
     pub fn is_quiet(&self) -> bool {

@@ -82,10 +82,11 @@ const FOR_TOOLS: [&str; 8] = [
     "Store::with_bug",
 ];
 /// How statements begin that only report to the harness or drive a planted bug.
-const REPORTING: [&str; 7] = [
+const REPORTING: [&str; 8] = [
     "self.observer.",
     "observer.",
     "self.contract.",
+    "Contract::audit(",
     "traced::",
     "ctx.tell(",
     "self.mutant_",

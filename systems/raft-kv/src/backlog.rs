@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 pub struct Backlog {
     waiting: VecDeque<(u64, Output)>,
     /// The number of the latest piece of work that was started.
-    started: u64,
+    pub(super) started: u64,
 }
 
 impl Backlog {

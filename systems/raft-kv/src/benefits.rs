@@ -87,6 +87,18 @@ pub(super) const VOUCHED: Sometimes = Sometimes {
     name: "last-write-vouched",
     about: "an idle node added a record that vouches for its last write",
 };
+pub(super) const COMPRESSED: Sometimes = Sometimes {
+    name: "frame-compressed",
+    about: "compression halved a message of 1 KiB or more",
+};
+pub(super) const SNAPSHOT_OVERTAKEN: Sometimes = Sometimes {
+    name: "snapshot-overtaken",
+    about: "a node installed a leader's snapshot while it was taking its own",
+};
+pub(super) const AMNESIA: Sometimes = Sometimes {
+    name: "started-with-amnesia",
+    about: "a node started without being sure of its term and vote, and so never votes again",
+};
 
 /// The state that a node needs to detect these situations.
 #[derive(Clone, Debug, Default)]

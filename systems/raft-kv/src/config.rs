@@ -25,6 +25,15 @@ impl Codec {
     }
 }
 
+/// How a node drives its core: `system.driver`. The two ways together use all of the core's interface.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Driving {
+    /// Outputs are fetched all at once, and a snapshot is ready in the event that asks for it.
+    Inline,
+    /// Outputs are fetched one by one, and a snapshot takes as long as applying a batch.
+    Background,
+}
+
 /// The settings that a node boots with.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
@@ -32,6 +41,8 @@ pub struct NodeConfig {
     pub raft: Config,
     /// The encoding of messages between nodes.
     pub codec: Codec,
+    /// How the core is driven.
+    pub driving: Driving,
     /// The settings that are flipped in odd-numbered versions, if any.
     pub flips: Option<Flips>,
     /// Whether reads are served on every node, or on the leader only.

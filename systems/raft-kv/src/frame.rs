@@ -31,16 +31,17 @@ pub fn size(message: &Message) -> u64 {
         }
 }
 
-/// Encodes a message with `codec` and decodes it again.
-pub fn round_trip(message: &Message, codec: Codec) -> Message {
+/// Encodes a message with `codec` and decodes it again. Also returns the size of its frame.
+pub fn round_trip(message: &Message, codec: Codec) -> (Message, usize) {
     let compression = match codec {
         Codec::Off | Codec::Plain => Compression::None,
         Codec::Lz4 => Compression::Lz4,
     };
     let mut decoder = Decoder::new(Limits::default());
-    decoder.push(&encoded(message, compression));
+    let frame = encoded(message, compression);
+    decoder.push(&frame);
     let read = decoder.next().expect("the frame is whole");
-    read.expect("a frame that nobody damaged is sound")
+    (read.expect("a frame that nobody damaged is sound"), frame.len())
 }
 
 fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
@@ -138,7 +139,7 @@ mod tests {
     fn what_is_encoded_is_read_as_it_was() {
         for codec in [Codec::Off, Codec::Plain, Codec::Lz4] {
             for bytes in [0, 1, 40, 600] {
-                assert_eq!(round_trip(&message(bytes), codec), message(bytes));
+                assert_eq!(round_trip(&message(bytes), codec).0, message(bytes));
             }
         }
         let compressed = encoded(&message(600), Compression::Lz4);

@@ -28,7 +28,7 @@ pub mod system;
 mod traced;
 mod tracker;
 
-pub use config::{Codec, NodeConfig};
+pub use config::{Codec, Driving, NodeConfig};
 pub use node::KvNode;
 pub use protocol::{RaftMessage, Request, Response};
 pub use system::{MESSAGE_KINDS, RaftKv};

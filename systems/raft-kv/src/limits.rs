@@ -94,7 +94,14 @@ pub(super) const SESSION_LIFETIME: Setting = Setting::count(
     SettingValue::Number(8),
 ]);
 
-const LIMITS: [Setting; 7] = [
+/// How a node drives its core.
+pub(super) const DRIVER: Setting = Setting::word(
+    "driver",
+    &["inline", "background"],
+    "`background` takes snapshots while the node goes on, in `cluster.apply`, and fetches outputs one by one",
+);
+
+const LIMITS: [Setting; 8] = [
     MAX_INFLIGHT_BYTES,
     MAX_UNCOMMITTED_BYTES,
     MAX_UNAPPLIED,
@@ -102,6 +109,7 @@ const LIMITS: [Setting; 7] = [
     SNAPSHOT_CHUNKS_INFLIGHT,
     MAX_ENTRY_BYTES,
     SESSION_LIFETIME,
+    DRIVER,
 ];
 
 /// The settings common to all replicated logs, followed by these limits.

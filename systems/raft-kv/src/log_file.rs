@@ -14,7 +14,8 @@
 //!
 //! **What it cannot detect.** Damage to the last record, because nothing vouches for it. So soon after its last sync,
 //! an idle node appends an empty record that does ([`LogFile::vouch`]). Nor can it detect a lying disk: if the disk
-//! forgets the end of the file, the file just looks shorter.
+//! forgets the end of the file, the file just looks shorter. The same goes for a misdirected write that lands ahead
+//! and is erased by the next ones before any of them can vouch for it.
 //!
 //! After damage, writing continues after all existing data, so that no evidence of the loss is overwritten before the
 //! record that notes the loss is durable.
@@ -25,7 +26,7 @@
 //! data was lost. The discarded part may hold the only trace of a later, misdirected write. So before discarding, all
 //! writes must be durable, as must a record that vouches for them; nothing else is written meanwhile.
 
-mod record;
+pub(super) mod record;
 
 use super::bugs::{Mutation, ServiceBug, mutate};
 use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
@@ -43,13 +44,13 @@ pub(super) const REWRITE_FACTOR: u64 = 4;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     /// Where the next record goes.
-    end: u64,
+    pub(super) end: u64,
     /// Where the last record ends.
     follows: u64,
     /// The checksum of the last record.
     checksum: u32,
     /// The node's metadata as of this position.
-    metadata: Metadata,
+    pub(super) metadata: Metadata,
 }
 
 /// The writer of the file.

@@ -3,8 +3,8 @@
 
 use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
-use super::config::{Codec, NodeConfig};
-use super::contract::{Contract, Driver, FileUse};
+use super::config::{Codec, Driving, NodeConfig};
+use super::contract::{Contract, FileUse};
 use super::frame;
 use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
@@ -23,6 +23,9 @@ use squall::operation::{Operation, Reply};
 use squall::situations::ServiceSignal;
 use std::collections::BTreeMap;
 
+/// The token of the work of taking a snapshot. The backlog numbers its work from 1.
+const SNAPSHOT_WORK: u64 = 0;
+
 /// One server of the key-value service.
 #[derive(Clone, Debug)]
 pub struct KvNode {
@@ -35,7 +38,7 @@ pub struct KvNode {
     pub(super) pending: BTreeMap<u64, Pending>,
     next_request: u64,
     /// The replies to just-applied commands, by log index, kept until the core's answers are processed.
-    replies: Vec<(u64, Option<Reply>)>,
+    pub(super) replies: Vec<(u64, Option<Reply>)>,
     /// A reusable buffer for the core's outputs.
     outputs: Vec<Output>,
     pub(super) observer: Observer,
@@ -43,6 +46,9 @@ pub struct KvNode {
     pub(super) mutant: Mutant,
     follower_reads: bool,
     codec: Codec,
+    driving: Driving,
+    /// The report of a snapshot that is being taken in the background.
+    snapshot: Option<Input>,
     /// Work that the state machine has not finished yet.
     pub(super) backlog: Backlog,
     /// The core's state as last reported to the checkers and the trace.
@@ -74,8 +80,9 @@ impl Process for KvNode {
         let bug = config.bug;
         let mut recovered = mutate!(bug, AmnesiacRejoin,
             LogFile::recover_with(disk, bug) => LogFile::recover_with(&DiskImage::new(&[]), bug));
-        let file_use = FileUse::new(disk.start()..disk.len(), recovered.damaged);
-        if config.distrust && ctx.boots() > 1 || ctx.wiped() {
+        let is_distrusted = config.distrust && ctx.boots() > 1 || ctx.wiped() || ctx.has_silent_loss();
+        let file_use = FileUse::new(disk.start()..disk.len(), &recovered, is_distrusted, ctx.now());
+        if is_distrusted {
             recovered.distrust();
         }
         let storage = Storage::new(&recovered, file_use, ctx);
@@ -89,16 +96,14 @@ impl Process for KvNode {
         let raft = restore_core(raft, recovered.state, now(ctx), bug);
         let raft = raft.expect("the configuration was checked with the scenario");
         observer.clock(now(ctx).0);
-        if ctx.boots() > 1 {
-            found(&mut observer, recovered.torn, recovered.rewritten);
-        }
+        found(&mut observer, recovered.torn, recovered.rewritten);
         observer.booted(&raft);
         traced::booted(&raft, applied, ctx);
         let reported = CoreState::of(&raft);
         // Keep request ids distinct from those of other nodes and earlier incarnations.
         let next_request = raft.config().seed;
         let contract = || Contract::new(&raft, ctx.now().0, fence, config.session_lifetime);
-        let node = Self {
+        let mut node = Self {
             contract: config.contract.then(contract).unwrap_or_default(),
             mutant: Mutant::new(bug, raft.term()),
             raft,
@@ -114,10 +119,13 @@ impl Process for KvNode {
             observer,
             follower_reads: config.follower_reads,
             codec,
+            driving: config.driving,
+            snapshot: None,
             backlog: Backlog::default(),
             reported,
         };
         node.set_timer(ctx);
+        Contract::audit(&mut node, ctx);
         node
     }
 
@@ -157,7 +165,9 @@ impl Process for KvNode {
     }
 
     fn on_worked(&mut self, token: u64, ctx: &mut Ctx<'_>) {
-        if let Some(applied) = self.catch_up(token, ctx) {
+        if let Some(taken) = self.snapshot.take_if(|_| token == SNAPSHOT_WORK) {
+            self.input(taken, ctx);
+        } else if let Some(applied) = self.catch_up(token, ctx) {
             self.input(Input::Applied(applied), ctx);
         }
     }
@@ -304,7 +314,10 @@ impl KvNode {
         let mut snapshot_due = false;
         loop {
             let mut outputs = core::mem::take(&mut self.outputs);
-            self.raft.poll_outputs(&mut outputs);
+            match self.driving {
+                Driving::Inline => self.raft.poll_outputs(&mut outputs),
+                Driving::Background => outputs.extend(std::iter::from_fn(|| self.raft.poll_output())),
+            }
             let transition = self.reported.advance(&self.raft);
             self.observer.handled(&transition, &self.raft, &outputs);
             self.contract
@@ -338,8 +351,13 @@ impl KvNode {
             if let Some(index) = applied {
                 self.handle(Input::Applied(index), ctx);
             } else if std::mem::take(&mut snapshot_due) {
-                let (index, data) = (self.raft.status().applied, self.store.encode());
-                self.handle(Input::SnapshotTaken { index, data }, ctx);
+                let taken = self.take_snapshot();
+                if self.driving == Driving::Background {
+                    self.snapshot = Some(taken);
+                    ctx.work(SNAPSHOT_WORK);
+                    break;
+                }
+                self.handle(taken, ctx);
             } else {
                 break;
             }
@@ -352,13 +370,14 @@ impl KvNode {
             self.storage.rewrite(self.raft.snapshot(), self.raft.log(), ctx);
         }
         self.observer.acted(&self.raft);
-        let driver = Driver {
-            applied: self.applied(),
-            pending: self.pending.len(),
-            has_backlog: !self.backlog.is_empty(),
-        };
-        self.contract.acted(&self.raft, driver, &mut self.storage.contract);
         self.set_timer(ctx);
+        Contract::audit(self, ctx);
+    }
+
+    /// Takes a snapshot of the state machine, and returns the input that reports it.
+    fn take_snapshot(&self) -> Input {
+        let (index, data) = (self.raft.status().applied, self.store.encode());
+        Input::SnapshotTaken { index, data }
     }
 
     fn handle(&mut self, input: Input, ctx: &Ctx<'_>) {
@@ -375,7 +394,11 @@ impl KvNode {
         self.observer.sent(&message);
         let message = match self.codec {
             Codec::Off => message,
-            codec => frame::round_trip(&message, codec),
+            codec => {
+                let (decoded, bytes) = frame::round_trip(&message, codec);
+                self.contract.encoded(&message, bytes);
+                decoded
+            }
         };
         let to = simulator::NodeId(u16::try_from(message.to.0).expect("nodes are numbered from 0 by the world"));
         ctx.send(to, RaftMessage(message));
@@ -390,7 +413,7 @@ impl KvNode {
             let applied = self.store.apply(&command, entry.index);
             self.observer.applied(entry, self.store.hash());
             self.observer.command(&command, &applied);
-            self.contract.executed(entry.index, &command, &applied);
+            self.contract.executed(entry.index, &command, &applied, &self.store);
             if !self.pending.is_empty() {
                 self.replies.push((entry.index, applied.reply));
             }
@@ -456,6 +479,7 @@ impl KvNode {
             },
             Outcome::Unknown => Reply::Unknown,
         };
+        self.contract.responded(&pending.operation, answer.outcome, &reply);
         ctx.respond(
             pending.client,
             Response {

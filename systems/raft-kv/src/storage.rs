@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 /// data decays.
 pub(super) const VOUCH_AFTER: Duration = Duration::from_millis(100);
 /// The delay before retrying a write that ran out of space.
-const RETRY_AFTER: Duration = Duration::from_millis(100);
+pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// The delay from an I/O error to stopping, which lets waiting clients be answered, and then from stopping to
 /// restarting.
 const STOP_AFTER: Duration = Duration::from_millis(100);
@@ -32,7 +32,7 @@ const ATTEMPT_SHIFT: u32 = 48;
 /// The log file and its in-flight writes.
 #[derive(Clone, Debug)]
 pub struct Storage {
-    file: LogFile,
+    pub(super) file: LogFile,
     /// Writes that are not durable yet, oldest first.
     writes: VecDeque<Write>,
     last_id: WriteId,
@@ -155,12 +155,13 @@ impl Storage {
 
     /// Rewrites the file if that is worthwhile. `snapshot` and `log` must reflect all writes so far.
     pub fn rewrite(&mut self, snapshot: Option<&Snapshot>, log: &Log, ctx: &mut Ctx<'_>) {
+        self.contract.considered_rewrite();
         self.compacted = false;
         let Some((offset, bytes)) = self.file.rewrite(snapshot, log) else {
             return;
         };
         ctx.write(offset, bytes);
-        self.contract.rewrote(offset);
+        self.contract.rewrote((offset, bytes));
         ctx.trace("rewrite", || json!({ "bytes": bytes.len() }));
         self.wakes = None;
         self.queue(Write {
@@ -201,8 +202,8 @@ impl Storage {
         };
         if let Some((offset, bytes)) = record {
             ctx.write(offset, bytes);
-            self.contract.wrote(offset);
         }
+        self.contract.appended(write.persist.as_ref(), record, || ctx.now());
         self.queue(write);
     }
 
@@ -224,11 +225,12 @@ impl Storage {
         let token = (0u64..).map(token).find(is_free).expect("few syncs are in flight");
         self.syncs.push((token, self.records));
         ctx.sync(token);
-        self.contract.synced();
+        self.contract.sync_begun(token);
     }
 
     /// Returns the writes that a finished sync covers, or `None` if the sync is obsolete.
     pub fn synced(&mut self, token: SyncToken) -> Option<Synced> {
+        self.contract.sync_ended();
         let at = self.syncs.iter().position(|(other, _)| *other == token)?;
         let (_, record) = self.syncs.swap_remove(at);
         let id = WriteId(token.0 & ((1 << ID_BITS) - 1));
@@ -250,6 +252,7 @@ impl Storage {
     /// Finishes up after all durable writes have been processed, and schedules a vouching record. `fenced` returns
     /// whether entries are still missing, and is only called if some were.
     pub fn settle(&mut self, fenced: impl FnOnce() -> bool, ctx: &mut Ctx<'_>) {
+        self.contract.sync_succeeded(ctx.now());
         if self.file.is_fenced() && !fenced() {
             self.file.lift_fence();
         }
@@ -262,6 +265,7 @@ impl Storage {
     /// Handles a failed sync, and returns the failed write to report to the core.
     pub fn failed(&mut self, token: SyncToken, error: DiskError, ctx: &Ctx<'_>) -> Option<WriteId> {
         let Synced { id, .. } = self.synced(token)?;
+        self.contract.sync_failed(ctx.now());
         self.attempt += 1;
         self.syncs.clear();
         self.last_error = Some(error);
@@ -283,6 +287,7 @@ impl Storage {
             None => self.vouch(ctx),
             Some(DiskError::Io) => ctx.restart(RESTART_AFTER),
             Some(DiskError::NoSpace) => {
+                self.contract.retried(ctx.now());
                 self.last_error = None;
                 self.file.rewind();
                 for write in std::mem::take(&mut self.writes) {

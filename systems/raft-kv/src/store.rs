@@ -143,12 +143,6 @@ pub struct Applied {
     pub had_session: bool,
 }
 
-impl Default for Store {
-    fn default() -> Self {
-        Self::new(None)
-    }
-}
-
 impl Store {
     /// Creates an empty store whose sessions expire when unused for more than `session_lifetime` entries.
     pub fn new(session_lifetime: Option<u64>) -> Self {
@@ -282,7 +276,7 @@ impl Store {
     }
 
     fn call(&mut self, key: Key, call: &Call) -> CallResult {
-        let seed = u64::from(key) + (1 << 32);
+        let seed = object_seed(key);
         if let Some(object) = self.objects.get(&key) {
             self.hash ^= object.hash(seed);
         }
@@ -359,8 +353,40 @@ impl Store {
     pub fn hash(&self) -> u64 {
         self.hash
     }
+
+    /// Computes the hash afresh.
+    pub(super) fn rehash(&self) -> u64 {
+        let values = self.hashed_values().map(|(_, _, hash)| hash);
+        let objects = self.objects.iter().map(|(key, object)| object.hash(object_seed(*key)));
+        let sessions = self.hashed_sessions().map(|(_, hash)| hash);
+        values.chain(objects).chain(sessions).fold(0, |all, part| all ^ part)
+    }
+
+    /// Returns each key with its value and their hash.
+    pub(super) fn hashed_values(&self) -> impl Iterator<Item = (Key, &Value, u64)> {
+        self.values
+            .iter()
+            .map(|(key, value)| (*key, value, hash_value(*key, value)))
+    }
+
+    /// Returns the latest reply and the hash of each session.
+    pub(super) fn hashed_sessions(&self) -> impl Iterator<Item = (&Reply, u64)> {
+        self.sessions
+            .iter()
+            .map(|(id, sequence, reply)| (reply, hash_session(id as u32, sequence, reply)))
+    }
+
+    /// Returns whether the planted bug changes sessions without their hash. It must be found by its harm, not by that.
+    pub(super) fn mutant_neglects_hash(&self) -> bool {
+        mutate!(self.bug, DedupeAtProposeOnly | SnapshotWithoutSessions, false => true)
+    }
 }
 
+fn object_seed(key: Key) -> u64 {
+    u64::from(key) + (1 << 32)
+}
+
+/// A known weakness: XXH3 hardly mixes its seed into short inputs, so two keys with similar values may have one hash.
 fn hash_value(key: Key, value: &str) -> u64 {
     xxh3_64_with_seed(value.as_bytes(), u64::from(key) + 1)
 }
@@ -417,7 +443,7 @@ mod tests {
 
     #[test]
     fn a_repeated_command_takes_effect_once_and_gets_the_first_reply() {
-        let mut store = Store::default();
+        let mut store = Store::new(None);
         let cas = Operation::Cas {
             key: 1,
             from: "".into(),
@@ -439,7 +465,7 @@ mod tests {
 
     #[test]
     fn a_command_that_the_session_has_left_behind_is_ignored() {
-        let mut store = Store::default();
+        let mut store = Store::new(None);
         apply(&mut store, &request(1, 2, append("b")));
         assert_eq!(apply(&mut store, &request(1, 1, append("a"))), None);
         assert_eq!(&*store.get(1), "b");
@@ -467,7 +493,7 @@ mod tests {
 
     #[test]
     fn the_hash_is_a_function_of_the_state() {
-        let (mut one, mut other) = (Store::default(), Store::default());
+        let (mut one, mut other) = (Store::new(None), Store::new(None));
         apply(&mut one, &request(1, 1, append("x")));
         apply(&mut one, &request(2, 1, append("")));
         apply(&mut other, &request(2, 1, append("")));

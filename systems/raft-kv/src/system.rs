@@ -1,7 +1,7 @@
 //! Connects the service to Squall's engine.
 
 use super::bugs;
-use super::config::{Codec, NodeConfig};
+use super::config::{Codec, Driving, NodeConfig};
 use super::node::KvNode;
 use super::protocol::{Request, Response};
 use super::{benefits, limits, properties, recovery, scenarios};
@@ -38,7 +38,7 @@ pub const MESSAGE_KINDS: [&str; 13] = [
 ];
 
 /// The situations specific to this service, in addition to those of any replicated log.
-pub(super) const SITUATIONS: [Sometimes; 28] = [
+pub(super) const SITUATIONS: [Sometimes; 31] = [
     limits::UPDATE_OVER_LIMIT,
     limits::PROMOTION_REFUSED,
     benefits::TRANSFERRED,
@@ -67,6 +67,9 @@ pub(super) const SITUATIONS: [Sometimes; 28] = [
     limits::TARGET_REFUSED,
     limits::SESSION_EXPIRED,
     limits::RETRY_AFTER_EXPIRY,
+    benefits::COMPRESSED,
+    benefits::SNAPSHOT_OVERTAKEN,
+    benefits::AMNESIA,
 ];
 
 impl System for RaftKv {
@@ -129,6 +132,10 @@ impl System for RaftKv {
         NodeConfig {
             raft,
             codec: Codec::named(cluster.word(log::CODEC.name)),
+            driving: match cluster.word(limits::DRIVER.name) {
+                "background" => Driving::Background,
+                _ => Driving::Inline,
+            },
             flips: cluster.flips,
             follower_reads: flag(&log::FOLLOWER_READS),
             distrust: scenario.disk.distrust && draw.damageable.contains(id),

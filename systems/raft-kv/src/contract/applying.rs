@@ -1,6 +1,7 @@
 //! Committed entries reach the state machine at once, within `max_unapplied`. A snapshot is taken at
 //! `snapshot_threshold`, and once it is durable the log shrinks to `snapshot_tail` (thesis, section 5.1).
 
+use super::super::benefits;
 use super::{Turn, Verdict};
 use raft_core::{Index, Input, Output, Status, WriteId};
 
@@ -70,10 +71,11 @@ impl Applying {
             }
             Input::SnapshotTaken { index, .. } => {
                 require!(
-                    turn.after.snapshot_index >= index,
+                    turn.after.snapshot_index == index.max(turn.before.snapshot_index),
                     "snapshot-dropped",
-                    "ignores its snapshot at {index}"
+                    "does not keep the later of its last snapshot and the one at {index}"
                 );
+                turn.reach_if(index < turn.before.snapshot_index, benefits::SNAPSHOT_OVERTAKEN);
                 self.is_snapshot_requested = false;
             }
             _ => {}
@@ -98,6 +100,11 @@ impl Applying {
             self.snapshot_write = None;
         }
         if let Some(persist) = turn.persist {
+            require!(
+                persist.start.is_none_or(|start| start.index >= self.written_first),
+                "compaction-needless",
+                "tells its disk again that the log begins at {first}"
+            );
             self.snapshot_write = persist.snapshot.as_ref().map(|_| persist.id).or(self.snapshot_write);
             self.written_first = persist.start.map_or(self.written_first, |start| start.index + 1);
         }

@@ -5,7 +5,7 @@
 use super::super::benefits;
 use super::turn::remembers;
 use super::{Turn, Verdict};
-use raft_core::{Body, Config, Input, NodeId, Role};
+use raft_core::{Body, Config, Content, Input, NodeId, Role};
 use std::ops::RangeInclusive;
 
 /// In a range of this many nanoseconds, a timeout comes [`REPEATS_MAX`] times again with odds of one in 10^24.
@@ -125,9 +125,8 @@ impl Campaigns {
             );
             return Ok(());
         }
-        let may_vote = after.voter || after.configuration_index > after.commit;
         require!(
-            remembers(after) && may_vote,
+            remembers(after) && (after.voter || may_still_vote(turn)),
             "unfit-candidate",
             "campaigns although it is no voter or has lost data"
         );
@@ -185,6 +184,23 @@ fn must_campaign(turn: &Turn<'_>) -> bool {
             && only_appends()
     };
     (after.voter || is_leaving()) && remembers(after) && !after.failed
+}
+
+/// Returns whether the node votes in the committed configuration or a later one.
+fn may_still_vote(turn: &Turn<'_>) -> bool {
+    let Turn {
+        after, config, raft, ..
+    } = turn;
+    for index in (after.snapshot_index + 1..=after.last_index).rev() {
+        if let Some(Content::Configuration(members)) = raft.log().entry(index).map(|entry| &entry.content)
+            && (members.is_voter(config.id) || index <= after.commit)
+        {
+            return members.is_voter(config.id);
+        }
+    }
+    // Without a snapshot, not even the founders are known to be committed.
+    raft.snapshot()
+        .is_none_or(|snapshot| snapshot.configuration.is_voter(config.id))
 }
 
 fn check_requests(turn: &Turn<'_>, takes_over: bool) -> Verdict {

@@ -10,6 +10,8 @@ use std::collections::VecDeque;
 
 /// The number of unanswered rounds for which a lease is demanded. A leader need not remember all.
 const ROUNDS_MAX: usize = 16;
+/// The most unanswered rounds that a leader may remember.
+const ROUNDS_KEPT_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default)]
 pub struct Leadership {
@@ -78,10 +80,16 @@ impl Leadership {
         Ok(())
     }
 
-    /// A leader that commits its own removal tells the others before it leaves.
+    /// A leader that commits its own removal tells the others before it leaves. One that has lost its quorum sends no
+    /// more heartbeats, which would put off the next election.
     fn step_down(&mut self, turn: &Turn<'_>) -> Verdict {
         let Turn { before, after, .. } = turn;
         *self = Self::default();
+        require!(
+            !matches!(turn.input, Input::Timeout) || turn.sent().all(|sent| request_stamp(sent).is_none()),
+            "heartbeat-needless",
+            "sends heartbeats as it steps down"
+        );
         if after.term == before.term
             && !after.voter
             && after.configuration_index <= after.commit
@@ -102,6 +110,12 @@ impl Leadership {
         self.has_ticked = !turn.led() || turn.wakes() || !turn.before.quiet && turn.now >= self.tick_at;
         if self.has_ticked {
             self.tick_at = turn.now + turn.config.heartbeat_interval;
+            let kept = turn.raft.rounds_pending();
+            require!(
+                kept <= ROUNDS_KEPT_MAX,
+                "rounds-unbounded",
+                "remembers {kept} unanswered rounds"
+            );
         }
         let rests = turn.after.quiet || turn.raft.peers().is_empty();
         require!(

@@ -23,23 +23,29 @@ mod driver;
 mod file;
 mod flow;
 mod leadership;
+mod metadata;
 mod proposals;
 mod quiescence;
 mod reads;
 mod refusals;
 mod replies;
 mod sessions;
+mod state;
 #[cfg(test)]
 mod tests;
 mod transfers;
 mod turn;
 mod writes;
 
-pub(super) use driver::Driver;
 pub(super) use file::FileUse;
 
-use super::store::{Applied, Command};
-use raft_core::{Config, HardState, Index, Input, Output, Raft, Status};
+use super::benefits;
+use super::log_file::record::Metadata;
+use super::node::{Ctx, KvNode};
+use super::store::{Applied, Command, Store};
+use driver::Driver;
+use raft_core::{Config, HardState, Index, Input, Message, Outcome, Output, Raft, Status};
+use squall::operation::{Operation, Reply};
 use squall::situations::Sometimes;
 use squall::system::Broken;
 use std::cell::RefCell;
@@ -67,8 +73,9 @@ struct Clauses {
     /// The situations reached, and how many of them were reported.
     reached: RefCell<Vec<Sometimes>>,
     reported: usize,
-    /// The number of requests that the core has not answered.
-    unanswered: usize,
+    duties: driver::Duties,
+    recorded: metadata::Recorded,
+    state: state::State,
     applying: applying::Applying,
     campaigns: campaigns::Campaigns,
     changes: changes::Changes,
@@ -87,15 +94,19 @@ impl Contract {
     /// Starts checking a core that was restored at `now`, having lost its entries up to `fence`.
     pub(super) fn new(raft: &Raft, now: u64, fence: Option<Index>, session_lifetime: Option<u64>) -> Self {
         let (config, status) = (raft.config().clone(), raft.status());
+        let mut duties = driver::Duties::default();
+        duties.deadline = raft.next_deadline().map(|deadline| deadline.0);
         let clauses = Clauses {
             now,
             status,
             cause: Cause::of(&Input::Timeout),
             // A promise outlives a restart, and the node cannot know when it made its last one.
             leader_heard: (config.check_quorum && status.term > 0).then_some(now),
-            reached: RefCell::default(),
+            reached: RefCell::new(status.amnesia.then_some(benefits::AMNESIA).into_iter().collect()),
             reported: 0,
-            unanswered: 0,
+            duties,
+            recorded: metadata::Recorded::default(),
+            state: state::State::default(),
             applying: applying::Applying::new(&status),
             campaigns: campaigns::Campaigns::new(&config, now),
             changes: changes::Changes::default(),
@@ -138,18 +149,57 @@ impl Contract {
     }
 
     /// Checks how the state machine dealt with the command at `index`.
-    pub(super) fn executed(&mut self, index: Index, command: &Command<'_>, applied: &Applied) {
+    pub(super) fn executed(&mut self, index: Index, command: &Command<'_>, applied: &Applied, store: &Store) {
         let Some(clauses) = &mut self.clauses else { return };
         let verdict = clauses
             .sessions
             .check(index, command.operation().0, applied, &clauses.reached);
+        let verdict = verdict.and_then(|()| match store.mutant_neglects_hash() {
+            true => Ok(()),
+            false => clauses.state.check(index, applied, store),
+        });
         self.conclude(verdict);
     }
 
-    /// Checks the driver after it has executed all outputs.
-    pub(super) fn acted(&mut self, raft: &Raft, driver: Driver, file: &mut FileUse) {
-        let Some(clauses) = &self.clauses else { return };
-        let verdict = driver.check(clauses).and_then(|()| file.check(raft));
+    /// Checks the reply that the driver has made of the core's answer.
+    pub(super) fn responded(&mut self, operation: &Operation, outcome: Outcome, reply: &Reply) {
+        let Some(clauses) = &mut self.clauses else { return };
+        let verdict = clauses.duties.responded(operation, outcome, reply);
+        self.conclude(verdict);
+    }
+
+    /// Records that `message` took a frame of `bytes`.
+    pub(super) fn encoded(&self, message: &Message, bytes: usize) {
+        let size = super::frame::size(message);
+        if let Some(clauses) = &self.clauses
+            && size >= 1_024.max(2 * bytes as u64)
+        {
+            turn::reach(&clauses.reached, benefits::COMPRESSED);
+        }
+    }
+
+    /// Checks the driver after it has booted, or executed all outputs.
+    #[inline]
+    pub(super) fn audit(node: &mut KvNode, ctx: &Ctx<'_>) {
+        let driver = Driver {
+            applied: node.applied(),
+            pending: node.pending.len(),
+            replies: node.replies.len(),
+            has_backlog: !node.backlog.is_empty(),
+            pieces: node.backlog.started,
+            is_slow: ctx.work_takes_time(),
+            timer: ctx.timer(),
+        };
+        let metadata = node.storage.file.position().metadata;
+        node.contract
+            .acted(&node.raft, driver, &metadata, &mut node.storage.contract);
+    }
+
+    fn acted(&mut self, raft: &Raft, driver: Driver, metadata: &Metadata, file: &mut FileUse) {
+        let Some(clauses) = &mut self.clauses else { return };
+        let verdict = clauses
+            .check_driver(driver, metadata, file)
+            .and_then(|()| file.check(raft));
         self.conclude(verdict);
     }
 
@@ -173,6 +223,14 @@ impl Contract {
 }
 
 impl Clauses {
+    fn check_driver(&mut self, driver: Driver, metadata: &Metadata, file: &FileUse) -> Verdict {
+        self.duties
+            .check(driver, self.applying.handed_out, self.status.applied)?;
+        let written = self.writes.latest().filter(|(id, _)| Some(*id) == file.written);
+        self.recorded
+            .check(metadata, &self.status, written.map(|(_, last)| last))
+    }
+
     fn check(&mut self, raft: &Raft, outputs: &[Output]) -> Verdict {
         let after = raft.status();
         let turn = &Turn {
@@ -202,12 +260,14 @@ impl Clauses {
         self.campaigns.check(turn)?;
         if turn.has_restored() {
             self.sessions.forget();
+            self.state = state::State::default();
         }
         if turn.hears_leader() {
             self.leader_heard = Some(self.now);
         }
-        self.unanswered =
-            (self.unanswered + usize::from(turn.request().is_some())).saturating_sub(turn.answers().count());
+        self.duties.add(turn.request().is_some(), turn.answers());
+        self.duties.deadline = turn.deadline;
+        self.recorded.must_lift_fence |= matches!(turn.input, Input::Persisted(_)) && !turn.before.fenced;
         self.status = after;
         Ok(())
     }

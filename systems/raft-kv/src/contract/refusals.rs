@@ -85,10 +85,11 @@ impl Refusals {
     }
 }
 
-/// Returns the bytes with which an entry counts against limits. Only a command has a size of its own.
+/// Returns the bytes with which an entry counts against limits.
 pub fn size(entry: &Entry) -> usize {
     match &entry.content {
         Content::Command(command) => command.len(),
-        other => other.size(),
+        Content::Configuration(members) => 8 * members.members().count(),
+        Content::Noop => 0,
     }
 }

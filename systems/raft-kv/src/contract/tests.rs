@@ -2,8 +2,9 @@
 
 use super::super::store::Applied;
 use super::sessions::Sessions;
-use super::{Contract, Driver, FileUse};
+use super::{Contract, Driver, FileUse, Metadata};
 use raft_core::{Body, Config, DurableState, Input, Members, NodeId, Outcome, Output, Raft, RequestId, Time};
+use simulator::{LocalTime, SyncToken};
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
@@ -233,33 +234,53 @@ fn a_session_lives_exactly_as_long_as_its_lifetime() {
     }
 }
 
+/// Returns the rule that an idle node breaks once its driver, metadata or file is falsified.
+fn broken(falsify: fn(&mut Driver, &mut Metadata, &mut FileUse)) -> Option<&'static str> {
+    let (raft, mut contract) = node(0, &DurableState::default(), |_| {});
+    let (mut driver, mut metadata, mut file) = <(Driver, Metadata, FileUse)>::default();
+    driver.timer = Some(LocalTime(0));
+    falsify(&mut driver, &mut metadata, &mut file);
+    contract.acted(&raft, driver, &metadata, &mut file);
+    contract.breach().map(|breach| breach.rule)
+}
+
 #[test]
-fn the_driver_passes_everything_on_and_spares_its_file() {
-    let broken = |driver, act: fn(&mut FileUse)| {
-        let ((raft, mut contract), mut file) = (node(0, &DurableState::default(), |_| {}), FileUse::default());
-        act(&mut file);
-        contract.acted(&raft, driver, &mut file);
-        contract.breach().map(|breach| breach.rule)
-    };
-    let idle = Driver {
-        applied: 0,
-        pending: 0,
-        has_backlog: false,
-    };
-    assert_eq!(broken(idle, |_| {}), None);
-    assert_eq!(broken(Driver { applied: 1, ..idle }, |_| {}), Some("applied-index"));
+fn the_driver_passes_everything_on() {
+    assert_eq!(broken(|_, _, _| {}), None);
+    assert_eq!(broken(|driver, _, _| driver.applied = 1), Some("applied-index"));
+    assert_eq!(broken(|driver, _, _| driver.pending = 1), Some("answer-not-passed-on"));
+    assert_eq!(broken(|driver, _, _| driver.replies = 1), Some("replies-kept"));
+    assert_eq!(broken(|driver, _, _| driver.timer = None), Some("timer-not-set"));
+    assert_eq!(broken(|driver, _, _| driver.pieces = 1), Some("work-needless"));
+    assert_eq!(broken(|_, next, _| next.amnesia = true), Some("loss-misrecorded"));
+}
+
+#[test]
+fn the_file_is_written_in_order() {
+    const NOW: LocalTime = LocalTime(0);
+    fn rewrite(file: &mut FileUse) -> &mut FileUse {
+        file.rewrote((1_000, &[0]));
+        file.sync_begun(SyncToken(1));
+        file
+    }
+    fn lose(file: &mut FileUse) {
+        let recovered = super::super::log_file::LogFile::recover(&simulator::DiskImage::new(&[]));
+        *file = FileUse::new(0..0, &recovered, true, NOW);
+    }
+    assert_eq!(broken(|_, _, file| file.rewrote((0, &[0]))), Some("write-without-sync"));
+    assert_eq!(broken(|_, _, file| lose(file)), Some("loss-not-recorded"));
+    assert_eq!(broken(|_, _, file| rewrite(file).sync_ended()), Some("rewrite-early"));
     assert_eq!(
-        broken(Driver { pending: 1, ..idle }, |_| {}),
-        Some("answer-not-passed-on")
+        broken(|_, _, file| rewrite(file).discarded(1_000)),
+        Some("discard-early")
     );
-    assert_eq!(broken(idle, |file| file.wrote(0)), Some("write-without-sync"));
     assert_eq!(
-        broken(idle, |file| *file = FileUse::new(0..9, true)),
-        Some("loss-not-recorded")
+        broken(|_, _, file| rewrite(file).sync_begun(SyncToken(1))),
+        Some("token-reused")
     );
-    let rewrite = |file: &mut FileUse| {
-        file.rewrote(1_000);
-        file.synced();
-    };
-    assert_eq!(broken(idle, rewrite), Some("rewrite-early"));
+    assert_eq!(broken(|_, _, file| file.retried(NOW)), Some("retry-early"));
+    assert_eq!(
+        broken(|_, _, file| file.appended(None, None, || NOW)),
+        Some("vouching-needless")
+    );
 }

@@ -64,9 +64,19 @@ impl Writes {
             "counts {counted} entries as durable, and {} are",
             self.durable
         );
+        require!(
+            turn.led() || !turn.leads() || self.hard_state == turn.raft.hard_state(),
+            "own-vote-not-durable",
+            "leads before its vote for itself is durable"
+        );
         self.follow_fence(turn);
         self.check_failure(turn)?;
         self.check_waiting(turn)
+    }
+
+    /// Returns the latest write in flight, and the last entry of the log as of that write.
+    pub fn latest(&self) -> Option<(WriteId, Index)> {
+        self.in_flight.back().map(|&(id, last, _)| (id, last))
     }
 
     fn completed(&mut self, turn: &Turn<'_>, id: WriteId) -> Verdict {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// The maximum size of a record's body, in bytes. A larger length indicates corruption.
+/// The maximum size of a record's body, in bytes.
 const BODY_BYTES_MAX: usize = 64 << 20;
 /// `magic | length | checksum | chain | epoch: u32 LE each | offset | follows | durable: u64 LE each`.
 const HEADER_BYTES: usize = 44;
@@ -212,7 +212,7 @@ impl<'a> Framed<'a> {
         let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
         let length = word(header, 4) as usize;
         let has_magic = header[..4] == MAGIC_WHOLE || header[..4] == MAGIC;
-        if !has_magic || length == 0 || length > BODY_BYTES_MAX {
+        if !has_magic {
             return None;
         }
         let body = rest.get(..length)?;

@@ -35,6 +35,7 @@ pub(super) fn needs_contract(cluster: &Cluster<'_>) -> bool {
     let is_own = |name: &str| SITUATIONS.iter().any(|own| own.name == name);
     listed.iter().any(|name| name == CONTRACT || name == LOSS_DETECTED)
         || cluster.scenario.expect.reach.iter().any(|goal| is_own(&goal.name))
+        || cluster.scenario.expect.never.iter().any(|name| is_own(name))
 }
 
 /// Passes on what the nodes' contracts have found.
