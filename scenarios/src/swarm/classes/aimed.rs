@@ -29,6 +29,8 @@ const TURNS: [&str; 6] = [
 
 /// The number of situations that `ambush` waits for. Most never occur in a given run.
 const AMBUSHES: usize = 8;
+/// `ambush` draws from a system's first situations only, so that one added to `raft-kv` does not change its seeds.
+const AMBUSHED_MAX: usize = 103;
 
 pub(super) const LATE_MESSAGES: Class = Class {
     name: "late-messages",
@@ -163,6 +165,7 @@ pub(super) const AMBUSH: Class = Class {
     about: "faults strike at a few of the system's situations, whichever it has",
     apply: |scenario, draws| {
         let (scales, situations) = (Scales::of(scenario), scenario.known.situations);
+        let situations = &situations[..situations.len().min(AMBUSHED_MAX)];
         for _ in 0..AMBUSHES.min(situations.len()) {
             let (situation, kind) = (draws.of(situations), any_fault(scales, draws));
             let after = within(draws.of(&[0, scales.round_trip]));

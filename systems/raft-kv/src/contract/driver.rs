@@ -51,7 +51,7 @@ impl Duties {
         }
     }
 
-    /// A refusal names the leader that the core knows. Any other sends a client elsewhere, and is final for an operator.
+    /// A refusal names the leader that the core knows. Any other makes a client retry and an operator give up.
     pub fn responded(&mut self, operation: &Operation, outcome: Outcome, reply: &Reply) -> Verdict {
         if !matches!(outcome, Outcome::Committed { .. }) {
             self.urgent = self.urgent.saturating_sub(1);
