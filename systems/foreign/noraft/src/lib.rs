@@ -16,6 +16,7 @@ pub use mutants::Mutant;
 pub use node::{Server, ServerConfig, Snapshot};
 
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
@@ -121,6 +122,15 @@ impl System for NoraftKv {
             decided: server.raft.commit_index().get(),
             receiving: (0, 0),
         }
+    }
+
+    fn can_do_without(
+        &self,
+        lost: &BTreeSet<NodeId>,
+        all: &Survivors<'_, Server>,
+        (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    ) -> bool {
+        !scripted.iter().any(Operation::changes_members) && members::survive(lost, all, asked)
     }
 
     fn bugs(&self) -> &'static [PlantedBug] {

@@ -1,7 +1,8 @@
-//! Translates an operator's command into a configuration for the library.
+//! Translates an operator's command into a configuration for the library, and says which nodes may be lost.
 
-use noraft::{ClusterConfig, NodeId};
-use squall::prelude::Operation;
+use super::node::Server;
+use noraft::{ClusterConfig, Log, LogEntry, NodeId};
+use squall::prelude::{self, Operation, Survivors};
 use std::collections::BTreeSet;
 
 /// Returns the configuration to propose, or `None` if a change is in progress or there is nothing to change.
@@ -26,4 +27,33 @@ pub(crate) fn after(now: &ClusterConfig, order: &Operation) -> Option<ClusterCon
 
 pub(crate) fn votes(config: &ClusterConfig, node: NodeId) -> bool {
     config.voters.contains(&node) || config.new_voters.contains(&node)
+}
+
+/// Returns whether every voter set that a server holds or an operator has `asked` for keeps a quorum without `lost`.
+pub(crate) fn survive(
+    lost: &BTreeSet<prelude::NodeId>,
+    all: &Survivors<'_, Server>,
+    asked: &BTreeSet<Vec<u16>>,
+) -> bool {
+    // Until the first entry is replicated, only its author knows that there is a cluster.
+    let is_founded = all
+        .up()
+        .any(|(node, server)| !lost.contains(&node) && !server.raft.config().voters.is_empty());
+    let held = all.up().flat_map(|(_, server)| voter_sets(server.raft.log()));
+    is_founded
+        && held
+            .chain(asked.iter().cloned())
+            .all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
+}
+
+fn voter_sets(log: &Log) -> impl Iterator<Item = Vec<u16>> {
+    let in_log = log.entries().iter().filter_map(|entry| match entry {
+        LogEntry::ClusterConfig(config) => Some(config),
+        _ => None,
+    });
+    in_log
+        .chain([log.snapshot_config().clone()])
+        .flat_map(|config| [config.voters, config.new_voters])
+        .filter(|voters| !voters.is_empty())
+        .map(|voters| voters.iter().map(|id| id.get() as u16).collect())
 }

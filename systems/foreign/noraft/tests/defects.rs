@@ -196,3 +196,38 @@ fn a_node_that_missed_its_promotion_takes_every_vote_request_for_disruptive() {
     deliver(&mut servers, messages, |_, to, _| to != 0);
     assert!(servers[1].node.role().is_leader());
 }
+
+/// docs/foreign/noraft-4.md
+#[test]
+fn a_leader_that_restarts_during_its_removal_leaves_nobody_to_elect() {
+    let mut servers = cluster(2);
+    let joint = servers[0].node.config().to_joint_consensus(&[], &[NodeId::new(0)]);
+    servers[0].node.propose_config(joint);
+    let messages = servers[0].execute();
+    let reply = deliver(&mut servers, messages, |from, _, _| from == 0);
+    // The leader commits the joint configuration, and stores the final one. It restarts before that is sent.
+    deliver(&mut servers, reply, |from, _, _| from == 1);
+    servers[0].restart();
+
+    for candidate in [0, 1].repeat(100) {
+        servers[candidate].node.handle_election_timeout();
+        let messages = servers[candidate].execute();
+        deliver(&mut servers, messages, |_, _, _| true);
+        assert!(!servers[candidate].node.role().is_leader());
+    }
+}
+
+/// docs/foreign/noraft-5.md
+#[test]
+fn duplicated_messages_multiply_while_commands_keep_coming() {
+    let (mut servers, mut calls) = (cluster(2), Vec::new());
+    // In each round trip one command is proposed, and every fourth call arrives twice.
+    for _ in 0..30 {
+        let copies: Vec<_> = calls.iter().step_by(4).cloned().collect();
+        let replies = deliver(&mut servers, [calls, copies].concat(), |from, _, _| from == 0);
+        servers[0].node.propose_command();
+        calls = servers[0].execute();
+        calls.extend(deliver(&mut servers, replies, |from, _, _| from == 1));
+    }
+    assert!(calls.len() > 1_000, "{} calls are in flight", calls.len());
+}

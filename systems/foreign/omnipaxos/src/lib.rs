@@ -3,6 +3,7 @@
 
 mod apply;
 mod disk;
+mod durable;
 mod held;
 mod info;
 mod members;
@@ -19,9 +20,11 @@ pub use mutants::Mutant;
 pub use node::{Server, ServerConfig};
 pub use unicache::Entry;
 
+use durable::{DecidedDurable, PromiseKept};
 use held::DecidedHeld;
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +82,7 @@ impl System for OmniPaxosKv {
             trims_decided: cluster.flag("trims_decided"),
             stop_sign_once: cluster.flag("stop_sign_once"),
             answers_stop_sign: cluster.flag("answers_stop_sign"),
+keeps_promises: cluster.flag("keeps_promises"),
             unicache: cluster.number("unicache") as usize,
             mutant: Mutant::of(cluster),
         }
@@ -118,6 +122,8 @@ impl System for OmniPaxosKv {
         vec![
             OwnProperty::new::<DecidedAgrees>(DecidedAgrees::NAME, DecidedAgrees::ABOUT),
             OwnProperty::new::<DecidedHeld>(DecidedHeld::NAME, DecidedHeld::ABOUT),
+            OwnProperty::new::<DecidedDurable>(DecidedDurable::NAME, DecidedDurable::ABOUT),
+            OwnProperty::new::<PromiseKept>(PromiseKept::NAME, PromiseKept::ABOUT),
         ]
     }
 
@@ -134,12 +140,21 @@ impl System for OmniPaxosKv {
         server.progress()
     }
 
+    fn can_do_without(
+        &self,
+        lost: &BTreeSet<NodeId>,
+        all: &Survivors<'_, Server>,
+        (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    ) -> bool {
+        !scripted.iter().any(Operation::changes_members) && members::survive(lost, all, asked)
+    }
+
     fn bugs(&self) -> &'static [PlantedBug] {
         Mutant::PLANTED
     }
 }
 
-const SETTINGS: [Setting; 10] = [
+const SETTINGS: [Setting; 11] = [
     Setting::count(
         "snapshot_every",
         50,
@@ -177,6 +192,7 @@ const SETTINGS: [Setting; 10] = [
         true,
         "whether a follower that is sent its stop sign again asks to be synchronized; the library stays silent",
     ),
+Setting::flag("keeps_promises", true, "whether a leader that may adopt a snapshot ignores `PrepareReq` until it has a quorum; otherwise logs diverge"),
     Setting::count(
         "unicache",
         0,

@@ -12,6 +12,7 @@ use super::node::Server;
 use omnipaxos::ClusterConfig;
 use omnipaxos::util::{FlexibleQuorum, NodeId as Pid};
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// The library counts servers from 1.
 pub(crate) fn pid_of(node: NodeId) -> Pid {
@@ -48,6 +49,13 @@ impl Server {
     /// Returns the number of that configuration.
     pub fn configuration(&self) -> u32 {
         self.start.members.configuration_id
+    }
+
+    pub(super) fn write_quorum(&self) -> usize {
+        let members = &self.start.members;
+        members
+            .flexible_quorum
+            .map_or(members.nodes.len() / 2 + 1, |quorum| quorum.write_quorum_size)
     }
 
     /// Proposes the voters that `order` asks for; the library has no learners. Returns whether it took the proposal.
@@ -87,4 +95,23 @@ impl Server {
             self.queue(member, Body::Hello);
         }
     }
+}
+
+/// Returns whether every voter set that a server holds or an operator has `asked` for keeps a quorum without `lost`.
+pub(crate) fn survive(lost: &BTreeSet<NodeId>, all: &Survivors<'_, Server>, asked: &BTreeSet<Vec<u16>>) -> bool {
+    all.up().all(|(_, server)| {
+        let asked = asked
+            .iter()
+            .map(|voters| configuration(0, voters.clone(), server.config.write_quorum));
+        asked.chain([server.start.members.clone()]).all(|members| {
+            let left = members
+                .nodes
+                .iter()
+                .filter(|pid| !lost.contains(&node_of(**pid)))
+                .count();
+            left >= members
+                .flexible_quorum
+                .map_or(members.nodes.len() / 2 + 1, |quorum| quorum.read_quorum_size)
+        })
+    })
 }

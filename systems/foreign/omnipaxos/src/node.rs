@@ -7,6 +7,7 @@
 //! [`OmniPaxos::reconnected`] after a gap, as if the connection had been re-established.
 
 use super::disk::{Change, Checkpoint, Journal, Log, SENDS_SNAPSHOTS};
+use super::durable::Durable;
 use super::members::{node_of, pid_of};
 use super::message::{Body, PaxosMessage, Request, Response};
 use super::mutants::Mutant;
@@ -43,6 +44,8 @@ pub struct ServerConfig {
     pub stop_sign_once: bool,
     /// Whether a follower that is sent its stop sign again asks to be synchronized.
     pub answers_stop_sign: bool,
+    /// Whether a leader that may adopt a snapshot ignores `PrepareReq` until it has a quorum.
+    pub keeps_promises: bool,
     /// The number of sessions in the UniCache, or 0 to disable it.
     pub unicache: usize,
     /// The planted bug to enable, if any.
@@ -70,6 +73,9 @@ pub struct Server {
     pub(super) paxos: Option<Paxos>,
     pub(super) journal: Journal,
     disk: Records<Vec<Change>>,
+    /// For the properties: what is on the disk, and what each sync in flight will put there.
+    pub(super) durable: Durable,
+    syncing: VecDeque<(SyncToken, Durable)>,
     boot: u32,
     /// The messages caused by the current input.
     queued: Vec<(NodeId, PaxosMessage)>,
@@ -118,6 +124,8 @@ impl Process for Server {
             start,
             journal,
             disk,
+            durable: Durable::default(),
+            syncing: VecDeque::new(),
             boot: ctx.boots(),
             queued: Vec::new(),
             outgoing: VecDeque::new(),
@@ -130,6 +138,7 @@ impl Process for Server {
             decided: Decided::default(),
         };
         server.restore(latest);
+        server.durable = server.written();
         server.process_output(ctx);
         ctx.set_timer(Some(ctx.now() + config.tick));
         server
@@ -171,7 +180,7 @@ impl Process for Server {
             self.collect_messages();
             self.reconcile(from, configuration, body);
         } else if let (Some(paxos), Body::Paxos(mut message)) = (&mut self.paxos, body)
-            && !workarounds::is_obsolete(&message, paxos)
+            && !workarounds::is_obsolete(&message, paxos) && !workarounds::withdraws_promise(&message, paxos, &self.config)
         {
             self.peers_decided.insert(from, decided);
             unicache::unpack(&mut message);
@@ -276,9 +285,18 @@ impl Server {
         self.apply(ctx);
         self.write(ctx);
         let token = self.disk.sync(ctx);
+        self.syncing.push_back((token, self.written()));
         self.outgoing
             .extend(self.queued.drain(..).map(|message| (token, message)));
         self.send(ctx);
+    }
+
+    fn written(&self) -> Durable {
+        let ballot = self.paxos.as_ref().map(Paxos::get_promise).unwrap_or_default();
+        Durable {
+            promise: (self.configuration(), ballot),
+            entries: self.progress().has,
+        }
     }
 
     fn collect_messages(&mut self) {
@@ -339,6 +357,9 @@ impl Server {
 
     /// Sends the messages whose writes are now durable.
     fn send(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some((_, state)) = self.syncing.pop_front_if(|(token, _)| self.disk.is_durable(*token)) {
+            self.durable = state;
+        }
         while let Some((token, _)) = self.outgoing.front()
             && (self.disk.is_durable(*token) || self.has(Mutant::SentBeforeSync))
         {

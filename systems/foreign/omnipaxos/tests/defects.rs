@@ -346,3 +346,45 @@ fn a_stop_sign_whose_acknowledgements_are_lost_closes_the_log_forever() {
         assert!(node.is_reconfigured().is_none() && node.append(Number(1)).is_err());
     }
 }
+
+/// Delivers what node `from` has to say to the nodes `to`, and drops the rest.
+fn tell(nodes: &mut [Node<true>], from: usize, to: &[usize]) {
+    for message in says(&mut nodes[from]) {
+        let receiver = message.get_receiver() as usize - 1;
+        if to.contains(&receiver) {
+            nodes[receiver].handle_incoming(message);
+        }
+    }
+}
+
+/// docs/foreign/omnipaxos-10.md
+#[test]
+fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on() {
+    let mut nodes = [1, 2, 3, 4, 5].map(|pid| {
+        let cluster = ClusterConfig { configuration_id: 1, nodes: (1..=5).collect(), flexible_quorum: None };
+        let server = ServerConfig { pid, ..ServerConfig::default() };
+        cluster.build_for_server(server, MemoryStorage::default()).unwrap()
+    });
+    nodes[0].try_become_leader();
+    deliver(&mut nodes, None);
+
+    // Nodes 0, 2 and 3 accept an entry, and only node 0 learns that it is decided.
+    nodes[0].append(Number(1)).unwrap();
+    tell(&mut nodes, 0, &[2, 3]);
+    tell(&mut nodes, 2, &[0]);
+    tell(&mut nodes, 3, &[0]);
+    tell(&mut nodes, 0, &[]);
+
+    // Node 0 promises to follow node 1, and reconnects before the other promises arrive.
+    nodes[1].try_become_leader();
+    tell(&mut nodes, 1, &[0, 2, 3, 4]);
+    nodes[0].reconnected(2);
+    tell(&mut nodes, 0, &[1]);
+    deliver(&mut nodes, Some(0));
+
+    for number in 2..=3 {
+        nodes[1].append(Number(number)).unwrap();
+        deliver(&mut nodes, Some(0));
+    }
+    assert_eq!((decided(&nodes[1]), decided(&nodes[4])), (vec![1, 2, 3], vec![2, 3]));
+}

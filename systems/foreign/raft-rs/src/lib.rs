@@ -24,6 +24,7 @@ pub use node::{Server, ServerConfig};
 use raft::eraftpb::Snapshot;
 use raft::{Config, ReadOnlyOption};
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
@@ -117,6 +118,8 @@ impl System for RaftRs {
             only_voter_begins_anew: cluster.flag("only_voter_begins_anew"),
             removed_leader_quits: cluster.flag("removed_leader_quits"),
             waits_for_snapshot: cluster.flag("waits_for_snapshot"),
+            only_voters_campaign: cluster.flag("only_voters_campaign"),
+            heeds_old_refusals: cluster.flag("heeds_old_refusals"),
             skips_syncs: cluster.flag("skips_syncs"),
             mutant: Mutant::of(cluster),
         }
@@ -198,12 +201,21 @@ impl System for RaftRs {
         }
     }
 
+    fn can_do_without(
+        &self,
+        lost: &BTreeSet<NodeId>,
+        all: &Survivors<'_, Server>,
+        (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    ) -> bool {
+        !scripted.iter().any(Operation::changes_members) && members::survive(lost, all, asked)
+    }
+
     fn bugs(&self) -> &'static [PlantedBug] {
         Mutant::PLANTED
     }
 }
 
-const SETTINGS: [Setting; 11] = [
+const SETTINGS: [Setting; 13] = [
     Setting::word(
         "reads",
         &["index", "lease"],
@@ -257,6 +269,16 @@ const SETTINGS: [Setting; 11] = [
         "whether the driver holds an election back until a received snapshot is durable; the library panics",
     ),
     Setting::flag(
+        "only_voters_campaign",
+        true,
+        "whether the driver refuses a campaign at a server that is no voter; the library panics if a stranger wins",
+    ),
+    Setting::flag(
+        "heeds_old_refusals",
+        true,
+        "whether a refused pre-vote of a lower term may advance the commit index; the library drops it",
+    ),
+    Setting::flag(
         "batch_append",
         false,
         "`Config::batch_append`: entries join a message that has not left yet",
@@ -266,7 +288,8 @@ const SETTINGS: [Setting; 11] = [
         "skips_syncs",
         false,
         "whether a `Ready` is synced only if its `must_sync` says so",
-    ),
+    )
+    .drawn(&[SettingValue::Flag(false), SettingValue::Flag(true)]),
     Setting::count(
         "heartbeat_ticks",
         5,

@@ -4,9 +4,11 @@
 //! is appended, so this module computes it too.
 
 use super::log::{decoded, node_of};
+use super::node::Server;
 use raft::prelude::*;
 use squall::logbook::Members;
 use squall::prelude::*;
+use std::collections::BTreeSet;
 
 /// Returns the result of applying `change` to `before`.
 pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
@@ -87,4 +89,15 @@ pub(crate) fn told(members: &ConfState) -> Members {
         outgoing: nodes(&members.voters_outgoing),
         learners: nodes(&members.learners),
     }
+}
+
+/// Returns whether every voter set that a server holds or an operator has `asked` for keeps a quorum without `lost`.
+pub(crate) fn survive(lost: &BTreeSet<NodeId>, all: &Survivors<'_, Server>, asked: &BTreeSet<Vec<u16>>) -> bool {
+    let held = all.up().flat_map(|(_, server)| server.held.values());
+    let held = held
+        .flat_map(|members| [&members.voters, &members.voters_outgoing])
+        .filter(|voters| !voters.is_empty());
+    let held = held.map(|voters| voters.iter().map(|id| *id as u16 - 1).collect());
+    held.chain(asked.iter().cloned())
+        .all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
 }

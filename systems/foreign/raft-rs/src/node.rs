@@ -30,6 +30,10 @@ pub struct ServerConfig {
     pub removed_leader_quits: bool,
     /// Whether the driver holds an election back until a received snapshot is durable.
     pub waits_for_snapshot: bool,
+    /// Whether the driver refuses a campaign at a server that is no voter.
+    pub only_voters_campaign: bool,
+    /// Whether a refused pre-vote of a lower term may advance the commit index.
+    pub heeds_old_refusals: bool,
     /// Whether a `Ready` is synced only if its `must_sync` says so.
     pub skips_syncs: bool,
     /// The planted bug to enable, if any.
@@ -158,7 +162,7 @@ impl Process for Server {
         ctx.set_timer(Some(ctx.now() + self.config.tick));
     }
 
-    fn on_message(&mut self, from: NodeId, RaftMessage(message): RaftMessage, ctx: &mut Ctx<'_>) {
+    fn on_message(&mut self, from: NodeId, RaftMessage(mut message): RaftMessage, ctx: &mut Ctx<'_>) {
         let from = u64::from(from.0) + 1;
         match message.get_msg_type() {
             // The transport's acknowledgement of a snapshot: see `send`.
@@ -172,6 +176,14 @@ impl Process for Server {
                 received.set_msg_type(MessageType::MsgSnapStatus);
                 received.to = from;
                 self.send(vec![received], ctx);
+            }
+            // raft-rs-6: the library drops a refusal of a lower term, and the commit index that it carries.
+            MessageType::MsgRequestPreVoteResponse
+                if self.config.heeds_old_refusals
+                    && message.reject
+                    && message.commit > self.raft().raft_log.committed =>
+            {
+                message.term = message.term.max(self.raft().term);
             }
             MessageType::MsgTimeoutNow if !self.may_campaign() => return,
             MessageType::MsgTimeoutNow if message.term == self.raft.raft.term => {
@@ -209,7 +221,7 @@ impl Process for Server {
                 true
             }
             Operation::Campaign => {
-                if self.may_campaign() {
+                if self.may_campaign() && (self.raft().promotable() || !self.config.only_voters_campaign) {
                     let _ = self.raft.campaign();
                 }
                 self.respond(client, sequence, Reply::Done, ctx);

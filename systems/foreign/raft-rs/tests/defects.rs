@@ -163,19 +163,23 @@ fn three(config_of: impl Fn(u64) -> Config) -> Vec<RawNode<MemStorage>> {
     nodes
 }
 
-/// docs/foreign/raft-rs-2.md
-#[test]
-#[should_panic(expected = "called `Option::unwrap()` on a `None` value")]
-fn a_leader_that_was_removed_panics_at_its_next_commit() {
-    let mut nodes = three(config);
+fn removal(node_id: u64) -> ConfChangeV2 {
     let mut remove = ConfChangeSingle {
-        node_id: 1,
+        node_id,
         ..ConfChangeSingle::default()
     };
     remove.set_change_type(ConfChangeType::RemoveNode);
     let mut change = ConfChangeV2::default();
     change.set_changes(vec![remove].into());
-    nodes[0].propose_conf_change(Vec::new(), change).unwrap();
+    change
+}
+
+/// docs/foreign/raft-rs-2.md
+#[test]
+#[should_panic(expected = "called `Option::unwrap()` on a `None` value")]
+fn a_leader_that_was_removed_panics_at_its_next_commit() {
+    let mut nodes = three(config);
+    nodes[0].propose_conf_change(Vec::new(), removal(1)).unwrap();
     // Propose a command after the removal, before that is committed.
     nodes[0].propose(Vec::new(), b"A".to_vec()).unwrap();
     let messages = handle(&mut nodes[0]).messages;
@@ -279,4 +283,49 @@ fn it_campaigns_once_the_snapshot_is_durable() {
     follower.advance_apply_to(10);
     while !follower.tick() {}
     assert_eq!(follower.raft.state, StateRole::Candidate);
+}
+
+/// docs/foreign/raft-rs-5.md
+#[test]
+#[should_panic(expected = "called `Option::unwrap()` on a `None` value")]
+fn a_server_that_has_not_joined_panics_when_told_to_campaign() {
+    let _ = node(&config(4), MemStorage::new()).campaign();
+}
+
+/// docs/foreign/raft-rs-6.md
+#[test]
+fn a_voter_in_a_higher_term_never_learns_that_its_peer_was_removed() {
+    let config = |id| Config {
+        pre_vote: true,
+        ..config(id)
+    };
+    let mut nodes = [1, 2].map(|id| node(&config(id), storage(&[1, 2], &[])));
+    nodes[0].campaign().unwrap();
+    let messages = handle(&mut nodes[0]).messages;
+    deliver(&mut nodes, messages, |_| false);
+
+    // Node 2 stores the removal of node 1. While its acknowledgement is on the way, it enters the next term.
+    nodes[0].propose_conf_change(Vec::new(), removal(1)).unwrap();
+    for message in handle(&mut nodes[0]).messages {
+        nodes[1].step(message).unwrap();
+    }
+    let acknowledgement = handle(&mut nodes[1]).messages;
+    nodes[1].campaign().unwrap();
+    let messages = handle(&mut nodes[1]).messages;
+    deliver(&mut nodes, messages, |message| {
+        message.get_msg_type() == MessageType::MsgRequestVote
+    });
+
+    // Node 1 appends one more entry, commits its removal, and restarts before node 2 hears of either.
+    nodes[0].propose(Vec::new(), b"A".to_vec()).unwrap();
+    handle(&mut nodes[0]);
+    deliver(&mut nodes, acknowledgement, |message| message.from == 1);
+    nodes[0] = node(&config(1), nodes[0].store().clone());
+
+    for ticked in [0, 1].repeat(1_000) {
+        nodes[ticked].tick();
+        let messages = handle(&mut nodes[ticked]).messages;
+        deliver(&mut nodes, messages, |_| false);
+        assert!(nodes.iter().all(|node| node.raft.state != StateRole::Leader));
+    }
 }
