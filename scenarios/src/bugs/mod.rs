@@ -169,7 +169,7 @@ pub fn resume(
             let scenarios = if group[0].blind { &blind } else { plan.scenarios };
             // Sending fails only if the observer has panicked.
             trial::run(plan, scenarios, group, interrupted, |task, trial| {
-                drop(sender.send((task, trial)))
+                let _ = sender.send((task, trial));
             });
         }
     };

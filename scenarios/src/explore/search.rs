@@ -92,7 +92,8 @@ impl<'a> Search<'a> {
         self.archive.visited()
     }
 
-    /// Chooses the next runs. [`Strategy::Branch`] needs them run with [`RunOptions::sightings`](crate::run::RunOptions).
+    /// Chooses the next runs. [`Strategy::Branch`] needs them run with
+    /// [`RunOptions::sightings`](crate::run::RunOptions).
     pub fn propose(&mut self) -> Batch {
         self.proposed += 1;
         let steers = self.strategy == Strategy::Branch && self.proposed > WARM_UP && !self.stream.chance(PLAIN);
