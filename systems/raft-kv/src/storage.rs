@@ -106,6 +106,7 @@ impl Storage {
             contract,
         };
         if recovered.damaged {
+            storage.wakes = None;
             storage.vouch(ctx);
         }
         storage
