@@ -10,6 +10,7 @@ use crate::TOOL;
 use crate::capsule::Capsule;
 use crate::explore::{Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy};
 use crate::program;
+use crate::run::RunOptions;
 use crate::scenario::Scenario;
 use crate::verdict::Failure;
 use clap::Args;
@@ -24,6 +25,9 @@ use std::time::Duration;
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
 /// The default directory for capsules. It is created only if there are any.
 const OUT_DEFAULT: &str = "target/squall";
+
+/// The time between lines of progress where no bar is drawn.
+const LINE_EVERY: Duration = Duration::from_secs(10);
 
 const EXAMPLES: &str = "\
 A sweep finds shallow bugs and checks coverage goals. This finds bugs that need several rare things in one run.
@@ -56,7 +60,7 @@ pub struct ExploreArgs {
     /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
-    /// Stop after this many distinct failure signatures; 0 for no limit
+    /// Stop starting runs after this many distinct failure signatures; 0 for no limit
     #[arg(long, value_name = "N", default_value_t = 1)]
     max_fail: usize,
     /// Directory for failure capsules (default: target/squall, created only if something fails)
@@ -90,6 +94,7 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
     let bar = bar(global, &exploration);
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
     let mut failures = Vec::new();
+    let mut next_line = LINE_EVERY;
     let report = crate::explore::explore(&exploration, &interrupted, |progress, found| {
         // Save each failure right away, so that the file in its replay command cannot be lost.
         for found in &found[failures.len()..] {
@@ -110,6 +115,13 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
             failures.push(failed);
         }
         shown(bar.as_ref(), &exploration, progress);
+        if bar.is_none() && global.progress != ProgressMode::None && progress.elapsed >= next_line {
+            next_line = progress.elapsed + LINE_EVERY;
+            output::notice(
+                global,
+                &format_args!("{} s: {}", progress.elapsed.as_secs(), counts(progress)),
+            );
+        }
     });
     if let Some(bar) = bar {
         bar.finish_and_clear();
@@ -146,12 +158,16 @@ fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: Exp
     } else {
         elapsed
     });
-    bar.set_message(format!(
+    bar.set_message(counts(progress));
+}
+
+fn counts(progress: ExplorationProgress) -> String {
+    format!(
         "{} runs  {} states  {} found",
         grouped(progress.runs),
         grouped(progress.states as u64),
         progress.found
-    ));
+    )
 }
 
 /// The JSON output of `squall explore`.
@@ -194,12 +210,17 @@ impl ExploreFailure {
     fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path) -> Self {
         let Candidate { scenario, seed: of, .. } = found.candidate;
         let subject = &subjects[scenario];
+        let mut failure = found.failure.clone();
         let write = || -> Result<PathBuf, CliError> {
             let capsule = Capsule::of_candidate(&subject.name, &subject.scenario, &found.candidate, subject.bug);
             let capsule = capsule.map_err(|error| CliError::NoCapsule {
                 seed: seed::shown(of),
                 error: Box::new(error),
             })?;
+            // The capsule leaves out faults that had no effect, so it numbers its events differently.
+            if let Some(replayed) = capsule.run(RunOptions::default()).failure {
+                failure = replayed;
+            }
             artifacts::write_capsule(out, &found.failure.signature, &capsule)
         };
         let (capsule, replay) = match found.candidate.is_plain() {
@@ -223,7 +244,7 @@ impl ExploreFailure {
             },
         };
         Self {
-            failure: found.failure.clone(),
+            failure,
             count: found.count,
             run: found.run,
             scenario: subject.scenario.name.clone(),

@@ -4,7 +4,7 @@ use super::ambush::Ambush;
 use crate::expectation;
 use crate::recovery::Milestone;
 use crate::run::{self, Branch, RunOptions, RunReport};
-use crate::scenario::{Choice, Scenario};
+use crate::scenario::{Choice, Scenario, Verdict};
 use crate::setup::Parameters;
 use crate::situations::{Landmark, Sighting, Situation};
 use crate::swarm::{self, scales::Scales};
@@ -88,6 +88,10 @@ impl Candidate {
         let mut resolved = resolved.map_or_else(|_| scenario.clone(), std::borrow::Cow::into_owned);
         if let Some(last) = self.turns.last() {
             let end = last.at.0 + HORIZON * Scales::of(&resolved).election;
+            // The scenario format refuses commands that would come after the faults.
+            let commands = resolved.orders.iter().map(|scripted| scripted.at_ns);
+            let commands = commands.chain(resolved.operator.map(|operator| operator.every.min_ns));
+            let end = commands.fold(end, |end, at| end.max(at + 1));
             let (usual, end) = (resolved.time.chaos_ns, end.min(longest(scenario, &resolved).0));
             let operations = u64::from(Parameters::new(&resolved, self.seed).operations) * end.div_ceil(usual);
             resolved.workload.operations = Choice::one(operations.min(OPERATIONS_MAX.into()) as u32);
@@ -144,7 +148,11 @@ impl Batch {
             }
         };
         let election = Duration(Scales::of(&resolved).election);
-        let last = longest(scenario, &resolved).0.saturating_sub(election.0);
+        let last = match scenario.expect.verdict {
+            Verdict::Pass => longest(scenario, &resolved).0.saturating_sub(election.0),
+            // A branch may well miss a failure that the scenario is written to show.
+            _ => 0,
+        };
         let outcome = |(candidate, report): (Candidate, RunReport)| CandidateOutcome {
             candidate,
             events: report.events,

@@ -10,7 +10,7 @@ use crate::scenario::Scenario;
 use crate::situations::Situation;
 use crate::swarm;
 use serde::{Deserialize, Serialize};
-use simulator::{Ratio, Stream};
+use simulator::{Ratio, Stream, Time};
 use std::collections::BTreeMap;
 
 /// The number of plain seeds that come first. They show what is rare, and find shallow bugs as soon as a sweep would.
@@ -150,7 +150,7 @@ impl<'a> Search<'a> {
         self.archive.add(outcome, &reached);
         if let Some(turn) = run.turns.last() {
             self.recipes.credit(turn, outcome);
-        } else if self.strategy == Strategy::Branch {
+        } else if self.strategy == Strategy::Branch && outcome.branchable_until > Time(0) {
             let ingredients = swarm::ingredients_of(&self.scenarios[run.scenario], run.seed, &run.added);
             if !ingredients.is_empty() {
                 self.needs.entry(run.scenario).or_default().add(&ingredients, &reached);

@@ -119,3 +119,22 @@ fn a_written_scenario_gets_no_kind_of_fault_that_it_lacks() {
         }
     }
 }
+
+#[test]
+fn a_branch_keeps_late_commands_and_an_expected_failure_is_not_branched() {
+    let mut written = scenario("membership-churn");
+    let late = written.time.chaos_ns - 5;
+    written.operator.as_mut().unwrap().every.min_ns = late;
+    let mut candidate = Candidate::of_seed(0, 0);
+    candidate.turns.push(candidate::Turn {
+        at: Time(1),
+        seed: 0,
+        ambushes: Vec::new(),
+    });
+    assert!(candidate.resolve(&written).time.chaos_ns > late);
+
+    let mut failing = scenario("gusts");
+    failing.expect.verdict = crate::scenario::Verdict::LivenessViolation;
+    let outcomes = Batch::of(Candidate::of_seed(0, 0)).run(&failing, sighted());
+    assert_eq!(outcomes[0].branchable_until, Time(0));
+}

@@ -181,7 +181,7 @@ impl Info {
         found.ok_or_else(|| UnknownBug {
             name: name.to_owned(),
             system: self.name,
-            planted: self.bugs.len(),
+            planted: self.bugs.len() + self.ladder.len(),
             nearest: nearest(name, &names()),
             not_planted: self.not_planted.iter().find(is_named).copied(),
         })

@@ -112,7 +112,7 @@ struct BugListing {
 /// Runs `squall bugs list` and `squall list bugs`.
 pub fn list(global: &Global) -> Done {
     let system = super::system();
-    let planted = system.bugs.iter().map(BugListing::planted);
+    let planted = system.bugs.iter().chain(system.ladder).map(BugListing::planted);
     let not_planted = system.not_planted.iter().map(BugListing::not_planted);
     let entries: Vec<BugListing> = planted.chain(not_planted).collect();
     output::result(global, &entries, || catalogue(&entries))?;

@@ -130,7 +130,11 @@ fn line(ended: &FinishedTrial) -> String {
         Some(found) => format!(
             "{bug} range {range}{blind}: found {cost}: {} {}  {}",
             found.scenario,
-            seed::shown(found.seed),
+            if found.steered {
+                "(steered)".to_owned()
+            } else {
+                seed::shown(found.seed)
+            },
             found.signature
         ),
         None => format!("{bug} range {range}{blind}: not found {cost}"),
