@@ -256,7 +256,8 @@ impl LogFile {
         let mut file = Self {
             start: bytes.start,
             position,
-            epoch: reader.epoch_max + 1,
+            // A torn record that lacks only zeros becomes whole if the file grows past it, and must then look old.
+            epoch: record::claimed_epochs(bytes, position.end).fold(reader.epoch_max, u32::max) + 1,
             data_end: position.end,
             bug,
             ..Self::default()

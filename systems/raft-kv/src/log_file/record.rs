@@ -14,6 +14,8 @@ const BODY_BYTES_MAX: usize = 64 << 20;
 const HEADER_BYTES: usize = 44;
 /// The checksum covers everything after it.
 const CHECKED_FROM: usize = 12;
+/// A larger epoch in an unverified header is garbage, and would leave too few epochs for the future.
+const PLAUSIBLE_EPOCHS: Range<u32> = 0..1 << 31;
 const MAGIC: [u8; 4] = *b"SqL1";
 /// The magic of a checkpoint record, which supersedes all earlier ones.
 const MAGIC_WHOLE: [u8; 4] = *b"SqLW";
@@ -249,11 +251,20 @@ fn word(header: &[u8], at: usize) -> u32 {
 
 /// Returns every record that starts in `range`, with its position, even where none is expected.
 pub fn find(file: FileBytes<'_>, range: Range<u64>) -> impl Iterator<Item = (u64, DecodedRecord<'_>)> {
-    let end = file.end().min(range.end);
-    let starts = move |position: &u64| {
+    magics(file, range).filter_map(move |position| Some((position, read(file, position)?)))
+}
+
+/// Returns the epoch in every header from `start` on, even if the rest of its record is missing or damaged.
+pub fn claimed_epochs(file: FileBytes<'_>, start: u64) -> impl Iterator<Item = u32> {
+    let epoch = move |position| Some(word(file.from(position)?.get(..20)?, 16));
+    magics(file, start..u64::MAX)
+        .filter_map(epoch)
+        .filter(|epoch| PLAUSIBLE_EPOCHS.contains(epoch))
+}
+
+fn magics(file: FileBytes<'_>, range: Range<u64>) -> impl Iterator<Item = u64> {
+    (range.start..file.end().min(range.end)).filter(move |position| {
         file.from(*position)
             .is_some_and(|bytes| bytes.starts_with(&MAGIC) || bytes.starts_with(&MAGIC_WHOLE))
-    };
-    let places = (range.start..end).filter(starts);
-    places.filter_map(move |position| Some((position, read(file, position)?)))
+    })
 }

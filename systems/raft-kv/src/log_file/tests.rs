@@ -495,3 +495,21 @@ proptest! {
         prop_assert!(recovered.damaged && recovered.state.amnesia && recovered.state.snapshot.is_none());
     }
 }
+
+#[test]
+fn a_torn_record_that_a_hole_completes_is_older_than_what_was_written_since() {
+    let mut bytes = file_of(&[write(1, None, &[])]);
+    let mut file = LogFile::recover(&DiskImage::new(&bytes)).file;
+    file.rewind();
+    bytes.extend(file.vouch().1.strip_suffix(&[0]).expect("it has no entries"));
+
+    // The next incarnation's first write is lost, and its second leaves a hole behind the torn record.
+    let mut file = LogFile::recover(&DiskImage::new(&bytes)).file;
+    file.append(&write(3, None, &[(1, 3, b"entry")]));
+    file.synced(file.position());
+    let (offset, record) = file.vouch();
+    bytes.resize(offset as usize, 0);
+    bytes.extend(record);
+    let recovered = LogFile::recover(&DiskImage::new(&bytes));
+    assert_eq!((recovered.damaged, recovered.state.hard_state.term), (true, 3));
+}
