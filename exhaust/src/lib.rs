@@ -70,6 +70,7 @@ mod network;
 mod search;
 mod system;
 mod table;
+mod visited;
 
 pub use network::Repeats;
 pub use search::{Bounds, Ending, NODES_MAX, PathStep, Progress, QUOTAS, Search, StepCause};

@@ -4,16 +4,18 @@
 //! run once per pair of its own state and an input, however many global states contain that pair.
 
 mod path;
+mod reductions;
 
 pub use path::{PathStep, StepCause};
 
 use crate::judges::Judges;
 use crate::network::{NONE, Network, Repeats};
 use crate::system::{Quota, Step, System};
-use crate::table::{Map, Table, fingerprint, number_of};
-use hashbrown::HashSet;
-use rustc_hash::FxBuildHasher;
+use crate::table::{Map, Table, number_of};
+use crate::visited::Visited;
+use reductions::LastStep;
 use std::ops::Range;
+use xxhash_rust::xxh3::xxh3_128;
 
 /// The maximum number of nodes in a system.
 pub const NODES_MAX: usize = 5;
@@ -28,21 +30,44 @@ pub struct Bounds {
     pub quotas: [u8; QUOTAS - 1],
     /// How often a message may arrive.
     pub repeats: Repeats,
-    /// The maximum number of steps in a run.
+    /// The search stops once it has covered all runs of this many steps. Only an exact one covers no longer run.
     pub depth: Option<u32>,
     /// Whether every step is explored separately. If not, a message that a node can send repeatedly without changing
-    /// its state is put in flight as early as possible. That yields far fewer states and misses no violation, but the
-    /// path to one may be slightly longer than necessary.
+    /// its state is put in flight as early as possible, and steps that commute are taken in one order. That yields far
+    /// fewer states and misses no violation, but the path to one may be slightly longer than necessary.
     pub is_exact: bool,
 }
 
 /// A state of the whole system.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct State {
     nodes: [u32; NODES_MAX],
     in_flight: u32,
     judge: u32,
     spent: [u8; QUOTAS],
+    /// In a symmetric system, the number of nodes that have ever changed their state.
+    moved: u8,
+}
+
+impl State {
+    fn fingerprint(&self) -> u128 {
+        let [a, b, c, d, e] = self.nodes;
+        let ids = [a, b, c, d, e, self.in_flight, self.judge, self.moved.into()].map(u32::to_le_bytes);
+        let mut bytes = [0; 32 + QUOTAS];
+        bytes[..32].copy_from_slice(ids.as_flattened());
+        bytes[32..].copy_from_slice(&self.spent);
+        xxh3_128(&bytes)
+    }
+}
+
+/// A state that waits to be expanded.
+#[derive(Clone, Copy, Debug)]
+struct Reached {
+    /// Its index in `Search::origins`.
+    origin: u32,
+    state: State,
+    /// `None` if no step sleeps.
+    last: Option<LastStep>,
 }
 
 /// The input of one step.
@@ -89,6 +114,8 @@ pub struct Progress {
     pub states: u64,
     /// Transitions examined, including self-loops.
     pub steps: u64,
+    /// Transitions that were left out because they commute with the step before.
+    pub slept: u64,
     /// The length of the shortest paths to the current frontier.
     pub depth: u32,
     /// Distinct states of individual nodes.
@@ -131,7 +158,7 @@ pub struct Search<'s, S: System> {
     initial: State,
     /// The results of booting the nodes.
     started: Vec<Change>,
-    known: HashSet<u128, FxBuildHasher>,
+    visited: Visited,
     /// For each state, its predecessor and the cause that led from there.
     origins: Vec<(u32, u32)>,
     /// The causes along the violating run.
@@ -171,9 +198,10 @@ impl<'s, S: System> Search<'s, S> {
                 in_flight: NONE,
                 judge: 0,
                 spent: [0; QUOTAS],
+                moved: 0,
             },
             started: Vec::new(),
-            known: HashSet::default(),
+            visited: Visited::default(),
             origins: Vec::new(),
             path: Vec::new(),
             progress: Progress::default(),
@@ -197,21 +225,25 @@ impl<'s, S: System> Search<'s, S> {
         }
         self.initial = state;
         self.started = started;
-        self.known.insert(fingerprint(&state));
+        self.visited.reach(state.fingerprint());
         self.origins.push((0, 0));
     }
 
     /// Searches until no states are left, a property is violated, or `keep_going` returns `false`. `keep_going` is
     /// called every few thousand states.
     pub fn run(&mut self, mut keep_going: impl FnMut(&Progress) -> bool) -> Ending<S::Violation> {
-        let mut frontier = vec![(0, self.initial)];
+        let mut frontier = vec![Reached {
+            origin: 0,
+            state: self.initial,
+            last: None,
+        }];
         while !frontier.is_empty() {
             let is_deep = self.bounds.depth.is_some_and(|depth| self.progress.depth >= depth);
             if is_deep {
                 return self.stopped(frontier.len());
             }
             let mut next = Vec::new();
-            for (at, (origin, state)) in frontier.iter().enumerate() {
+            for (at, reached) in frontier.iter().enumerate() {
                 if at % 4096 == 0 && !keep_going(&self.progress()) {
                     return self.stopped(frontier.len() - at + next.len());
                 }
@@ -219,7 +251,7 @@ impl<'s, S: System> Search<'s, S> {
                     origin,
                     cause,
                     violation,
-                }) = self.expand(*origin, *state, &mut next)
+                }) = self.expand(*reached, &mut next)
                 {
                     self.progress.states += 1;
                     self.find_path(origin, cause);
@@ -227,7 +259,7 @@ impl<'s, S: System> Search<'s, S> {
                 }
             }
             frontier = next;
-            self.judges.keep(frontier.iter().map(|(_, state)| state.judge));
+            self.judges.keep(frontier.iter().map(|reached| reached.state.judge));
             self.progress.depth += u32::from(!frontier.is_empty());
         }
         Ending::Complete
@@ -251,70 +283,47 @@ impl<'s, S: System> Search<'s, S> {
     }
 
     /// Takes every step that a state allows.
-    fn expand(&mut self, origin: u32, state: State, next: &mut Vec<(u32, State)>) -> Result<(), ViolatingStep<S>> {
-        let movable = self.movable(&state);
-        let Some((origin, state)) = self.with_all_answers(movable, origin, state)? else {
-            return Ok(());
-        };
+    fn expand(&mut self, mut from: Reached, next: &mut Vec<Reached>) -> Result<(), ViolatingStep<S>> {
+        if self.reduces() {
+            let (origin, state) = self.with_all_answers(from.origin, from.state)?;
+            if !self.visited.expand(state.fingerprint()) {
+                return Ok(());
+            }
+            // An answer depends on the state of the node that gives it, so it does not commute with that node's steps.
+            let last = from.last.filter(|_| state == from.state);
+            from = Reached { origin, state, last };
+        }
+        let state = from.state;
         self.progress.states += 1;
-        for node in 0..movable {
+        for node in 0..self.system.nodes() {
             for at in 0..self.acts[state.nodes[node] as usize].len() {
                 let (cause, quota) = self.acts[state.nodes[node] as usize][at];
                 if let Some(after) = self.charged(state, quota) {
-                    self.follow(origin, state, after, cause, None, next)?;
+                    self.follow(&from, after, cause, None, next)?;
                 }
             }
             for at in self.effective(node, state.nodes[node], state.in_flight) {
                 let cause = self.arrivals[at];
                 if self.network.keeps() {
-                    self.follow(origin, state, state, cause, None, next)?;
+                    self.follow(&from, state, cause, None, next)?;
                     continue;
                 }
-                self.follow(origin, state, state, cause, Some(cause), next)?;
+                self.follow(&from, state, cause, Some(cause), next)?;
                 if let Some(after) = self.charged(state, Some(REPEATED)) {
-                    self.follow(origin, state, after, cause, None, next)?;
+                    self.follow(&from, after, cause, None, next)?;
                 }
             }
         }
         Ok(())
     }
 
-    /// Puts in flight every message that the nodes can send without changing their state. Returns the resulting state
-    /// and its origin, or `None` if it is already known. This is sound because messages stay in flight here and may be
-    /// delayed forever: anything that can happen without them can also happen with them.
-    fn with_all_answers(
-        &mut self,
-        movable: usize,
-        mut origin: u32,
-        mut state: State,
-    ) -> Result<Option<(u32, State)>, ViolatingStep<S>> {
-        if self.bounds.is_exact || !self.network.keeps() {
-            return Ok(Some((origin, state)));
-        }
-        let first = state.in_flight;
-        loop {
-            let known = state.in_flight;
-            for node in 0..movable {
-                for at in self.effective(node, state.nodes[node], known) {
-                    let cause = self.arrivals[at];
-                    let change = self.change(state.nodes[node], cause);
-                    let in_flight = self.network.after(state.in_flight, None, change.sent);
-                    let is_free = change.node == state.nodes[node] && !change.is_beyond && in_flight != state.in_flight;
-                    if !is_free || self.judged(state.judge, change, (origin, cause))? != state.judge {
-                        continue;
-                    }
-                    state.in_flight = in_flight;
-                    let answered = number_of(self.origins.len());
-                    self.origins.push((origin, cause));
-                    origin = answered;
-                }
-            }
-            if state.in_flight == known {
-                break;
-            }
-        }
-        let is_new = state.in_flight == first || self.known.insert(fingerprint(&state));
-        Ok(is_new.then_some((origin, state)))
+    /// Returns whether the search may rely on one state dominating another.
+    fn reduces(&self) -> bool {
+        !self.bounds.is_exact && self.network.keeps()
+    }
+
+    fn is_act(&self, cause: u32) -> bool {
+        matches!(self.causes.get(cause), Cause::Act(..))
     }
 
     /// Returns the range of `arrivals` with the messages of this set that have an effect on a node in this state.
@@ -343,17 +352,6 @@ impl<'s, S: System> Search<'s, S> {
         from..to
     }
 
-    /// Returns how many nodes may take a step: all of them or, in a symmetric system, those that have moved plus the
-    /// first that has not. Every run has a symmetric twin in which the nodes make their first moves in order of id.
-    fn movable(&self, state: &State) -> usize {
-        let nodes = self.system.nodes();
-        if !self.system.is_symmetric() {
-            return nodes;
-        }
-        let has_not_moved = |node: &usize| state.nodes[*node] == self.initial.nodes[*node];
-        (0..nodes).find(has_not_moved).map_or(nodes, |first| first + 1)
-    }
-
     /// Returns the state with one more use of `quota`, or `None` if the quota is exhausted.
     fn charged(&mut self, mut state: State, quota: Option<Quota>) -> Option<State> {
         let Some(quota) = quota else { return Some(state) };
@@ -365,27 +363,45 @@ impl<'s, S: System> Search<'s, S> {
         Some(state)
     }
 
-    /// Takes one step: from `before`, with its quota charged in `after`.
+    /// Takes one step, whose quota is charged in `after`.
     fn follow(
         &mut self,
-        origin: u32,
-        before: State,
+        from: &Reached,
         mut after: State,
         cause: u32,
         gone: Option<u32>,
-        next: &mut Vec<(u32, State)>,
+        next: &mut Vec<Reached>,
     ) -> Result<(), ViolatingStep<S>> {
-        self.progress.steps += 1;
-        let node = self.receivers[cause as usize];
+        let (before, node) = (&from.state, self.receivers[cause as usize]);
         let change = self.change(before.nodes[node], cause);
+        let moves = change.node != before.nodes[node];
+        if moves && !self.may_move(before, node) {
+            return Ok(());
+        }
+        if self.sleeps(from.last, node, cause, change) {
+            self.progress.slept += 1;
+            return Ok(());
+        }
+        self.progress.steps += 1;
+        let is_first_move = moves && self.system.is_symmetric() && node == before.moved.into();
+        after.moved += u8::from(is_first_move);
         after.nodes[node] = change.node;
         after.in_flight = self.network.after(before.in_flight, gone, change.sent);
-        after.judge = self.judged(before.judge, change, (origin, cause))?;
+        after.judge = self.judged(before.judge, change, (from.origin, cause))?;
         if change.is_beyond {
             self.progress.beyond += 1;
-        } else if after != before && self.known.insert(fingerprint(&after)) {
-            next.push((number_of(self.origins.len()), after));
-            self.origins.push((origin, cause));
+        } else if after != *before && self.visited.reach(after.fingerprint()) {
+            let last = self.reduces().then_some(LastStep {
+                node: node as u8,
+                in_flight: before.in_flight,
+                has_notes: change.notes.is_some(),
+            });
+            next.push(Reached {
+                origin: number_of(self.origins.len()),
+                state: after,
+                last,
+            });
+            self.origins.push((from.origin, cause));
         }
         Ok(())
     }

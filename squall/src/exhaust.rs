@@ -1,7 +1,7 @@
 //! `squall exhaust`: an exhaustive search over the runs of a few `raft-core` nodes.
 
 use exhaust::{Bounds, Ending, Progress, Repeats, Search};
-use raft_kv::scope::{QUOTA_NAMES, Scope, sentence};
+use raft_kv::scope::{QUOTA_NAMES, Scope, sentences};
 use serde_json::{Value, json};
 use squall::checker::properties::Violation;
 use squall::clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
@@ -47,7 +47,7 @@ fn arguments() -> Command {
         Arg::new(name).long(name).value_name(value).help(help)
     };
     Command::new("exhaust").about(ABOUT).after_help(EXAMPLES).args([
-        number("nodes", "2", 1..=5, "Nodes, all of which vote"),
+        number("nodes", "2", 1..=5, "Nodes, all of which vote at first"),
         number("terms", "2", 1..=100, "The highest term that a node enters"),
         number("entries", "1", 0..=100, "Entries that clients propose"),
         number("crashes", "1", 0..=100, "Crashes, each followed by a restart from disk"),
@@ -60,12 +60,25 @@ fn arguments() -> Command {
         ),
         number("reads", "0", 0..=100, "Reads that clients send to leaders"),
         number("transfers", "0", 0..=100, "Leadership transfer requests"),
+        number(
+            "changes",
+            "0",
+            0..=100,
+            "Requests to change the voters and learners in any way",
+        ),
+        number("write-errors", "0", 0..=100, "Writes that fail and are retried"),
+        unset("batch", "N", "The most entries in one message").value_parser(value_parser!(u8).range(1..)),
         unset("duplicates", "N", "Duplicate deliveries per run; unlimited by default").value_parser(value_parser!(u8)),
         unset("snapshots", "N", "Take a snapshot every N entries, and compact the log")
             .value_parser(value_parser!(u8).range(1..)),
         flag("pre-vote", "Ask for pre-votes before elections"),
         flag("check-quorum", "Ignore candidates while a leader is active"),
-        unset("depth", "N", "The maximum number of steps in a run").value_parser(value_parser!(u32)),
+        unset(
+            "depth",
+            "N",
+            "Stop when all runs of this many steps are covered; some longer ones are too",
+        )
+        .value_parser(value_parser!(u32)),
         unset("time", "TIME", "Stop after this time").value_parser(parse_time),
         unset("memory", "SIZE", "Stop when the process uses this much memory")
             .default_value("4GiB")
@@ -125,7 +138,7 @@ fn carry_out(arguments: &ArgMatches, context: &CommandContext<'_>) -> CommandOut
     };
     let mut search = Search::new(&scope, bounds);
     let mut ending = search.run(&mut keep_going);
-    let mut path: Vec<String> = search.path().iter().map(sentence).collect();
+    let mut path = sentences(&search.path());
     let progress = search.progress();
     drop(search);
     let mut is_shortest = false;
@@ -142,7 +155,7 @@ fn carry_out(arguments: &ArgMatches, context: &CommandContext<'_>) -> CommandOut
             Ending::Complete | Ending::Violated(_) => true,
         };
         if matches!(found, Ending::Violated(_)) {
-            path = search.path().iter().map(sentence).collect();
+            path = sentences(&search.path());
             ending = found;
         }
     }
@@ -176,6 +189,9 @@ fn scope(arguments: &ArgMatches) -> Scope {
         writes: number("writes").into(),
         reads: number("reads"),
         transfers: number("transfers"),
+        changes: number("changes"),
+        write_errors: number("write-errors"),
+        batch: arguments.get_one::<u8>("batch").copied().map(usize::from),
         pre_vote: arguments.get_flag("pre-vote"),
         check_quorum: arguments.get_flag("check-quorum"),
         snapshots: arguments.get_one::<u8>("snapshots").copied().map(u64::from),
@@ -227,13 +243,16 @@ impl SearchReport {
             counted(self.scope.writes as u64, "writes")
         ));
         if let Some(depth) = self.bounds.depth {
-            parts.push(counted(depth.into(), "steps"));
+            parts.push(format!("{} at least", counted(depth.into(), "steps")));
         }
         if let Repeats::AtMost(times) = self.bounds.repeats {
             parts.push(match times {
                 0 => "no message twice".to_owned(),
                 times => format!("{} twice", counted(times.into(), "messages")),
             });
+        }
+        if let Some(entries) = self.scope.batch {
+            parts.push(format!("{} per message", counted(entries as u64, "entries")));
         }
         if let Some(entries) = self.scope.snapshots {
             parts.push(format!("a snapshot after {}", counted(entries, "entries")));
@@ -270,12 +289,13 @@ impl SearchReport {
         let bounds: serde_json::Map<String, Value> = QUOTA_NAMES
             .iter()
             .zip(self.bounds.quotas)
-            .map(|(what, most)| ((*what).to_owned(), most.into()))
+            .map(|(what, most)| (what.replace(' ', "_"), most.into()))
             .chain([
                 ("nodes".to_owned(), self.scope.nodes.into()),
                 ("terms".to_owned(), self.scope.terms.into()),
                 ("writes".to_owned(), self.scope.writes.into()),
                 ("steps".to_owned(), self.bounds.depth.into()),
+                ("batch".to_owned(), self.scope.batch.into()),
                 ("snapshot_after".to_owned(), self.scope.snapshots.into()),
                 ("pre_vote".to_owned(), self.scope.pre_vote.into()),
                 ("check_quorum".to_owned(), self.scope.check_quorum.into()),
@@ -303,6 +323,7 @@ impl SearchReport {
             "depth": self.progress.depth,
             "states": self.progress.states,
             "steps": self.progress.steps,
+            "slept": self.progress.slept,
             "frontier": frontier,
             "kept_out": kept_out,
             "violation": violation,
@@ -340,7 +361,11 @@ impl SearchReport {
         }
         let _ = writeln!(text, "searched  {states} states in {}", span(self.wall.as_nanos()));
         if let (Some(bug), false) = (self.scope.bug, matches!(self.ending, Ending::Violated(_))) {
-            let _ = writeln!(text, "planted   {} is exposed by: {}", bug.id, bug.exposed_by);
+            let _ = writeln!(
+                text,
+                "planted   {} is exposed by: {}; --help lists wider bounds",
+                bug.id, bug.exposed_by
+            );
         }
         let _ = match &self.ending {
             Ending::Complete => writeln!(
@@ -361,7 +386,7 @@ impl SearchReport {
             ),
             Ending::Stopped { frontier } => writeln!(
                 text,
-                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: no violation in {states} states, up to {depth} steps away; more lie beyond {} of them",
+                "{BAD}INCONCLUSIVE{BAD:#} stopped by {}: no violation in {states} states, up to {depth} steps away; {} more were reached but not expanded",
                 self.stopped_by,
                 grouped(*frontier)
             ),

@@ -53,6 +53,15 @@ fn planted_bugs_are_found_by_a_shortest_way() {
 }
 
 #[test]
+fn wider_scopes_expose_more_bugs_and_no_false_ones() {
+    for (bug, wider) in [("M10", "--changes"), ("D4", "--write-errors")] {
+        let scope = ["exhaust", "--terms", "1", "--crashes", "0", wider, "1"];
+        assert_eq!(squall(&scope).code, Some(0), "{wider}");
+        assert_eq!(squall(&[&scope[..], &["--bug", bug]].concat()).code, Some(100), "{bug}");
+    }
+}
+
+#[test]
 fn a_search_that_stops_early_says_that_it_knows_nothing_more() {
     let stopped = squall(&["exhaust", "--depth", "4"]);
     assert_eq!(stopped.code, Some(98), "{stopped:?}");

@@ -1,15 +1,17 @@
-//! The bare core as a system for `exhaust` to search. This module defines the bounds and the judge; `node` implements a
-//! node, and `phrases` describes its steps.
+//! The bare core as a system for `exhaust` to search. This module defines the bounds and the judge; `act` lists what
+//! can happen to a node, `node` implements one, and `phrases` describes its steps.
 //!
 //! Nothing is modelled here. The nodes run `raft-core`, the service's observer reports on them, and the properties are
 //! the same as in any run. Time is reduced to which node may act next: a node's clock stands still until its timer
 //! fires.
 
+mod act;
 mod node;
 mod phrases;
 
-pub use node::{Act, Node, Notes};
-pub use phrases::sentence;
+pub use act::{Act, NodeSet};
+pub use node::{Node, Notes};
+pub use phrases::sentences;
 
 use super::bugs::{self, Mutation};
 use super::mutant::restore_core;
@@ -21,7 +23,7 @@ use squall::system::PlantedBug;
 /// The bounds on the size of a cluster and on the events in one run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Scope {
-    /// The number of nodes, all of which are voters.
+    /// The number of nodes, all of which are voters at first.
     pub nodes: usize,
     /// The highest term that a node enters.
     pub terms: u64,
@@ -37,6 +39,12 @@ pub struct Scope {
     pub reads: u8,
     /// How many leadership transfers an operator requests.
     pub transfers: u8,
+    /// How many membership changes an operator requests. Each makes any nodes voters, learners or strangers.
+    pub changes: u8,
+    /// How many times a write fails. It stays in flight, as if the driver retried it.
+    pub write_errors: u8,
+    /// The most entries in one message, or `None` for the core's default.
+    pub batch: Option<usize>,
     /// Whether nodes ask for pre-votes.
     pub pre_vote: bool,
     /// Whether leaders without a quorum step down, and voters with a leader ignore candidates.
@@ -58,6 +66,9 @@ impl Default for Scope {
             writes: 2,
             reads: 0,
             transfers: 0,
+            changes: 0,
+            write_errors: 0,
+            batch: None,
             pre_vote: false,
             check_quorum: false,
             snapshots: None,
@@ -71,9 +82,19 @@ const HEARTBEATS: Quota = 1;
 const CRASHES: Quota = 2;
 const READS: Quota = 3;
 const TRANSFERS: Quota = 4;
+const CHANGES: Quota = 5;
+const WRITE_ERRORS: Quota = 6;
 
 /// The names of the quotas in [`Scope::quotas`].
-pub const QUOTA_NAMES: [&str; 5] = ["entries", "heartbeats", "crashes", "reads", "transfers"];
+pub const QUOTA_NAMES: [&str; 7] = [
+    "entries",
+    "heartbeats",
+    "crashes",
+    "reads",
+    "transfers",
+    "changes",
+    "write errors",
+];
 
 /// Properties that are not checked. They measure durations, and nothing takes time here. The last one counts
 /// rejections, which would triple the number of states.
@@ -97,6 +118,8 @@ impl Scope {
         quotas[CRASHES] = self.crashes;
         quotas[READS] = self.reads;
         quotas[TRANSFERS] = self.transfers;
+        quotas[CHANGES] = self.changes;
+        quotas[WRITE_ERRORS] = self.write_errors;
         quotas
     }
 
@@ -132,6 +155,7 @@ impl Scope {
         config.election_timeout_max = 1_000_000 * HEARTBEAT;
         config.pre_vote = self.pre_vote;
         config.check_quorum = self.check_quorum;
+        config.max_entries_per_append = self.batch.unwrap_or(config.max_entries_per_append);
         config.snapshot_threshold = self.snapshots;
         config.snapshot_tail = 0;
         let bug = self.bug.and_then(Self::mutation);

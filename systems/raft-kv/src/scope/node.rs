@@ -2,12 +2,12 @@
 
 use super::super::observe::Observer;
 use super::super::tracker::CoreState;
-use super::{CRASHES, ENTRIES, HEARTBEATS, READS, Scope, TRANSFERS};
+use super::{Act, CHANGES, CRASHES, ENTRIES, HEARTBEATS, READS, Scope, TRANSFERS, WRITE_ERRORS};
 use checker::properties::{At, Observation, Properties, Violation};
 use exhaust::{Quota, Step};
 use raft_core::{
-    Content, DurableState, Entry, Input, Message, NodeId, Outcome, Output, Persist, Raft, RequestId, Role, Snapshot,
-    Time,
+    Content, DurableState, Entry, Input, Members, Message, NodeId, Outcome, Output, Persist, Raft, RequestId, Role,
+    Snapshot, Time,
 };
 use squall::panics::caught;
 use squall::situations::ServiceSignal;
@@ -17,31 +17,6 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::hash::{Hash, Hasher};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
-
-/// An action on a node, other than a message delivery.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Act {
-    /// The election timer fires, or on a leader the heartbeat timer.
-    Timer,
-    /// Enough time passes for the node to consider its leader gone, but not enough for it to campaign.
-    Miss,
-    /// The oldest in-flight write becomes durable.
-    Written,
-    /// The node crashes and restarts.
-    Crash {
-        /// The number of in-flight writes that survive, oldest first.
-        kept: u8,
-    },
-    /// A client proposes a command.
-    Propose,
-    /// A client reads.
-    Read,
-    /// An operator requests a leadership transfer.
-    Transfer {
-        /// The node that should become leader.
-        to: u8,
-    },
-}
 
 /// A node, in memory and on its disk.
 #[derive(Clone, Debug)]
@@ -140,24 +115,31 @@ impl Node {
     pub(super) fn acts(&self, scope: &Scope) -> Vec<(Act, Option<Quota>)> {
         let leads = self.raft.role() == Role::Leader;
         let mut acts = Vec::new();
-        if let Some(deadline) = self.raft.next_deadline() {
+        let deadline = self.raft.next_deadline();
+        if deadline.is_some() {
             acts.push((Act::Timer, leads.then_some(HEARTBEATS)));
-            let watches = scope.pre_vote || scope.check_quorum;
-            if watches && !leads && deadline > self.after_missing() {
-                acts.push((Act::Miss, None));
-            }
+        }
+        // Time passes for a learner too, which has no timer.
+        let watches = scope.pre_vote || scope.check_quorum;
+        if watches && !leads && deadline.is_none_or(|deadline| deadline > self.after_missing()) {
+            acts.push((Act::Miss, None));
         }
         if !self.writes.is_empty() {
             acts.push((Act::Written, None));
+            acts.extend((scope.write_errors > 0).then_some((Act::WriteError, Some(WRITE_ERRORS))));
         }
         if self.raft.term() > 0 {
             let kept = 0..=u8::try_from(self.writes.len()).unwrap_or(u8::MAX);
             acts.extend(kept.map(|kept| (Act::Crash { kept }, Some(CRASHES))));
         }
         if leads {
+            // Not at followers: each copy of a forwarded read begins a new round, so the states would never end.
             acts.extend([(Act::Propose, Some(ENTRIES)), (Act::Read, Some(READS))]);
             let others = (0..scope.nodes).filter(|node| *node as u64 != self.raft.config().id.0);
             acts.extend(others.map(|to| (Act::Transfer { to: to as u8 }, Some(TRANSFERS))));
+            if scope.changes > 0 {
+                acts.extend(Act::changes(scope.nodes).map(|change| (change, Some(CHANGES))));
+            }
         }
         acts
     }
@@ -189,6 +171,14 @@ impl Node {
                     }
                     Input::Persisted(write.id)
                 }
+                Act::WriteError => Input::WriteFailed(node.writes.front().expect("a failed write was in flight").id),
+                Act::Change { voters, learners } => Input::ChangeMembership {
+                    id: RequestId(0),
+                    members: Members {
+                        voters: voters.ids(),
+                        learners: learners.ids(),
+                    },
+                },
                 Act::Crash { .. } => unreachable!("a crash is not an input"),
                 Act::Propose => {
                     // No other entry in a run has this index and term, so all commands are distinct.

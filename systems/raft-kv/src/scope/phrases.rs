@@ -2,16 +2,30 @@
 
 use super::{Act, Node, Scope};
 use exhaust::{PathStep, StepCause};
-use raft_core::{Body, Entry, Message, Role};
+use raft_core::{Body, Entry, Message, NodeId, Role};
 
-/// The sentence for a step of a path.
-pub fn sentence(step: &PathStep<'_, Scope>) -> String {
+/// Returns one sentence for each step of a path.
+pub fn sentences(path: &[PathStep<'_, Scope>]) -> Vec<String> {
+    let is_repeated = |at: usize| {
+        message(&path[at]).is_some() && path[..at].iter().any(|earlier| message(earlier) == message(&path[at]))
+    };
+    (0..path.len()).map(|at| sentence(&path[at], is_repeated(at))).collect()
+}
+
+fn message<'p>(step: &PathStep<'p, Scope>) -> Option<&'p Message> {
+    match step.cause {
+        StepCause::Arrival(message) => Some(message),
+        StepCause::Act(_) => None,
+    }
+}
+
+fn sentence(step: &PathStep<'_, Scope>, is_repeated: bool) -> String {
     let mut effects = changes(step.before, step.after);
     effects.extend(sent(step));
     if let Some(panic) = step.notes.and_then(super::Notes::panic) {
         effects = vec![panic.to_owned()];
     }
-    let cause = cause(step);
+    let cause = cause(step) + if is_repeated { " again" } else { "" };
     if effects.is_empty() {
         cause
     } else {
@@ -30,24 +44,17 @@ fn cause(step: &PathStep<'_, Scope>) -> String {
         StepCause::Act(Act::Miss) => {
             format!("node {node} has not heard from a leader for the minimum election timeout")
         }
-        StepCause::Act(Act::Written) => {
-            let write = step.before.writes().next();
-            let held = write.map_or_else(Vec::new, |write| {
-                let hard_state = write.hard_state.map(|state| match state.voted_for {
-                    Some(candidate) => format!("term {} with the vote for node {}", state.term, candidate.0),
-                    None => format!("term {}", state.term),
-                });
-                let snapshot = write.snapshot.as_ref();
-                let snapshot = snapshot.map(|snapshot| format!("the snapshot up to entry {}", snapshot.last.index));
-                let entries = (!write.entries.is_empty()).then(|| entries(&write.entries));
-                hard_state.into_iter().chain(snapshot).chain(entries).collect()
-            });
-            let held = if held.is_empty() {
-                "its oldest write".to_owned()
-            } else {
-                listed(&held)
+        StepCause::Act(Act::Written) => format!("node {node} persists {}", oldest_write(step.before)),
+        StepCause::Act(Act::WriteError) => format!("node {node} fails to persist {}", oldest_write(step.before)),
+        StepCause::Act(Act::Change { voters, learners }) => {
+            let learners = match learners.ids()[..] {
+                [] => String::new(),
+                ref ids => format!(", with {}", members("learner", ids)),
             };
-            format!("node {node} persists {held}")
+            format!(
+                "an operator asks node {node} for a configuration of {}{learners}",
+                members("voter", &voters.ids())
+            )
         }
         StepCause::Act(Act::Crash { kept }) => {
             let lost = step.before.writes().count() - usize::from(*kept);
@@ -61,6 +68,25 @@ fn cause(step: &PathStep<'_, Scope>) -> String {
         StepCause::Act(Act::Propose) => format!("a client proposes a command to node {node}"),
         StepCause::Act(Act::Read) => format!("a client reads from node {node}"),
         StepCause::Act(Act::Transfer { to }) => format!("an operator tells node {node} to hand over to node {to}"),
+    }
+}
+
+/// Describes what the node's oldest in-flight write holds.
+fn oldest_write(node: &Node) -> String {
+    let held = node.writes().next().map_or_else(Vec::new, |write| {
+        let hard_state = write.hard_state.map(|state| match state.voted_for {
+            Some(candidate) => format!("term {} with the vote for node {}", state.term, candidate.0),
+            None => format!("term {}", state.term),
+        });
+        let snapshot = write.snapshot.as_ref();
+        let snapshot = snapshot.map(|snapshot| format!("the snapshot up to entry {}", snapshot.last.index));
+        let entries = (!write.entries.is_empty()).then(|| entries(&write.entries));
+        hard_state.into_iter().chain(snapshot).chain(entries).collect()
+    });
+    if held.is_empty() {
+        "its oldest write".to_owned()
+    } else {
+        listed(&held)
     }
 }
 
@@ -121,8 +147,8 @@ fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
     let mut kinds: Vec<(&str, Vec<usize>)> = Vec::new();
     for (to, message) in &step.sent {
         let kind = match &message.body {
-            Body::PreVote { .. } => "for the pre-vote of",
-            Body::RequestVote { .. } => "for the vote of",
+            Body::PreVote { .. } => "for a pre-vote from",
+            Body::RequestVote { .. } => "for a vote from",
             Body::VoteReply { granted: true } => "its vote to",
             Body::VoteReply { granted: false } => "a vote rejection to",
             Body::PreVoteReply { granted: true } => "its pre-vote to",
@@ -149,6 +175,11 @@ fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
         format!("{verb} {kind} {} {}", plural("node", to.len()), listed(&nodes))
     };
     kinds.into_iter().map(sentence).collect()
+}
+
+fn members(role: &str, ids: &[NodeId]) -> String {
+    let numbers: Vec<String> = ids.iter().map(|id| id.0.to_string()).collect();
+    format!("{} {}", plural(role, ids.len()), listed(&numbers))
 }
 
 fn entries(entries: &[Entry]) -> String {
