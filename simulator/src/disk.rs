@@ -283,6 +283,11 @@ impl Disk {
         self.last_completion
     }
 
+    /// Returns when the last sync in flight is due.
+    pub fn busy_until(&self) -> Option<Time> {
+        (!self.syncs.is_empty()).then_some(self.last_completion)
+    }
+
     /// Decides how the oldest in-flight sync ends. Draws a random failure only if the error ratio is non-zero.
     pub fn ending(&self, config: &DiskConfig, stream: &mut Stream, now: Time) -> SyncResult {
         let by_chance = !config.error.is_zero() && stream.chance(config.error);

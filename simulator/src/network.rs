@@ -508,6 +508,11 @@ impl Network {
         }
     }
 
+    /// Returns when the last message arrives that holds up its link.
+    pub fn busy_until(&self) -> Option<Time> {
+        self.links.iter().map(|link| link.last_arrival).max()
+    }
+
     /// Returns whether a cut currently blocks messages from `from` to `to`.
     pub fn is_cut(&self, from: Endpoint, to: Endpoint) -> bool {
         self.link(from, to).is_none_or(|index| self.links[index].cuts > 0)

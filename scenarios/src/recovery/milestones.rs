@@ -118,7 +118,9 @@ impl RecoveryProgress {
         let attempt = Duration((scenario.workload.timeout_ns / 4).saturating_mul(2));
         let patience = operations + attempt;
         let last = faults_end + Duration(scenario.time.settle_ns) + allowance;
-        let begin = faults_end.max(elections_begin_by(system, world));
+        let begin = faults_end
+            .max(elections_begin_by(system, world))
+            .max(world.backlog_until());
         let deadline = |milestone: Milestone| {
             let bound = u64::from(milestone.bound(scenario)).saturating_mul(scenario.cluster.election.max_ns);
             let (more, least) = match milestone {

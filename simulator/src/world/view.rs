@@ -149,6 +149,18 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.network.is_cut(from.into(), to.into())
     }
 
+    /// Returns the time until which messages and syncs in flight hold up later ones, or the present if none does.
+    /// Links and files keep their order, so a long delay outlasts [`heal`](Self::heal).
+    pub fn backlog_until(&self) -> Time {
+        let syncs = self.kernel.nodes.iter().flat_map(|node| {
+            let files = node.files.ids().filter_map(|file| node.files.get(file));
+            files.chain([&node.disk]).filter_map(Disk::busy_until)
+        });
+        syncs
+            .chain(self.kernel.network.busy_until())
+            .fold(self.now(), Time::max)
+    }
+
     /// Returns the durable contents of a node's main file, whether or not the node is up.
     pub fn disk(&self, node: NodeId) -> DiskImage<'_> {
         self.kernel.nodes[node.index()].disk.image()

@@ -43,6 +43,17 @@ fn all_pass(runs: &[RunReport]) {
     }
 }
 
+#[test]
+fn a_delay_that_outlasts_the_faults_is_not_taken_for_a_stall() {
+    for delays in [
+        [("network.tail", "5%"), ("network.tail_max", "30s")],
+        [("disk.slow", "20%"), ("disk.slow_max", "1m")],
+    ] {
+        let short = [("time.chaos", "1s"), ("time.settle", "1m")];
+        all_pass(&runs("calm", &[short, delays].concat(), 4));
+    }
+}
+
 const NEW: [FaultClass; 8] = [
     FaultClass::DiskCrash,
     FaultClass::CutWrite,
