@@ -82,7 +82,7 @@ impl System for OmniPaxosKv {
             trims_decided: cluster.flag("trims_decided"),
             stop_sign_once: cluster.flag("stop_sign_once"),
             answers_stop_sign: cluster.flag("answers_stop_sign"),
-keeps_promises: cluster.flag("keeps_promises"),
+            keeps_promises: cluster.flag("keeps_promises"),
             unicache: cluster.number("unicache") as usize,
             mutant: Mutant::of(cluster),
         }
@@ -192,7 +192,11 @@ const SETTINGS: [Setting; 11] = [
         true,
         "whether a follower that is sent its stop sign again asks to be synchronized; the library stays silent",
     ),
-Setting::flag("keeps_promises", true, "whether a leader that may adopt a snapshot ignores `PrepareReq` until it has a quorum; otherwise logs diverge"),
+    Setting::flag(
+        "keeps_promises",
+        true,
+        "whether a leader that may adopt a snapshot ignores `PrepareReq` until it has a quorum; otherwise logs diverge",
+    ),
     Setting::count(
         "unicache",
         0,

@@ -180,7 +180,8 @@ impl Process for Server {
             self.collect_messages();
             self.reconcile(from, configuration, body);
         } else if let (Some(paxos), Body::Paxos(mut message)) = (&mut self.paxos, body)
-            && !workarounds::is_obsolete(&message, paxos) && !workarounds::withdraws_promise(&message, paxos, &self.config)
+            && !workarounds::is_obsolete(&message, paxos)
+            && !workarounds::withdraws_promise(&message, paxos, &self.config)
         {
             self.peers_decided.insert(from, decided);
             unicache::unpack(&mut message);

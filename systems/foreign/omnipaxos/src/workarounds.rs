@@ -41,8 +41,10 @@ pub(crate) fn is_obsolete(message: &Message<Entry>, paxos: &Paxos) -> bool {
 /// Returns whether `message` would make a preparing leader forget a promise whose snapshot it may still adopt
 /// (omnipaxos-10). It can be dropped, because its sender repeats it.
 pub(crate) fn withdraws_promise(message: &Message<Entry>, paxos: &Paxos, config: &ServerConfig) -> bool {
-config.keeps_promises && config.sends_snapshots && paxos.get_current_leader() == Some((config.paxos.pid, false))
-&& matches!(message, Message::SequencePaxos(message) if matches!(message.msg, PaxosMsg::PrepareReq { .. }))
+    config.keeps_promises
+        && config.sends_snapshots
+        && paxos.get_current_leader() == Some((config.paxos.pid, false))
+        && matches!(message, Message::SequencePaxos(message) if matches!(message.msg, PaxosMsg::PrepareReq { .. }))
 }
 
 /// Returns whether `message` shows that the leader waits for an answer that this follower will never give.

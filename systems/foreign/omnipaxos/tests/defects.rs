@@ -361,8 +361,15 @@ fn tell(nodes: &mut [Node<true>], from: usize, to: &[usize]) {
 #[test]
 fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on() {
     let mut nodes = [1, 2, 3, 4, 5].map(|pid| {
-        let cluster = ClusterConfig { configuration_id: 1, nodes: (1..=5).collect(), flexible_quorum: None };
-        let server = ServerConfig { pid, ..ServerConfig::default() };
+        let cluster = ClusterConfig {
+            configuration_id: 1,
+            nodes: (1..=5).collect(),
+            flexible_quorum: None,
+        };
+        let server = ServerConfig {
+            pid,
+            ..ServerConfig::default()
+        };
         cluster.build_for_server(server, MemoryStorage::default()).unwrap()
     });
     nodes[0].try_become_leader();
