@@ -199,6 +199,7 @@ fn what_is_said_of_a_failure_of_every_planted_bug_is_true() {
         blind_budget: std::time::Duration::ZERO,
         runs: u64::MAX,
         ranges: 1,
+        first_range: 0,
         blind: false,
         jobs,
     };

@@ -55,6 +55,8 @@ pub struct Plan<'a> {
     pub runs: u64,
     /// The number of disjoint seed ranges, at least 1. Each gets one trial of each kind.
     pub ranges: u64,
+    /// The number of the first range. Range `n` begins at seed `n` times [`RANGE`].
+    pub first_range: u64,
     /// Whether to run blind trials too.
     pub blind: bool,
     /// Worker threads, at least 1.
@@ -201,7 +203,7 @@ pub fn resume(
 /// Lists the trials range by range, so that an interrupted measurement still has results for every bug.
 fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
     let mut tasks = Vec::new();
-    for range in 0..plan.ranges {
+    for range in plan.first_range..plan.first_range + plan.ranges {
         for blind in [false, true].into_iter().take(1 + usize::from(plan.blind)) {
             tasks.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
         }

@@ -22,6 +22,7 @@ fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64)
         ablation: None,
         runs,
         ranges,
+        first_range: 0,
         blind: true,
         jobs: 1,
     };
@@ -88,6 +89,7 @@ fn an_interrupted_measurement_gives_what_is_there() {
         ablation: None,
         runs: 1,
         ranges: 1,
+        first_range: 0,
         blind: false,
         jobs: 1,
     };

@@ -63,14 +63,12 @@ pub(super) fn run(
             search.learn(&outcome);
             let cpu = watch.cpu().saturating_sub(uncharged);
             open.retain(|(key, gate)| {
-                let found = if !is_shared {
-                    finding(&outcome, scenario, blind)
-                } else if outcome.failure.is_none() && opens(gate, &outcome) {
+                let found = if is_shared && opens(gate, &outcome) {
                     let bug = Some(plan.bugs[key.bug]);
                     let again = Batch::of(outcome.candidate.clone()).run(scenario, RunOptions { bug, ..options });
                     finding(&again[0], scenario, blind)
                 } else {
-                    None
+                    finding(&outcome, scenario, blind)
                 };
                 let Some(found) = found else { return true };
                 ended(*key, trial((runs, events), cpu, Some(found)));

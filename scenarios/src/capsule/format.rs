@@ -308,8 +308,9 @@ pub fn json_schema() -> Value {
                 "tool": { "type": "string" },
                 "scenario": { "type": "string" },
                 "seed": { "type": "string", "pattern": "^0x[0-9a-f]{16}$" },
+                "steered": { "type": "boolean" },
                 "size": object(Value::Object(size), &[]),
-            }), &[]),
+            }), &["steered"]),
             "bug": { "type": ["string", "null"] },
             "outcome": object(json!({
                 "verdict": { "enum": ["pass", "fail"] },

@@ -53,8 +53,19 @@ pub struct Origin {
     pub scenario: String,
     /// The seed, `0x` and 16 hexadecimal digits.
     pub seed: String,
+    /// Whether a search steered the run, so that the seed alone gives another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub steered: bool,
     /// The size of the run before shrinking.
     pub size: Size,
+}
+
+impl Origin {
+    /// Returns `text`, which names the seed or its scenario, with a caveat if the seed does not give this run.
+    pub fn qualified(&self, text: &str) -> String {
+        let caveat = if self.steered { " (steered by a search)" } else { "" };
+        format!("{text}{caveat}")
+    }
 }
 
 /// The size of a run.
@@ -176,9 +187,10 @@ impl Capsule {
         candidate: &Candidate,
         bug: Option<&'static PlantedBug>,
     ) -> Result<Self, CaptureError> {
-        Self::of_run(name, &candidate.resolve(scenario), candidate.seed, bug, |_, options| {
-            candidate.run(scenario, options)
-        })
+        let run = |_: &Scenario, options| candidate.run(scenario, options);
+        let mut capsule = Self::of_run(name, &candidate.resolve(scenario), candidate.seed, bug, run)?;
+        capsule.origin.steered = !candidate.is_plain();
+        Ok(capsule)
     }
 
     fn of_run(
@@ -206,6 +218,7 @@ impl Capsule {
                 tool: crate::TOOL.to_owned(),
                 scenario: name.to_owned(),
                 seed: format!("{seed:#018x}"),
+                steered: false,
                 size: Size::default(),
             },
             bug,

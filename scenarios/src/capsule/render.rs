@@ -29,7 +29,7 @@ pub fn to_scenario(capsule: &Capsule) -> String {
     let mut text = format!(
         "# Shrunk from `{}`, seed {}: {}\n# A scenario draws its operations and latencies: see the capsule for the exact run.\n{tried}\n",
         capsule.origin.scenario,
-        capsule.origin.seed,
+        capsule.origin.qualified(&capsule.origin.seed),
         capsule.signature().unwrap_or("pass"),
     );
     if let Some(bug) = capsule.bug {
@@ -192,6 +192,7 @@ pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
              let capsule = Capsule::parse({file:?}, include_str!({file:?})).unwrap_or_else(|error| panic!(\"{{error}}\"));\n    \
              let report = capsule.run(RunOptions::default());\n    \
              assert_eq!(report.failure, None);\n}}\n",
-        capsule.origin.scenario, capsule.origin.seed,
+        capsule.origin.scenario,
+        capsule.origin.qualified(&capsule.origin.seed),
     )
 }

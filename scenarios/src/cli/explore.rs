@@ -1,7 +1,7 @@
 //! `squall explore`: searches for deep bugs by branching from rare moments.
 
 use super::error::CliError;
-use super::output::{self, BAD, GOOD, grouped, span};
+use super::output::{self, BAD, GOOD, counted, grouped, span};
 use super::signals::{self, interruption};
 use super::subject::{Changes, Subject, quoted};
 use super::sweep::processors;
@@ -31,6 +31,7 @@ const LINE_EVERY: Duration = Duration::from_secs(10);
 
 const EXAMPLES: &str = "\
 A sweep finds shallow bugs and checks coverage goals. This finds bugs that need several rare things in one run.
+It counts abstract states: situations, orders of two situations, and shapes of the cluster.
 
 Examples:
   squall explore                                   a minute, over all built-in scenarios
@@ -126,6 +127,10 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }
+    if report.runs == 0 && !report.interrupted {
+        let why = "--time was up before the first run began: nothing was tested";
+        return Err(CliError::Nothing(why.to_owned()));
+    }
     for (failed, found) in failures.iter_mut().zip(&report.found) {
         failed.count = found.count;
     }
@@ -201,7 +206,7 @@ struct ExploreFailure {
     run: u64,
     scenario: String,
     seed: String,
-    /// The capsule of the run, if the search steered it.
+    /// The capsule of the run, unless it could not be written.
     capsule: Option<PathBuf>,
     replay: String,
 }
@@ -210,7 +215,7 @@ impl ExploreFailure {
     fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path) -> Self {
         let Candidate { scenario, seed: of, .. } = found.candidate;
         let subject = &subjects[scenario];
-        let mut failure = found.failure.clone();
+        let (mut failure, is_plain) = (found.failure.clone(), found.candidate.is_plain());
         let write = || -> Result<PathBuf, CliError> {
             let capsule = Capsule::of_candidate(&subject.name, &subject.scenario, &found.candidate, subject.bug);
             let capsule = capsule.map_err(|error| CliError::NoCapsule {
@@ -218,30 +223,16 @@ impl ExploreFailure {
                 error: Box::new(error),
             })?;
             // The capsule leaves out faults that had no effect, so it numbers its events differently.
-            if let Some(replayed) = capsule.run(RunOptions::default()).failure {
+            if !is_plain && let Some(replayed) = capsule.run(RunOptions::default()).failure {
                 failure = replayed;
             }
             artifacts::write_capsule(out, &found.failure.signature, &capsule)
         };
-        let (capsule, replay) = match found.candidate.is_plain() {
-            true => (None, subject.replay_line(of)),
-            false => match output::catch_panic(write) {
-                Ok(path) => {
-                    let replay = format!(
-                        "{} replay {} --expect fail",
-                        program::name(),
-                        quoted(&path.to_string_lossy())
-                    );
-                    (Some(path), replay)
-                }
-                Err(error) => {
-                    output::warn(&error);
-                    (
-                        None,
-                        "none: its capsule could not be written; the same exploration finds it again".to_owned(),
-                    )
-                }
-            },
+        let capsule = output::catch_panic(write).inspect_err(output::warn).ok();
+        let replay = match &capsule {
+            _ if is_plain => subject.replay_line(of),
+            Some(path) => format!("{} --expect fail", command("replay", path)),
+            None => "none: its capsule could not be written; the same exploration finds it again".to_owned(),
         };
         Self {
             failure,
@@ -253,6 +244,11 @@ impl ExploreFailure {
             replay,
         }
     }
+}
+
+/// Returns the command line that applies `verb` to a capsule.
+fn command(verb: &str, capsule: &Path) -> String {
+    format!("{} {verb} {}", program::name(), quoted(&capsule.to_string_lossy()))
 }
 
 impl ExploreResult {
@@ -286,6 +282,10 @@ impl ExploreResult {
             let _ = writeln!(text, "{BAD}FAIL{BAD:#} {}  {}", failed.scenario, failed.failure);
             let _ = writeln!(text, "     {}: {}", failed.failure.kind.name(), failed.failure.message);
             let _ = writeln!(text, "     runs:   {} with this signature", grouped(failed.count));
+            if let Some(capsule) = &failed.capsule {
+                let _ = writeln!(text, "     shrink: {}", command("shrink", capsule));
+                let _ = writeln!(text, "     show:   {}", command("explain", capsule));
+            }
             let _ = writeln!(text, "     replay: {}\n", failed.replay);
         }
         let _ = write!(
@@ -310,11 +310,11 @@ impl ExploreResult {
     }
 
     fn verdict_line(&self) -> String {
-        let (failed, runs) = (grouped(self.failed), grouped(self.runs));
+        let (failed, runs) = (grouped(self.failed), counted(self.runs, "run"));
         match self.exit_code {
-            _ if self.interrupted => format!("{BAD}INTERRUPTED{BAD:#} after {runs} runs, {failed} failed"),
-            exit::PASSED => format!("{GOOD}PASS{GOOD:#} {failed} of {runs} runs failed"),
-            _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} runs failed"),
+            _ if self.interrupted => format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed"),
+            exit::PASSED => format!("{GOOD}PASS{GOOD:#} {failed} of {runs} failed"),
+            _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} failed"),
         }
     }
 }

@@ -21,7 +21,8 @@ pub fn parse_or_seed(text: &str) -> Result<String, String> {
     Ok(file_of(path.to_owned())?.display().to_string())
 }
 
-fn file_of(path: PathBuf) -> Result<PathBuf, String> {
+/// Returns the file that `path` stands for.
+pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
     // A sweep's results file is next to its `failures` directory.
     let folder = match path.file_name() {
         Some(name) if name == "results.json" => path.parent().unwrap_or(Path::new(".")).join("failures"),

@@ -18,6 +18,8 @@ use std::path::{Path, PathBuf};
 const EXPECTED_MIN: u128 = 14;
 /// The number of rows that a table of pairs shows without `--verbose`.
 const SHOWN: usize = 10;
+/// The file of a sweep that holds the counts.
+const RESULTS: &str = "results.json";
 
 /// Arguments of `squall list pairs`.
 #[derive(Args, Debug)]
@@ -28,7 +30,7 @@ pub struct PairsArgs {
     /// For `pairs`: exit with 98 if a pair never occurred that this larger sweep of the same scenarios predicts
     #[arg(long, value_name = "PATH", requires = "from")]
     baseline: Option<PathBuf>,
-    /// For `pairs`: write just the counts to this file, for use as a baseline
+    /// For `pairs`: write just the counts to this file, for use as a baseline, unless the comparison fails
     #[arg(long, value_name = "FILE", requires = "from")]
     save: Option<PathBuf>,
 }
@@ -78,9 +80,10 @@ struct Comparison<'a> {
 pub fn list(args: &PairsArgs, global: &Global) -> Done {
     let mut pairs = args.from.as_deref().map(read).transpose()?.unwrap_or_default();
     let baseline = args.baseline.as_deref().map(read).transpose()?;
-    if let Some(path) = &args.save {
-        let saved = serde_json::to_string(&Saved { pairs: pairs.clone() }).expect("counts are JSON");
-        files::Draft::create(path)?.write(|file| writeln!(file, "{saved}"))?;
+    let saved = Saved { pairs: pairs.clone() };
+    if args.save.as_deref().is_some_and(|path| path.ends_with(RESULTS)) {
+        let why = format!("--save would replace a sweep's {RESULTS} with just the counts: choose another name");
+        return Err(CliError::Usage(why));
     }
     let known = &super::system().known;
     let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
@@ -95,16 +98,19 @@ pub fn list(args: &PairsArgs, global: &Global) -> Done {
     let shown = if global.verbose { usize::MAX } else { SHOWN };
     output::result(global, &listing, || listing.text(shown))?;
     let has_lost = listing.baseline.is_some_and(|baseline| !baseline.lost.is_empty());
-    Ok(if has_lost {
-        FailureKind::Inconclusive.exit_code()
-    } else {
-        exit::PASSED
-    })
+    if has_lost {
+        return Ok(FailureKind::Inconclusive.exit_code());
+    }
+    if let Some(path) = &args.save {
+        let saved = serde_json::to_string(&saved).expect("counts are JSON");
+        files::Draft::create(path)?.write(|file| writeln!(file, "{saved}"))?;
+    }
+    Ok(exit::PASSED)
 }
 
 fn read(path: &Path) -> Result<Pairs, CliError> {
     let path = if path.is_dir() {
-        path.join("results.json")
+        path.join(RESULTS)
     } else {
         path.to_owned()
     };
@@ -127,7 +133,9 @@ fn joined(names: &[&str]) -> String {
 impl<'a> Comparison<'a> {
     fn new(pairs: &Pairs, baseline: &'a Pairs) -> Result<Self, CliError> {
         let is_due = |runs: u64| {
-            u128::from(runs) * u128::from(pairs.runs()) >= EXPECTED_MIN * u128::from(baseline.runs().max(1))
+            // A small baseline knows a rate too roughly to scale it up.
+            let swept = pairs.runs().min(baseline.runs());
+            u128::from(runs) * u128::from(swept) >= EXPECTED_MIN * u128::from(baseline.runs().max(1))
         };
         let (mut due, mut lost) = (0, Vec::new());
         for kind in Kind::ALL {
@@ -139,9 +147,9 @@ impl<'a> Comparison<'a> {
             }
         }
         if due == 0 {
-            let runs = counted(pairs.runs(), "run");
+            let (runs, known) = (counted(pairs.runs(), "run"), counted(baseline.runs(), "run"));
             return Err(CliError::Nothing(format!(
-                "the baseline predicts no pair in {runs}: sweep more seeds"
+                "the baseline of {known} predicts no pair in {runs}: sweep more seeds"
             )));
         }
         Ok(Self { due, lost })
@@ -228,10 +236,12 @@ impl<'a> Listing<'a> {
                 counted(self.features.len() as u64, "feature")
             ),
             self.totals(),
-            section(["rarest", "per million"], &pairs, shown, |pair| {
+            section(["rarest pairs", "per million"], &pairs, shown, |pair| {
                 (pair.runs > 0).then(|| grouped(pair.per_million))
             }),
-            section(["open", ""], &pairs, shown, |pair| pair.is_open().then(String::new)),
+            section(["open pairs", ""], &pairs, shown, |pair| {
+                pair.is_open().then(String::new)
+            }),
             self.baseline.as_ref().map(Comparison::text).unwrap_or_default(),
         ]
         .concat()

@@ -157,8 +157,7 @@ pub fn capsule_of(subject: &Subject, seed: u64) -> Result<Capsule, CliError> {
 }
 
 /// The caveat printed with a capsule's digest.
-const CAPSULE_DIGEST: &str =
-    "the capsule's own: each fault targets the node that was hit, not the target that the seed drew";
+const CAPSULE_DIGEST: &str = "of the capsule; its seed's digest may differ";
 
 /// Like [`recorded`], for the capsule at path `file`. Also returns the comparison with its recorded outcome.
 pub fn recorded_capsule(capsule: &Capsule, file: &str, outputs: &Outputs, global: &Global) -> (Comparison, RunResult) {
@@ -170,6 +169,7 @@ pub fn recorded_capsule(capsule: &Capsule, file: &str, outputs: &Outputs, global
     let (comparison, report) = compare_recorded(capsule, RunOptions::default(), sink);
     let mut result = RunResult::new(&Subject::of_capsule(capsule), &report);
     result.seed.clone_from(&capsule.origin.seed);
+    result.scenario = capsule.origin.qualified(&result.scenario);
     result.replay = format!("{} replay {}", program::name(), quoted(file));
     result.digest_note = Some(CAPSULE_DIGEST);
     if global.format == OutputFormat::Human {
@@ -261,6 +261,7 @@ pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
     TraceHeader {
         run: Some(run),
         seed: capsule.origin.seed.clone(),
+        scenario: capsule.origin.qualified(&capsule.scenario.name),
         ..header(&capsule.scenario, 0)
     }
 }

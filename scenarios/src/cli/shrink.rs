@@ -8,7 +8,7 @@ use super::run::capsule_of;
 use super::signals::{self, interruption};
 use super::subject::{Changes, Subject, quoted};
 use super::sweep::processors;
-use super::{Done, Global, exit, seed};
+use super::{Done, Global, exit, failure_path, seed};
 use crate::TOOL;
 use crate::atomic_file;
 use crate::capsule::{Capsule, Outcome, Size, compare, to_rust_test, to_scenario};
@@ -36,7 +36,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct ShrinkArgs {
-    /// A capsule (.capsule.json), or with --seed a scenario: a built-in name or a path to a .toml file
+    /// A capsule (.capsule.json) or its directory, or with --seed a scenario: a built-in name or a path to a .toml file
     #[arg(value_name = "CAPSULE|SCENARIO")]
     what: String,
     /// The scenario's seed: decimal, hexadecimal with 0x, or a git hash
@@ -117,11 +117,12 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
 }
 
 fn capsule(args: &ShrinkArgs) -> Result<Capsule, CliError> {
-    let path = Path::new(&args.what);
     if let Some(of) = args.seed {
         let subject = Subject::load(&args.what, &args.changes)?;
         return capsule_of(&subject, of);
     }
+    let path = &failure_path::file_of(args.what.clone().into())
+        .map_err(|why| CliError::Usage(format!("{}: {why}", args.what)))?;
     if !files::is_capsule(path) {
         return Err(CliError::Usage(format!(
             "`{}` is not a capsule (a .json file): for a scenario, say which --seed fails",
@@ -331,7 +332,7 @@ impl<'a> ShrinkResult<'a> {
         };
         let _ = writeln!(
             text,
-            "{DIM}{} attempts in {}.{} s, {end}; run twice more{DIM:#}",
+            "{DIM}{} attempts in {}.{} s, {end}; confirmed by two more runs{DIM:#}",
             grouped(self.attempts),
             self.wall_ms / 1000,
             self.wall_ms % 1000 / 100,

@@ -57,6 +57,7 @@ pub(super) struct Archive {
     /// Indexed by `later * SITUATIONS_MAX + earlier`, and empty before the first run. The diagonal is for a situation
     /// alone.
     orders: Vec<Cell>,
+    orders_visited: usize,
     shapes: BTreeMap<ClusterShape, Cell>,
     runs: u64,
 }
@@ -64,7 +65,7 @@ pub(super) struct Archive {
 impl Archive {
     /// Returns the number of cells that a run has visited.
     pub fn visited(&self) -> usize {
-        self.orders.iter().filter(|cell| cell.visits > 0).count() + self.shapes.len()
+        self.orders_visited + self.shapes.len()
     }
 
     /// Counts the visits of a run that `reached` these situations, and keeps its moments where they beat a cell's best.
@@ -96,7 +97,9 @@ impl Archive {
                 Landmark::Situation(later) => {
                     let mut earlier = seen & !std::mem::replace(&mut seen_before[later.index()], seen);
                     while earlier != 0 {
-                        self.orders[later.index() * SITUATIONS_MAX + earlier.trailing_zeros() as usize].visit(moment);
+                        let cell = &mut self.orders[later.index() * SITUATIONS_MAX + earlier.trailing_zeros() as usize];
+                        self.orders_visited += usize::from(cell.visits == 0);
+                        cell.visit(moment);
                         earlier &= earlier - 1;
                     }
                 }

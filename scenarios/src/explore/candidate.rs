@@ -4,7 +4,7 @@ use super::ambush::Ambush;
 use crate::expectation;
 use crate::recovery::Milestone;
 use crate::run::{self, Branch, RunOptions, RunReport};
-use crate::scenario::{Choice, Scenario, Verdict};
+use crate::scenario::{Choice, Scenario, Timing, Verdict};
 use crate::setup::Parameters;
 use crate::situations::{Landmark, Sighting, Situation};
 use crate::swarm::{self, scales::Scales};
@@ -91,10 +91,15 @@ impl Candidate {
             // The scenario format refuses commands that would come after the faults.
             let commands = resolved.orders.iter().map(|scripted| scripted.at_ns);
             let commands = commands.chain(resolved.operator.map(|operator| operator.every.min_ns));
-            let end = commands.fold(end, |end, at| end.max(at + 1));
+            let end = commands.fold(end.max(Timing::CHAOS_MIN_NS), |end, at| end.max(at + 1));
             let (usual, end) = (resolved.time.chaos_ns, end.min(longest(scenario, &resolved).0));
             let operations = u64::from(Parameters::new(&resolved, self.seed).operations) * end.div_ceil(usual);
             resolved.workload.operations = Choice::one(operations.min(OPERATIONS_MAX.into()) as u32);
+            // A longer fault phase takes more events, and so do the added faults.
+            let longer = u32::try_from(end.div_ceil(usual) + 1).unwrap_or(u32::MAX);
+            if resolved.time.max_events < Timing::MAX_EVENTS {
+                resolved.time.max_events = resolved.time.max_events.saturating_mul(longer);
+            }
             resolved.time.chaos_ns = end;
         }
         resolved
@@ -177,7 +182,9 @@ fn is_free(scenario: &Scenario) -> bool {
 fn longest(scenario: &Scenario, resolved: &Scenario) -> Time {
     let time = &scenario.time;
     let prolonged = LONGEST * Scales::of(resolved).election;
-    let prolonged = prolonged.min(time.max_time_ns.saturating_sub(time.settle_ns) / 2);
+    let prolonged = prolonged
+        .min(time.max_time_ns.saturating_sub(time.settle_ns) / 2)
+        .min(Timing::CHAOS_MAX_NS);
     Time(time.chaos_ns.max(if is_free(scenario) { prolonged } else { 0 }))
 }
 

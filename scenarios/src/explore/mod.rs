@@ -26,6 +26,7 @@ use crate::sweep::threads;
 use crate::system::PlantedBug;
 use crate::verdict::Failure;
 use simulator::Stream;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::sync_channel;
 use std::time::Duration;
@@ -48,7 +49,7 @@ pub struct Exploration<'a> {
     pub jobs: usize,
     /// The maximum number of runs.
     pub runs: Option<u64>,
-    /// No generation starts after this much wall time.
+    /// No run starts after this much wall time.
     pub time: Option<Duration>,
     /// The exploration stops after this many distinct signatures; 0 means no limit.
     pub max_fail: usize,
@@ -103,8 +104,8 @@ pub struct ExplorationProgress {
     pub elapsed: Duration,
 }
 
-/// Runs an exploration, reporting its progress and all failures so far to `observer`. When `interrupted` is set, the
-/// current generation still finishes and is counted.
+/// Runs an exploration, reporting its progress and all failures so far to `observer` after each batch. When
+/// `interrupted` is set, the batches that have begun still finish and are counted.
 pub fn explore(
     exploration: &Exploration<'_>,
     interrupted: &AtomicBool,
@@ -113,14 +114,13 @@ pub fn explore(
     let watch = Stopwatch::start();
     let mut search = Search::new(exploration.scenarios, exploration.strategy, exploration.seed);
     let mut report = ExplorationReport::default();
-    loop {
-        let out_of_time = exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
-        let out_of_runs = exploration.runs.is_some_and(|limit| report.runs >= limit);
-        let enough = exploration.max_fail > 0 && report.found.len() >= exploration.max_fail;
-        report.interrupted = interrupted.load(Ordering::Relaxed);
-        if out_of_time || out_of_runs || enough || report.interrupted {
-            break;
-        }
+    let must_stop =
+        || interrupted.load(Ordering::Relaxed) || exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
+    let is_done = |report: &ExplorationReport| {
+        exploration.runs.is_some_and(|limit| report.runs >= limit)
+            || (1..=report.found.len()).contains(&exploration.max_fail)
+    };
+    while !must_stop() && !is_done(&report) {
         let mut left = exploration.runs.map_or(u64::MAX, |limit| limit - report.runs);
         let mut batches = Vec::new();
         while batches.len() < GENERATION && left > 0 {
@@ -128,36 +128,45 @@ pub fn explore(
             left -= batch.0.len() as u64;
             batches.push(batch);
         }
-        for outcome in run_all(exploration, &batches) {
-            search.learn(&outcome);
-            report.fold(outcome);
-        }
-        report.states = search.seen();
-        let progress = ExplorationProgress {
-            runs: report.runs,
-            states: report.states,
-            found: report.found.len(),
-            elapsed: watch.elapsed(),
-        };
-        observer(progress, &report.found);
+        run_all(exploration, &batches, &must_stop, |outcomes| {
+            for outcome in outcomes {
+                search.learn(&outcome);
+                report.fold(outcome);
+            }
+            report.states = search.seen();
+            let progress = ExplorationProgress {
+                runs: report.runs,
+                states: report.states,
+                found: report.found.len(),
+                elapsed: watch.elapsed(),
+            };
+            observer(progress, &report.found);
+            !is_done(&report)
+        });
     }
+    report.interrupted = interrupted.load(Ordering::Relaxed);
     report.wall = watch.elapsed();
     report.cpu = watch.cpu();
     report
 }
 
-/// Runs batches in parallel and returns their outcomes in order.
-fn run_all(exploration: &Exploration<'_>, batches: &[Batch]) -> Vec<CandidateOutcome> {
+/// Runs batches in parallel, and passes their outcomes to `goes_on` in order until it returns `false`. No batch starts
+/// once `must_stop` holds.
+fn run_all(
+    exploration: &Exploration<'_>,
+    batches: &[Batch],
+    must_stop: &(impl Fn() -> bool + Sync),
+    mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool,
+) {
     let next = AtomicUsize::new(0);
     let (sender, receiver) = sync_channel(GENERATION);
-    let mut outcomes = vec![Vec::new(); batches.len()];
     let options = RunOptions {
         bug: exploration.bug,
         sightings: true,
         ..RunOptions::default()
     };
     let work = |sender: &std::sync::mpsc::SyncSender<(usize, Vec<CandidateOutcome>)>| {
-        loop {
+        while !must_stop() {
             let index = next.fetch_add(1, Ordering::Relaxed);
             let Some(batch) = batches.get(index) else { return };
             let ended = batch
@@ -169,11 +178,17 @@ fn run_all(exploration: &Exploration<'_>, batches: &[Batch]) -> Vec<CandidateOut
         }
     };
     threads(exploration.jobs, sender, &work, || {
-        for (index, ended) in receiver {
-            outcomes[index] = ended;
+        let (mut ended, mut due) = (BTreeMap::new(), 0);
+        for (index, outcomes) in receiver {
+            ended.insert(index, outcomes);
+            while let Some(outcomes) = ended.remove(&due) {
+                due += 1;
+                if !goes_on(outcomes) {
+                    return;
+                }
+            }
         }
     });
-    outcomes.into_iter().flatten().collect()
 }
 
 /// Draws an item with a probability in proportion to its weight, or returns `None` if all weights are zero.

@@ -71,7 +71,25 @@ fn a_future_shares_its_parents_past_and_is_the_same_on_a_copy_alone_and_as_a_cap
         assert_eq!((alone.events, &alone.sightings), (future.events, &future.sightings));
         let capsule = Capsule::of_candidate("pairwise", &swarm, &future.candidate, None).unwrap();
         assert_eq!(capsule.run(sighted()).sightings, future.sightings);
+        assert!(capsule.origin.steered);
     }
+}
+
+#[test]
+fn an_early_branch_of_a_fast_cluster_is_a_valid_scenario() {
+    let fast = [
+        ("cluster.election", "2ms..4ms"),
+        ("cluster.heartbeat", "1ms"),
+        ("network.latency", "50us..100us"),
+        ("disk.sync", "50us..100us"),
+    ];
+    let fast = fast.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    let known = crate::raft_kv::known();
+    let calm = parse("calm", find("calm").unwrap().text, &fast, &known).unwrap();
+    let mut candidate = Candidate::of_seed(0, 0);
+    let (at, seed, ambushes) = (Time(1), 0, Vec::new());
+    candidate.turns.push(candidate::Turn { at, seed, ambushes });
+    parse("calm", &candidate.resolve(&calm).to_toml(), &[], &known).unwrap();
 }
 
 #[test]

@@ -128,6 +128,7 @@ impl<S: System> Run<'_, S> {
                 // A crash implies that the node loses its status, so no trace event is needed.
                 self.statuses[node.index()] = None;
                 self.watcher.observe(node.0.into(), &Observation::Crashed);
+                self.watcher.event_over();
                 let verdict = self.properties.observe(at, node.0.into(), &Observation::Crashed);
                 return verdict.or_else(|violation| self.violated(&violation));
             }

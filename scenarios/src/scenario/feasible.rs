@@ -174,7 +174,7 @@ pub fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
     let least = pace.first_service_ns().min(LONGEST);
     let usual = (10 * SECOND).max(least.saturating_mul(2)).min(LONGEST);
     let timing = Timing {
-        chaos_ns: section.duration("chaos", 20 * SECOND, 100 * MILLISECOND..=HOUR)?,
+        chaos_ns: section.duration("chaos", 20 * SECOND, Timing::CHAOS_MIN_NS..=Timing::CHAOS_MAX_NS)?,
         settle_ns: section.duration("settle", usual, 100 * MILLISECOND..=LONGEST)?,
         max_events: section.count("max_events", Timing::MAX_EVENTS, 1..=u32::MAX)?,
         max_time_ns: section.duration("max_time", Timing::MAX_TIME_NS, SECOND..=24 * HOUR)?,

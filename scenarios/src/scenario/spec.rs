@@ -170,6 +170,10 @@ pub struct Timing {
 }
 
 impl Timing {
+    /// The shortest `chaos`.
+    pub const CHAOS_MIN_NS: u64 = 100_000_000;
+    /// The longest `chaos`.
+    pub const CHAOS_MAX_NS: u64 = 3_600 * 1_000_000_000;
     /// The default of `max_events`.
     pub const MAX_EVENTS: u32 = 200_000_000;
     /// The default of `max_time`.

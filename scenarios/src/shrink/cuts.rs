@@ -111,7 +111,7 @@ pub(super) fn changed(capsule: &Capsule, change: impl FnOnce(&mut Capsule)) -> C
 }
 
 /// The shortest fault phase that a scenario may have, in nanoseconds.
-pub(super) const CHAOS_MIN: u64 = 100_000_000;
+pub(super) const CHAOS_MIN: u64 = crate::scenario::Timing::CHAOS_MIN_NS;
 
 /// Returns a time shortly after the end of the run.
 pub(super) fn end_of(capsule: &Capsule) -> u64 {

@@ -114,6 +114,20 @@ fn strategies_and_parts_stand_side_by_side() {
     );
 }
 
+#[test]
+fn a_measurement_can_begin_at_any_range_and_counts_a_bug_once() {
+    let options = "--first-range 7 --ranges 1 --no-blind --format json".split(' ');
+    let json = squall(
+        &["bugs", "run", "E1", "E1"]
+            .into_iter()
+            .chain(options)
+            .collect::<Vec<_>>(),
+    )
+    .json();
+    assert_eq!(json["bugs"].as_array().map(Vec::len), Some(1));
+    assert_eq!(json["bugs"][0]["trials"][0]["first_seed"], 7_u64 << 32);
+}
+
 fn explored(more: &[&str]) -> Called {
     squall(&[&["explore", "--seed", "3", "--format", "json"][..], more].concat())
 }
@@ -154,6 +168,16 @@ fn what_a_search_finds_can_be_found_again() {
         let signature = &json["failures"][0]["failure"]["signature"];
         assert!(again.out.contains(signature.as_str().unwrap()), "{signature} {again:?}");
     }
+}
+
+#[test]
+fn a_search_stops_at_its_first_failure_and_keeps_it() {
+    let out = folder("explore-first");
+    let json = explored(&["--bug", "E1", "--runs", "300", "--out", out.to_str().unwrap()]).json();
+    let failed = &json["failures"][0];
+    assert_eq!((&json["runs"], &json["failed"]), (&failed["run"], &1.into()), "{json}");
+    assert!(out.join(failed["capsule"].as_str().unwrap()).is_file());
+    assert_eq!(explored(&["--time", "0s"]).code, Some(4), "nothing was tested");
 }
 
 /// Reads a file's trials as (bug, range, blind, found).

@@ -355,7 +355,10 @@ fn a_pair_that_falls_to_zero_fails_against_a_baseline() {
     let lossy = swept("lossy", "0..16", "network.loss=20%");
     let compared = |from: &str| squall(&["list", "pairs", "--from", from, "--baseline", &lossy]);
     assert_eq!(compared(&lossy).code, Some(0));
-    let lost = compared(&swept("sound", "0..16", "network.loss=0%"));
+    let (sound, saved) = (swept("sound", "0..16", "network.loss=0%"), all.join("saved.json"));
+    let save = ["--save", saved.to_str().unwrap()];
+    let lost = squall(&[&["list", "pairs", "--from", &sound, "--baseline", &lossy][..], &save].concat());
+    assert!(!saved.exists(), "a sweep that lost a pair is no new baseline");
     assert!(
         lost.code == Some(98) && lost.out.contains("\n  pre_vote off + loss\n"),
         "{lost:?}"

@@ -102,6 +102,7 @@ fn measured(
             blind_budget: budget,
             runs: effort.runs,
             ranges,
+            first_range: effort.first_range,
             blind: false,
             jobs: effort.jobs(),
         };
@@ -260,10 +261,10 @@ impl ComparisonResult {
 
     fn summary(&self) -> String {
         format!(
-            "{} of processor time for each bug and range, {} ranges; the median is over all bugs, with undetected \
-             ones ranked last; lost bugs were found by the best variant",
+            "Each bug had {} of {} CPU. The median is over all bugs, with undetected ones ranked last. A row has lost \
+             the bugs that it missed and the best row found.",
+            output::counted(self.ranges, "trial"),
             output::span(u128::from(self.budget_us) * 1000),
-            self.ranges
         )
     }
 }

@@ -60,7 +60,7 @@ enum BugsCommand {
 /// Arguments shared by all measurements: the bugs, the scenarios and the resource limits.
 #[derive(Args, Debug)]
 struct MeasurementArgs {
-    /// IDs or names of planted bugs (default: all)
+    /// IDs or names of planted bugs (default: all but the ladder)
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// Read more names from a file, one per line; `#` starts a comment
@@ -72,6 +72,9 @@ struct MeasurementArgs {
     /// Maximum number of runs per trial, each with its own seed
     #[arg(long, value_name = "N", default_value_t = 1 << 32, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     runs: u64,
+    /// Number of the first seed range, for measuring on seeds that nothing was tuned on
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=1_000_000))]
+    first_range: u64,
     /// Number of threads (default: one per CPU). Each trial is timed on the thread that runs it
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
@@ -227,10 +230,14 @@ fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> 
             "the list names no bug: there is nothing to run".to_owned(),
         ));
     }
-    Ok(names
-        .iter()
-        .map(|name| super::system().bug(name))
-        .collect::<Result<_, _>>()?)
+    let mut bugs: Vec<&'static PlantedBug> = Vec::new();
+    for name in &names {
+        let bug = super::system().bug(name)?;
+        if bugs.iter().all(|other| other.id != bug.id) {
+            bugs.push(bug);
+        }
+    }
+    Ok(bugs)
 }
 
 fn bar(global: &Global) -> Option<ProgressBar> {

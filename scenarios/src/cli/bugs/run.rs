@@ -20,8 +20,8 @@ use std::time::Duration;
 pub struct BugsRunArgs {
     #[command(flatten)]
     effort: MeasurementArgs,
-    /// CPU time per trial. Each bug gets two trials per seed range: one checks all properties, the other only what
-    /// clients see
+    /// CPU time per trial. Each bug gets two trials per seed range: one checks all properties, and a blind one
+    /// only the clients' history, their service after the faults, and panics
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = seed::parse_time)]
     budget: Duration,
     /// CPU time per blind trial, which checks only what clients see (default: same as --budget)
@@ -65,6 +65,7 @@ pub fn run(args: &BugsRunArgs, global: &Global) -> Done {
         ablation: None,
         runs: args.effort.runs,
         ranges: args.ranges,
+        first_range: args.effort.first_range,
         blind: !args.no_blind,
         jobs: args.effort.jobs(),
     };
@@ -216,7 +217,8 @@ impl BugsResult {
             exit::PASSED => format!("{GOOD}DONE{GOOD:#} "),
             _ => format!("{BAD}FAIL{BAD:#} "),
         };
-        format!("{}\n{verdict}{}\n", table.text(), self.summary())
+        let summary = output::fitted(&format!("{verdict}{}\n", self.summary()), 5);
+        format!("{}\n{summary}", table.text())
     }
 
     fn markdown(&self) -> String {
@@ -242,19 +244,27 @@ impl BugsResult {
         let controls = self.bugs.len() - all;
         let within = |limit: u64| harmful().filter(|row| row.is_found_within(limit)).count();
         let mut text = format!(
-            "{found} of {all} bugs found in at least one of {} ranges of seeds, {} in most of them, within {} of processor time \
-             for each range; median over the bugs {} s, {} of them in less than 0.2 s",
-            self.ranges,
-            within(self.budget_us.saturating_mul(2)),
+            "{found} of {} found in {} of {} CPU",
+            output::counted(all as u64, "bug"),
+            output::counted(self.ranges, "trial"),
             output::span(u128::from(self.budget_us) * 1000),
-            text_of(self.cpu_us_median, seconds),
-            within(200_000),
         );
+        if self.ranges > 1 {
+            let _ = write!(text, ", {} in most trials", within(self.budget_us.saturating_mul(2)));
+        }
+        if self.cpu_us_median.is_some() {
+            let median = text_of(self.cpu_us_median, seconds);
+            let _ = write!(
+                text,
+                "; median over the bugs {median} s, {} below 0.2 s",
+                within(200_000)
+            );
+        }
         if let Some(blind) = self.blind_budget_us {
             let seen = harmful().filter(|row| row.found_blind > 0).count();
             let _ = write!(
                 text,
-                "; {seen} found within {} by what clients see alone",
+                "; {seen} found within {} by blind trials",
                 output::span(u128::from(blind) * 1000)
             );
             let outages = harmful().filter(|row| row.report.is_only_an_outage()).count();
@@ -272,7 +282,7 @@ impl BugsResult {
             let fired = self
                 .bugs
                 .iter()
-                .filter(|row| !row.report.bug.is_harmful() && row.found > 0)
+                .filter(|row| !row.report.bug.is_harmful() && row.found + row.found_blind > 0)
                 .count();
             let _ = write!(text, "; {fired} of {controls} controls fired");
         }
@@ -289,7 +299,7 @@ const HEAD: [&str; 11] = [
     "CPU s",
     "p90",
     "blind",
-    "CPU s",
+    "blind s",
     "found by",
     "first oracle",
 ];
@@ -331,7 +341,7 @@ impl BugRow {
         let typical = self.report.typical();
         let mut oracle = typical.map_or("–", |finding| finding.property.as_str()).to_owned();
         if self.client_visible {
-            oracle += " (clients see it)";
+            oracle += "; clients notice";
         }
         vec![
             self.report.bug.id.to_owned(),

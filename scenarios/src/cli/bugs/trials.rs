@@ -38,6 +38,8 @@ struct TrialsHeader {
     blind_budget_us: Option<u64>,
     runs: u64,
     ranges: u64,
+    #[serde(default)]
+    first_range: u64,
 }
 
 impl TrialsHeader {
@@ -57,6 +59,7 @@ impl TrialsHeader {
             blind_budget_us: plan.blind.then(|| super::run::micros(plan.blind_budget)),
             runs: plan.runs,
             ranges: plan.ranges,
+            first_range: plan.first_range,
         }
     }
 
@@ -78,6 +81,7 @@ impl TrialsHeader {
             ),
             (self.runs != other.runs, "with different --runs"),
             (self.ranges != other.ranges, "with different --ranges"),
+            (self.first_range != other.first_range, "with a different --first-range"),
         ];
         differs.into_iter().find(|(differs, _)| *differs).map(|(_, what)| what)
     }
@@ -151,7 +155,9 @@ impl Trials {
                 if let Some(difference) = TrialsHeader::new(plan).difference(&header) {
                     return Err(bad(
                         1,
-                        format!("it is a measurement {difference}: give the same arguments, or start over with --out"),
+                        format!(
+                            "it is a measurement {difference}: give the arguments that this line records, or start over with --out and another file"
+                        ),
                     ));
                 }
             } else {
