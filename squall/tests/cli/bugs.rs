@@ -65,7 +65,7 @@ fn markdown_is_a_table_and_a_sentence() {
     let rows: Vec<&str> = called.out.lines().filter(|line| line.starts_with('|')).collect();
     assert_eq!(rows.len(), 3, "{}", called.out);
     assert!(rows[2].starts_with("| E7 | VoteWithoutLogCheck | 1/1 |"), "{}", rows[2]);
-    assert!(called.out.contains("1 of 1 bugs found"), "{}", called.out);
+    assert!(called.out.contains("1 of 1 bug found in 1 trial"), "{}", called.out);
 }
 
 #[test]

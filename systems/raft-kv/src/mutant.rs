@@ -165,6 +165,14 @@ impl KvNode {
         }
     }
 
+    /// `LeaderSendsBeforePersist`: returns whether the file is to be rewritten. If so, a delayed write starts first.
+    pub(super) fn mutant_is_rewrite_due(&mut self, ctx: &mut Ctx<'_>) -> bool {
+        if self.storage.is_rewrite_due() {
+            self.mutant_write_delayed(ctx);
+        }
+        self.storage.is_rewrite_due()
+    }
+
     /// `LeaderSendsBeforePersist`: starts the write that an earlier event delayed.
     fn mutant_write_delayed(&mut self, ctx: &mut Ctx<'_>) {
         if let Some(persist) = self.mutant.delayed.take() {

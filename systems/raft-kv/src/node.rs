@@ -369,9 +369,9 @@ impl KvNode {
             }
         }
         self.replies.clear();
-        // The planted bug delays writes of entries that are in the core's log already, so a new file would have them
-        // twice.
-        let is_rewrite_due = mutate!(self.mutant.bug, LeaderSendsBeforePersist, self.storage.is_rewrite_due() => false);
+        // The planted bug delays writes of entries that are in the core's log, so a new file would have them twice.
+        let is_rewrite_due = mutate!(self.mutant.bug, LeaderSendsBeforePersist,
+            self.storage.is_rewrite_due() => self.mutant_is_rewrite_due(ctx));
         if is_rewrite_due && !self.raft.has_failed() {
             self.storage.rewrite(self.raft.snapshot(), self.raft.log(), ctx);
         }
