@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants mutants-slice ci
-.PHONY: pairs instructions pgo foreign-history
+.PHONY: pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -31,6 +31,9 @@ foreign: ## run the tests and a short sweep of the third-party consensus crates 
 
 foreign-history: ## find the known bugs of old releases of those crates again (needs protoc and Python 3.11; a few minutes)
 	systems/foreign/history/run
+
+foreign-campaign: ## sweep each of those crates with RUNS runs of a release build (needs protoc; about 50 runs a CPU-second)
+	systems/foreign/campaign/run $(or $(RUNS),4000)
 
 truth: ## check the explanations of 100 seeds per scenario and one failure per planted bug against what happened (an hour or so)
 	cargo test --release -p squall-cli --test truth -- --ignored --nocapture --test-threads 1
@@ -96,10 +99,10 @@ feasible: ## check for false alarms on 200 random settings and 500 random fault 
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
 	cargo build --release -p squall-cli
-	target/release/squall sweep pairwise --seeds $(or $(SEEDS),1000000+1000000) --max-fail 0 --out target/pairs
+	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --out target/pairs
 	target/release/squall list pairs --from target/pairs --save squall/pairs.json
 
-bugs-table: ## measure how soon the planted bugs are found and write docs/bugs.md (an hour or two on two cores)
+bugs-table: ## measure how soon the planted bugs are found and write docs/bugs.md (about an hour on two cores)
 	cargo build --release -p squall-cli
 	bash docs/measure-bugs
 
