@@ -7,7 +7,8 @@ use crate::table::{Map, fingerprint, number_of};
 /// Every judge state seen so far.
 pub struct Judges<S: System> {
     numbers: Map<u128, u32>,
-    judges: Vec<Option<S::Judge>>,
+    /// Boxed, so that a dropped judge takes no room.
+    judges: Vec<Option<Box<S::Judge>>>,
     /// (judge, notes) → judge.
     observed: Map<(u32, u32), u32>,
     /// The number of calls to `System::observe`.
@@ -29,9 +30,9 @@ impl<S: System> Judges<S> {
         let next = number_of(self.judges.len());
         let number = *self.numbers.entry(fingerprint(&judge)).or_insert(next);
         if number == next {
-            self.judges.push(Some(judge));
+            self.judges.push(Some(Box::new(judge)));
         } else {
-            self.judges[number as usize].get_or_insert(judge);
+            self.judges[number as usize].get_or_insert_with(|| Box::new(judge));
         }
         number
     }
@@ -51,12 +52,19 @@ impl<S: System> Judges<S> {
             return Ok(*after);
         }
         self.observations += 1;
-        let before = &self.judges[judge as usize];
-        let mut after = before.clone().expect("the judge of a state of the frontier is kept");
+        let before = self.judges[judge as usize].as_deref();
+        let mut after = before.expect("the judge of a state of the frontier is kept").clone();
         system.observe(&mut after, self.observations, node, notes)?;
         let after = self.admit(after);
         self.observed.insert((judge, number), after);
         Ok(after)
+    }
+
+    /// Forgets all results of [`observe`](Self::observe) if there are more than `most`.
+    pub fn trim_cache(&mut self, most: usize) {
+        if self.observed.len() > most {
+            self.observed.clear();
+        }
     }
 
     /// Drops every judge except the `needed` ones. Ids are kept.

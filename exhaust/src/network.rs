@@ -74,6 +74,13 @@ impl Network {
         after
     }
 
+    /// Forgets all results of [`after`](Self::after) if there are more than `most`.
+    pub fn trim_cache(&mut self, most: usize) {
+        if self.changes.len() > most {
+            self.changes.clear();
+        }
+    }
+
     /// Returns the number of distinct sets seen.
     pub fn len(&self) -> u32 {
         number_of(self.sets.len())

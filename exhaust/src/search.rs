@@ -22,6 +22,8 @@ pub const NODES_MAX: usize = 5;
 /// The number of quotas. The last one is for repeated messages.
 pub const QUOTAS: usize = 8;
 const REPEATED: Quota = QUOTAS - 1;
+/// The most entries in a cache. It is just below a size at which a hash table doubles.
+const CACHED_MAX: usize = 7_000_000;
 
 /// The limits of a search.
 #[derive(Clone, Copy, Debug)]
@@ -154,6 +156,7 @@ pub struct Search<'s, S: System> {
     /// (node, set of messages) → the range of `arrivals` with the messages that affect the node or the network.
     effective: Map<(u32, u32), (u32, u32)>,
     arrivals: Vec<u32>,
+    cached_max: usize,
     judges: Judges<S>,
     initial: State,
     /// The results of booting the nodes.
@@ -192,6 +195,7 @@ impl<'s, S: System> Search<'s, S> {
             network: Network::new(bounds.repeats),
             effective: Map::default(),
             arrivals: Vec::new(),
+            cached_max: CACHED_MAX,
             judges: Judges::new(),
             initial: State {
                 nodes: [0; NODES_MAX],
@@ -208,6 +212,14 @@ impl<'s, S: System> Search<'s, S> {
         };
         search.boot();
         search
+    }
+
+    /// Limits each of the search's three caches to about this many entries. Smaller caches cost time, and change no
+    /// result.
+    #[must_use]
+    pub fn caching(mut self, entries: usize) -> Self {
+        self.cached_max = entries;
+        self
     }
 
     fn boot(&mut self) {
@@ -247,6 +259,7 @@ impl<'s, S: System> Search<'s, S> {
                 if at % 4096 == 0 && !keep_going(&self.progress()) {
                     return self.stopped(frontier.len() - at + next.len());
                 }
+                self.trim_caches();
                 if let Err(ViolatingStep {
                     origin,
                     cause,
@@ -263,6 +276,17 @@ impl<'s, S: System> Search<'s, S> {
             self.progress.depth += u32::from(!frontier.is_empty());
         }
         Ending::Complete
+    }
+
+    /// Empties the caches that have outgrown their limit. They only save work, and most of their entries belong to
+    /// states that are long expanded.
+    fn trim_caches(&mut self) {
+        if self.effective.len() > self.cached_max {
+            self.effective.clear();
+            self.arrivals.clear();
+        }
+        self.network.trim_cache(self.cached_max);
+        self.judges.trim_cache(self.cached_max);
     }
 
     fn stopped(&self, frontier: usize) -> Ending<S::Violation> {

@@ -235,3 +235,21 @@ fn a_search_that_is_cut_short_says_so() {
     let mut search = Search::new(&RIGHT, bounds(1, Repeats::Unlimited, true));
     assert_eq!(search.run(|_| false), Ending::Stopped { frontier: 1 });
 }
+
+#[test]
+fn small_caches_change_no_result() {
+    for (forgets, repeats) in [(false, Repeats::Unlimited), (true, Repeats::AtMost(1))] {
+        let election = Election {
+            nodes: 3,
+            forgets,
+            alike: true,
+        };
+        let bounds = bounds(1, repeats, false);
+        let mut search = Search::new(&election, bounds).caching(3);
+        let ending = search.run(|_| true);
+        assert_eq!(
+            (ending, search.path().len(), search.progress()),
+            searched(election, bounds)
+        );
+    }
+}

@@ -322,6 +322,11 @@ impl SearchReport {
             "bounds": bounds,
             "depth": self.progress.depth,
             "states": self.progress.states,
+            "distinct": {
+                "nodes": self.progress.node_states,
+                "networks": self.progress.networks,
+                "judges": self.progress.judges,
+            },
             "steps": self.progress.steps,
             "slept": self.progress.slept,
             "frontier": frontier,
