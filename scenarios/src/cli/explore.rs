@@ -36,7 +36,7 @@ It counts abstract states: situations, orders of two situations, and shapes of t
 Examples:
   squall explore                                   a minute, over all built-in scenarios
   squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
-  squall explore --bug G1                          a planted bug that plain seeds seldom find
+  squall explore --bug G18                         a planted bug that plain seeds seldom find
   squall explore --time 10m --max-fail 0           every failure found in ten minutes";
 
 /// Arguments of `squall explore`.
@@ -52,6 +52,9 @@ pub struct ExploreArgs {
     /// The first seed, for both the runs and the search's choices
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = seed::parse, allow_negative_numbers = true)]
     seed: u64,
+    /// Number of plain seeds before the search steers (default: as long as they reach new states)
+    #[arg(long, value_name = "N")]
+    plain: Option<u64>,
     /// Number of runs
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
@@ -85,6 +88,7 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
         scenarios: &scenarios,
         strategy: args.strategy,
         seed: args.seed,
+        plain: args.plain,
         bug: args.changes.bug()?,
         jobs: args.jobs.map_or_else(processors, usize::from),
         runs: args.runs,

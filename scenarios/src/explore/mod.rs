@@ -2,7 +2,8 @@
 //!
 //! Plain seeds pay the product of the odds. A search keeps the moments at which something rare has happened (`archive`)
 //! and branches from them, so it pays nearer to their sum. It learns which faults lead to rare situations (`ambush`)
-//! and which features they need (`needs`). `search` chooses each next `candidate`, and `shares` the plain seeds.
+//! and which features they need (`needs`). `search` chooses each next `candidate`, `shares` the plain seeds, and
+//! `warm_up` how many of them come first.
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
 //! and run count does not depend on the threads. `docs/search.md` has the measurements.
@@ -15,6 +16,7 @@ mod search;
 mod shares;
 #[cfg(test)]
 mod tests;
+mod warm_up;
 
 pub use candidate::{Batch, Candidate, CandidateOutcome};
 pub use search::{Search, Strategy};
@@ -43,6 +45,8 @@ pub struct Exploration<'a> {
     pub strategy: Strategy,
     /// The seed of the first run. It also seeds the search's own choices.
     pub seed: u64,
+    /// The number of plain seeds that come first. With `None`, they go on while they reach new states.
+    pub plain: Option<u64>,
     /// The planted bug to enable.
     pub bug: Option<&'static PlantedBug>,
     /// Worker threads, at least one.
@@ -112,7 +116,8 @@ pub fn explore(
     mut observer: impl FnMut(ExplorationProgress, &[ExplorationFailure]),
 ) -> ExplorationReport {
     let watch = Stopwatch::start();
-    let mut search = Search::new(exploration.scenarios, exploration.strategy, exploration.seed);
+    let mut search =
+        Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
     let mut report = ExplorationReport::default();
     let must_stop =
         || interrupted.load(Ordering::Relaxed) || exploration.time.is_some_and(|limit| watch.elapsed() >= limit);

@@ -5,6 +5,7 @@ use super::archive::{Archive, Moment};
 use super::candidate::{Batch, Candidate, CandidateOutcome, Turn};
 use super::needs::Needs;
 use super::shares::Shares;
+use super::warm_up::WarmUp;
 use super::weighted;
 use crate::scenario::Scenario;
 use crate::situations::Situation;
@@ -13,8 +14,6 @@ use serde::{Deserialize, Serialize};
 use simulator::{Ratio, Stream, Time};
 use std::collections::BTreeMap;
 
-/// The number of plain seeds that come first. They show what is rare, and find shallow bugs as soon as a sweep would.
-const WARM_UP: u64 = if cfg!(test) { 8 } else { 300 };
 /// The part of the later batches that are plain seeds too.
 const PLAIN: Ratio = Ratio::from_percent(15);
 /// The part of the others that start a pairwise swarm with added ingredients. The rest branch.
@@ -63,7 +62,7 @@ pub struct Search<'a> {
     scenarios: &'a [Scenario],
     strategy: Strategy,
     stream: Stream,
-    proposed: u64,
+    warm_up: WarmUp,
     shares: Shares,
     archive: Archive,
     recipes: Recipes,
@@ -79,12 +78,19 @@ impl<'a> Search<'a> {
             scenarios,
             strategy,
             stream: Stream::new(first_seed, "explore", 0),
-            proposed: 0,
+            warm_up: WarmUp::default(),
             shares: Shares::new(scenarios, first_seed),
             archive: Archive::default(),
             recipes: Recipes::default(),
             needs: BTreeMap::new(),
         }
+    }
+
+    /// Begins to steer after this many runs, even if plain seeds still reach new states.
+    #[must_use]
+    pub fn steering_after(mut self, runs: Option<u64>) -> Self {
+        self.warm_up = WarmUp::of(runs);
+        self
     }
 
     /// Returns the number of distinct situations, orders of two situations, and shapes of the cluster seen so far.
@@ -95,8 +101,7 @@ impl<'a> Search<'a> {
     /// Chooses the next runs. [`Strategy::Branch`] needs them run with
     /// [`RunOptions::sightings`](crate::run::RunOptions).
     pub fn propose(&mut self) -> Batch {
-        self.proposed += 1;
-        let steers = self.strategy == Strategy::Branch && self.proposed > WARM_UP && !self.stream.chance(PLAIN);
+        let steers = self.strategy == Strategy::Branch && self.warm_up.is_over() && !self.stream.chance(PLAIN);
         let steered = steers.then(|| self.enriched().or_else(|| self.branches())).flatten();
         steered.unwrap_or_else(|| Batch(vec![self.shares.next()]))
     }
@@ -140,6 +145,7 @@ impl<'a> Search<'a> {
         if run.is_plain() {
             self.shares.settle(run.scenario, outcome.events);
         }
+        self.warm_up.count(self.seen());
         if outcome.sightings.is_empty() {
             return;
         }

@@ -21,7 +21,7 @@ fn sighted() -> RunOptions {
 /// Returns the first futures that have two branches, and every run before them.
 fn twice_branched(swarm: &Scenario) -> (Vec<CandidateOutcome>, Vec<CandidateOutcome>) {
     let (mut search, mut before) = (
-        Search::new(std::slice::from_ref(swarm), Strategy::Branch, 0),
+        Search::new(std::slice::from_ref(swarm), Strategy::Branch, 0).steering_after(Some(8)),
         Vec::new(),
     );
     loop {
@@ -42,6 +42,7 @@ fn a_search_is_the_same_on_any_number_of_threads() {
             scenarios: &[scenario("pairwise")],
             strategy: Strategy::Branch,
             seed: 1 << 40,
+            plain: Some(8),
             bug: None,
             jobs,
             runs: Some(55),

@@ -1,0 +1,66 @@
+//! Decides when a search begins to steer: once plain seeds have stopped reaching new states.
+//!
+//! Until then they find bugs as soon as a sweep would, and show what is rare.
+
+/// The number of runs over which new states are counted.
+const WINDOW: u64 = 250;
+/// The fewest new states in a window that are worth another one.
+const FRUITFUL: usize = 16;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct WarmUp {
+    /// The number of runs, if the user has chosen it.
+    fixed: Option<u64>,
+    runs: u64,
+    /// The number of states when the current window began.
+    states: usize,
+    is_barren: bool,
+}
+
+impl WarmUp {
+    pub fn of(fixed: Option<u64>) -> Self {
+        Self {
+            fixed,
+            ..Self::default()
+        }
+    }
+
+    /// Counts a run, before which the search knew this many `states`.
+    pub fn count(&mut self, states: usize) {
+        self.runs += 1;
+        if self.runs.is_multiple_of(WINDOW) {
+            self.is_barren |= states - std::mem::replace(&mut self.states, states) < FRUITFUL;
+        }
+    }
+
+    pub fn is_over(&self) -> bool {
+        self.fixed.map_or(self.is_barren, |runs| self.runs >= runs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the number of plain runs if each of the first `fruitful` reaches a new state.
+    fn length(fixed: Option<u64>, fruitful: u64) -> u64 {
+        let mut warm_up = WarmUp::of(fixed);
+        while !warm_up.is_over() {
+            warm_up.count(warm_up.runs.min(fruitful) as usize);
+        }
+        warm_up.runs
+    }
+
+    #[test]
+    fn plain_seeds_go_on_while_they_reach_new_states() {
+        assert_eq!(
+            [0, 100, 1_005, 1_100].map(|new| length(None, new)),
+            [250, 500, 1_250, 1_500]
+        );
+    }
+
+    #[test]
+    fn a_chosen_length_holds_whatever_they_reach() {
+        assert_eq!([0, 8, 600].map(|runs| length(Some(runs), 100)), [0, 8, 600]);
+    }
+}
