@@ -4,6 +4,7 @@
 //! safety properties. Then the faults end, and within `time.settle` the cluster must elect a leader, serve every key
 //! and converge. Finally, the client history is checked against the model.
 
+mod allowance;
 mod branch;
 mod fork;
 mod judgement;
@@ -14,6 +15,7 @@ mod report;
 mod runner;
 mod watch;
 
+pub use allowance::SizeLimit;
 pub use branch::{Branch, run_branched, run_futures};
 pub use fork::Fork;
 pub use report::RunReport;
@@ -33,6 +35,8 @@ use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
+use allowance::Allowance;
+use checker::history::History;
 use checker::properties::Properties;
 use judgement::Judgement;
 use prepare::{is_listed, prepared};
@@ -60,8 +64,8 @@ pub struct RunOptions {
     pub run_plan: bool,
     /// The number of events between entries in [`RunReport::marks`], or `None` to record no marks.
     pub marks: Option<NonZeroU64>,
-    /// The number of events after which the run stops as inconclusive.
-    pub events_max: Option<u64>,
+    /// The size beyond which the run is abandoned as inconclusive, without a history or a run plan.
+    pub limit: Option<SizeLimit>,
     /// The hash function of [`RunReport::digest`].
     pub digest: DigestAlgorithm,
     /// Whether to record [`RunReport::sightings`].
@@ -274,7 +278,7 @@ struct Run<'a, S: System> {
     struck: Option<nemesis::FaultEffects>,
     marks: Vec<DigestMark>,
     mark_every: Option<NonZeroU64>,
-    events_max: Option<u64>,
+    allowance: Option<Allowance>,
     effects: EffectIndexes,
     /// The online linearizability check, or `None` if the history is only checked at the end.
     online: Option<Online>,
@@ -301,6 +305,10 @@ impl<S: System> Run<'_, S> {
         let mut failure = ended.err().filter(|failure| is_listed(scenario, &failure.property));
         // An undetected corrupt frame takes precedence, since any other failure follows from it.
         failure = self.undetected_damage().or(failure);
+        let is_abandoned = self.allowance.is_some_and(|left| left.is_spent(self.world.steps()));
+        if let Some(failure) = failure.take_if(|_| is_abandoned) {
+            return self.report(given.seed, *given.draw, Some(*failure), History::new());
+        }
         let seen = self.seen();
         if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
             let judgement = Judgement::of(scenario.workload.model, &seen);
@@ -344,7 +352,7 @@ impl<S: System> Run<'_, S> {
             struck: self.struck.clone(),
             marks: self.marks.clone(),
             mark_every: self.mark_every,
-            events_max: self.events_max,
+            allowance: self.allowance,
             effects: self.effects.clone(),
             // A fork checks the client history only at the end, and has no probe.
             online: None,

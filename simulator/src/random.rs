@@ -11,9 +11,11 @@ mod generator;
 
 use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Subject, Tape, Topic};
 use crate::time::Duration;
+use blake3::hazmat::{ContextKey, HasherExt as _, hash_derive_key_context};
 use generator::Generator;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::sync::LazyLock;
 
 /// Identifies the generator and its key derivation in traces. Changing either requires a new name.
 pub const RNG: &str = "chacha8/streams-v1";
@@ -111,7 +113,8 @@ pub struct Stream {
 impl Stream {
     /// Creates the stream identified by `name` and `index` for `seed`.
     pub fn new(seed: u64, name: &str, index: u64) -> Self {
-        let mut hasher = blake3::Hasher::new_derive_key(KEY_CONTEXT);
+        static CONTEXT: LazyLock<ContextKey> = LazyLock::new(|| hash_derive_key_context(KEY_CONTEXT));
+        let mut hasher = blake3::Hasher::new_from_context_key(&CONTEXT);
         hasher.update(&seed.to_le_bytes());
         hasher.update(&index.to_le_bytes());
         hasher.update(name.as_bytes());

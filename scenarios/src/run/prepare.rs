@@ -1,5 +1,6 @@
 //! Sets up a run: the world, the fault plan, and the checks that the scenario asks for.
 
+use super::allowance::Allowance;
 use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
 use crate::nemesis::{self, Triggers};
 use crate::parameters::Parameters;
@@ -78,7 +79,7 @@ pub(super) fn prepared<'a, S: System>(
         struck: run_plan.is_none().then(nemesis::FaultEffects::default),
         marks: Vec::new(),
         mark_every: options.marks,
-        events_max: options.events_max,
+        allowance: options.limit.map(Allowance::new),
         effects: EffectIndexes::default(),
         online: online.then(|| Online::new(scenario.workload.model, draw.clients)),
         probe: None,

@@ -1,5 +1,6 @@
 //! Feeds each step to the checkers and turns violations into failures.
 
+use super::allowance::Allowance;
 use super::judgement::Judgement;
 use super::node_report::NodeReport;
 use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
@@ -144,11 +145,15 @@ impl<S: System> Run<'_, S> {
 
     /// Stops a run that exceeds its event or time limit.
     #[inline(always)]
-    fn within_limits(&self, step: &Step) -> Checked {
+    fn within_limits(&mut self, step: &Step) -> Checked {
         let timing = &self.scenario.time;
         let steps = self.world.steps();
-        let (place, message) = if let Some(most) = self.events_max.filter(|most| steps > *most) {
-            ("events", format!("the run stopped after {most} events, as requested"))
+        let is_spent = |allowance: &mut Allowance| {
+            allowance.charge(self.world.applied());
+            allowance.is_spent(steps)
+        };
+        let (place, message) = if self.allowance.as_mut().is_some_and(is_spent) {
+            ("events", format!("the run stopped after {steps} events, as requested"))
         } else if steps > timing.max_events.into() {
             (
                 "events",

@@ -1,7 +1,7 @@
 //! Shrinks a capsule to the smallest one that fails in the same way.
 //!
-//! This module owns the search order and the cost function. `cuts` and `settings` generate candidates, `change` edits
-//! capsules, and `pool` evaluates candidates in parallel.
+//! This module owns the search order. `cost` says what is smaller, `cuts` and `settings` generate candidates, `change`
+//! edits capsules, and `pool` evaluates candidates in parallel.
 //!
 //! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
 //! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
@@ -15,6 +15,7 @@
 //! reduced, because a bound that is too short causes spurious failures.
 
 mod change;
+mod cost;
 mod cuts;
 mod pool;
 mod settings;
@@ -23,6 +24,7 @@ mod tests;
 
 use crate::capsule::{Capsule, Size};
 use crate::clock::Stopwatch;
+pub(crate) use cost::cost;
 use cuts::Cuts;
 use pool::{Pool, Variant};
 use std::sync::atomic::AtomicBool;
@@ -121,7 +123,7 @@ pub fn shrink(
         now,
     };
     let watch = Stopwatch::start();
-    let own = Variant::own(capsule.clone());
+    let own = Variant::own(capsule);
     let now = pool::evaluate(&own, None).map_err(|now| now.map_or(ShrinkError::Passes, stale))?;
     let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
     if !now.outcome.ends_like(&capsule.outcome) {
@@ -132,6 +134,7 @@ pub fn shrink(
         options,
         interrupted,
         watch,
+        rejected: Default::default(),
     };
     let before = if capsule.origin.size.events > 0 {
         capsule.origin.size
@@ -174,28 +177,6 @@ fn trim_fault_phase(mut capsule: Capsule) -> Capsule {
     let chaos = end.min(capsule.scenario.time.chaos_ns);
     capsule.scenario.end_faults_at(chaos);
     capsule
-}
-
-/// Estimates the effort of understanding a capsule, in tenths of an event. A reader has to keep track of the faults and
-/// operations.
-pub(crate) fn cost(size: &Size) -> u64 {
-    let Size {
-        nodes,
-        clients,
-        faults,
-        operations,
-        decisions,
-        events,
-    } = *size;
-    let weighed = [
-        (u64::from(nodes), 200),
-        (u64::from(clients), 100),
-        (faults as u64, 1_000),
-        (operations as u64, 50),
-        (decisions as u64, 1),
-        (events, 10),
-    ];
-    weighed.iter().map(|(count, weight)| count * weight).sum()
 }
 
 /// The state of a search for a smaller capsule.
@@ -312,10 +293,11 @@ impl Shrinker<'_> {
     fn reroll(&mut self) {
         for turn in 0..REROLLED_MAX {
             let before = cost(&self.current.size());
-            let mut variants = vec![Variant::neutral(self.current.clone())];
+            let current = self.current.clone();
+            let mut variants = vec![Variant::neutral(&current)];
             let many = (REROLLED_EVENTS / self.current.size().events.max(1)).clamp(4, REROLLS);
             let seeds = turn * REROLLS + 1..=turn * REROLLS + many;
-            variants.extend(seeds.map(|seed| Variant::fresh(self.current.clone(), seed)));
+            variants.extend(seeds.map(|seed| Variant::fresh(&current, seed)));
             self.best_of(&variants);
             if self.is_over() || cost(&self.current.size()) * 10 > before * 9 {
                 return;
@@ -326,11 +308,11 @@ impl Shrinker<'_> {
     /// Accepts the first successful candidate, trying its own decisions before fresh ones. Returns the candidate's tag.
     fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
         let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
-        let mut variants: Vec<Variant> = capsules.iter().cloned().map(Variant::own).collect();
+        let mut variants: Vec<Variant<'_>> = capsules.iter().map(Variant::own).collect();
         if fresh > 0 {
-            variants.extend(capsules.iter().cloned().map(Variant::neutral));
+            variants.extend(capsules.iter().map(Variant::neutral));
             for seed in 1..=fresh {
-                variants.extend(capsules.iter().cloned().map(|capsule| Variant::fresh(capsule, seed)));
+                variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
             }
         }
         let found = self
@@ -345,7 +327,7 @@ impl Shrinker<'_> {
         taken
     }
 
-    fn best_of(&mut self, variants: &[Variant]) {
+    fn best_of(&mut self, variants: &[Variant<'_>]) {
         let found = self.pool.best(variants, cost(&self.current.size()), self.left());
         self.attempts += found.attempts;
         if let Some((_, capsule)) = found.taken {

@@ -1,27 +1,31 @@
 //! Evaluates candidates in parallel. List order picks the winner, never timing.
 
-use super::{Options, cost};
+use super::Options;
+use super::cost::{self, cost};
 use crate::capsule::{Capsule, Recorded};
 use crate::clock::Stopwatch;
-use crate::run::RunOptions;
+use crate::run::{RunOptions, SizeLimit};
+use crate::run_plan::RunPlan;
 use crate::scenario;
 use crate::sweep::threads;
 use simulator::{DecisionSource, Decisions};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, Mutex};
+use xxhash_rust::xxh3::xxh3_128;
 
 /// A candidate, and where its decisions come from.
 #[derive(Clone, Debug)]
-pub(super) struct Variant {
-    capsule: Capsule,
+pub(super) struct Variant<'a> {
+    capsule: &'a Capsule,
     chance: DecisionSource,
     seed: u64,
 }
 
-impl Variant {
+impl<'a> Variant<'a> {
     /// Uses the capsule's own decisions.
-    pub fn own(capsule: Capsule) -> Self {
+    pub fn own(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
         Self {
             capsule,
@@ -31,7 +35,7 @@ impl Variant {
     }
 
     /// Uses the neutral default for every decision.
-    pub fn neutral(capsule: Capsule) -> Self {
+    pub fn neutral(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Given(Arc::new(Decisions::default()));
         Self {
             capsule,
@@ -41,20 +45,46 @@ impl Variant {
     }
 
     /// Draws new decisions from `seed`.
-    pub fn fresh(capsule: Capsule, seed: u64) -> Self {
+    pub fn fresh(capsule: &'a Capsule, seed: u64) -> Self {
         let chance = DecisionSource::Recorded;
         Self { capsule, chance, seed }
     }
+
+    /// Returns a hash of everything that the run depends on.
+    fn fingerprint(&self) -> u128 {
+        let RunPlan {
+            faults,
+            losses,
+            clients,
+            orders,
+            damageable,
+            flips,
+            decisions: _,
+        } = &self.capsule.run_plan;
+        let inputs = (
+            faults,
+            losses,
+            clients,
+            orders,
+            damageable,
+            flips,
+            &self.chance,
+            self.seed,
+        );
+        let mut bytes = self.capsule.scenario.to_toml().into_bytes();
+        serde_json::to_writer(&mut bytes, &inputs).expect("a run plan can be written");
+        xxh3_128(&bytes)
+    }
 }
 
-/// Runs a candidate for at most `events_max` events, and returns a capsule of only what actually happened.
+/// Runs a candidate within `limit`, and returns a capsule of only what actually happened.
 ///
 /// # Errors
-/// Returns `Err(None)` if the run passes, or the failure message if it aborts before its first event.
-pub(super) fn evaluate(variant: &Variant, events_max: Option<u64>) -> Result<Capsule, Option<String>> {
+/// Returns `Err(None)` if the run passes, or the failure message if it aborts or is abandoned.
+pub(super) fn evaluate(variant: &Variant<'_>, limit: Option<SizeLimit>) -> Result<Capsule, Option<String>> {
     let options = RunOptions {
         run_plan: true,
-        events_max,
+        limit,
         ..RunOptions::default()
     };
     let mut report = variant.capsule.run_by(&variant.chance, variant.seed, options);
@@ -75,6 +105,8 @@ pub(super) struct Pool<'a> {
     pub options: &'a Options,
     pub interrupted: &'a AtomicBool,
     pub watch: Stopwatch,
+    /// The fingerprints of rejected candidates, each with a cost that it did not beat. Rounds repeat many of them.
+    pub rejected: Mutex<BTreeMap<u128, u64>>,
 }
 
 /// The result of evaluating a list of candidates.
@@ -92,7 +124,7 @@ impl Pool<'_> {
     }
 
     /// Finds the first candidate that fails with the signature and costs less than `than`.
-    pub fn first(&self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
+    pub fn first(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
         let mut counting = self.all(variants, than, most, true);
         counting.sort_by_key(|(index, _)| *index);
         let taken = counting.into_iter().next();
@@ -104,7 +136,7 @@ impl Pool<'_> {
     }
 
     /// Finds the cheapest acceptable candidate. Ties go to the first.
-    pub fn best(&self, variants: &[Variant], than: u64, most: u64) -> BatchResult {
+    pub fn best(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
         let counting = self.all(variants, than, most, false);
         let taken = counting
             .into_iter()
@@ -116,7 +148,7 @@ impl Pool<'_> {
     }
 
     /// Returns the acceptable candidates. With `until_first`, those after the first may be skipped.
-    fn all(&self, variants: &[Variant], than: u64, most: u64, until_first: bool) -> Vec<(usize, Capsule)> {
+    fn all(&self, variants: &[Variant<'_>], than: u64, most: u64, until_first: bool) -> Vec<(usize, Capsule)> {
         let variants = &variants[..variants.len().min(usize::try_from(most).unwrap_or(usize::MAX))];
         let (next, first) = (AtomicU64::new(0), AtomicUsize::new(usize::MAX));
         let work = |sender: &SyncSender<(usize, Capsule)>| {
@@ -140,8 +172,33 @@ impl Pool<'_> {
         counting
     }
 
-    fn counts(&self, variant: &Variant, than: u64) -> Option<Capsule> {
-        let capsule = evaluate(variant, Some(than / 10 + 1)).ok()?;
+    /// Returns the candidate's run if it is acceptable.
+    fn counts(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
+        if std::env::var_os("X_NOMEMO").is_some() {
+            return self.tried(variant, than);
+        }
+        let fingerprint = variant.fingerprint();
+        let rejected = || self.rejected.lock().expect("nothing panics under this lock");
+        if rejected().get(&fingerprint).is_some_and(|cost| than <= *cost) {
+            return None;
+        }
+        let accepted = self.tried(variant, than);
+        if accepted.is_none() {
+            rejected().insert(fingerprint, than);
+        }
+        accepted
+    }
+
+    fn tried(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
+        let limit = if std::env::var_os("X_NOLIMIT").is_some() {
+            SizeLimit {
+                events: than / 10 + 1,
+                per_fault: 0,
+            }
+        } else {
+            cost::limit(variant.capsule, than)
+        };
+        let capsule = evaluate(variant, Some(limit)).ok()?;
         let counts = capsule.signature() == Some(self.signature) && cost(&capsule.size()) < than;
         (counts && reads_back(&capsule)).then_some(capsule)
     }

@@ -22,7 +22,11 @@ pub(super) fn bit(node: usize) -> NodeMask {
 pub struct Connectivity {
     /// For each sender, the nodes that its messages cannot reach.
     cut: Vec<NodeMask>,
+    /// For each receiver, the nodes whose messages cannot reach it.
+    unheard: Vec<NodeMask>,
     any: bool,
+    /// Whether two nodes cannot reach each other but can both reach a third.
+    is_partial: bool,
 }
 
 impl Connectivity {
@@ -34,7 +38,15 @@ impl Connectivity {
         };
         let cut: Vec<NodeMask> = (0..nodes).map(row).collect();
         let any = cut.iter().any(|set| *set != 0);
-        Self { cut, any }
+        let column = |to: usize| (0..nodes).fold(0, |set, from| set | (cut[from] >> to & 1) << from);
+        let mut links = Self {
+            unheard: (0..nodes).map(column).collect(),
+            cut,
+            any,
+            is_partial: false,
+        };
+        links.is_partial = any && links.has_bridge();
+        links
     }
 
     /// Returns whether any link is cut.
@@ -53,8 +65,7 @@ impl Connectivity {
 
     /// Returns the nodes that `node` can receive from, including itself.
     fn hears(&self, node: usize) -> NodeMask {
-        let heard = (0..self.cut.len()).filter(|from| self.cut[*from] & bit(node) == 0);
-        heard.fold(0, |set, from| set | bit(from))
+        self.everyone() & !self.unheard[node]
     }
 
     /// Returns the nodes connected to `node` in both directions, including itself.
@@ -62,17 +73,15 @@ impl Connectivity {
         self.sends_to(node) & self.hears(node)
     }
 
-    /// Returns whether two nodes cannot reach each other but can both reach a third.
-    fn is_partial(&self) -> bool {
+    fn has_bridge(&self) -> bool {
         let nodes = 0..self.cut.len();
         let apart = |one: usize, other: usize| {
             let reached = self.reaches(one);
             reached & bit(other) == 0 && reached & self.reaches(other) != 0
         };
-        self.any
-            && nodes
-                .clone()
-                .any(|one| nodes.clone().any(|other| one != other && apart(one, other)))
+        nodes
+            .clone()
+            .any(|one| nodes.clone().any(|other| one != other && apart(one, other)))
     }
 }
 
@@ -112,7 +121,7 @@ impl States {
                 .filter(|node| begun & bit(*node) != 0)
                 .for_each(|node| reached(situation, Some(node)));
         }
-        let partial = links.is_partial();
+        let partial = links.is_partial;
         if partial && !std::mem::replace(&mut self.partial, partial) {
             reached(Situation::PartialPartition, None);
         }

@@ -93,6 +93,7 @@ impl Broken {
 pub struct Moment<'a, P: Process> {
     pub(crate) step: Option<&'a Step>,
     pub(crate) now: Time,
+    node: Option<(NodeId, &'a P)>,
     pub(super) nodes: &'a dyn Nodes<P>,
 }
 
@@ -101,6 +102,9 @@ impl<'a, P: Process> Moment<'a, P> {
         Self {
             step,
             now: world.now(),
+            node: step
+                .and_then(|step| step.node)
+                .and_then(|id| Some((id, world.process(id)?))),
             nodes: world,
         }
     }
@@ -117,8 +121,7 @@ impl<'a, P: Process> Moment<'a, P> {
 
     /// Returns the node and process on which the event occurred, if it occurred on a node that is up.
     pub fn node(&self) -> Option<(NodeId, &'a P)> {
-        let node = self.step?.node?;
-        Some((node, self.nodes.process(node)?))
+        self.node
     }
 
     /// Returns whether the event is a node restart.

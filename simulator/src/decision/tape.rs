@@ -1,6 +1,7 @@
-//! Recording and replaying decisions. Shrinking replays thousands of runs, so a decision costs one hash lookup.
+//! Recording and replaying decisions. Shrinking replays thousands of runs, so an occasion costs one hash lookup.
 
 use super::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
+use crate::id::Endpoint;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use std::sync::Arc;
@@ -9,16 +10,16 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occasion {
     about: Subject,
-    /// The position of the next decision. `None` until the first decision, which assigns the occasion its number.
-    next: Option<DecisionIndex>,
+    /// The track and position of the next decision. `None` until the first one, which gives the occasion its number.
+    next: Option<(usize, DecisionIndex)>,
 }
 
 /// Sits between a stream and its callers to record or supply decisions.
 #[derive(Clone, Debug)]
 pub(crate) struct Tape {
     now: Occasion,
-    /// Indexes into `tracks`. Never iterated.
-    track_of: HashMap<Subject, usize, FxBuildHasher>,
+    /// Indexes into `tracks`, by [`key`]. Never iterated.
+    track_of: HashMap<u64, usize, FxBuildHasher>,
     tracks: Vec<Track>,
     given: Option<Arc<Decisions>>,
 }
@@ -36,7 +37,6 @@ struct Track {
 }
 
 impl Track {
-    #[cold]
     fn new(subject: Subject, given: Option<&Decisions>) -> Self {
         let from_here = given
             .into_iter()
@@ -116,22 +116,13 @@ impl Tape {
     /// Returns the next supplied or neutral decision of the current occasion. If the decision must be drawn instead,
     /// returns `Err` with the key to record it under.
     pub fn next(&mut self, neutral: u64) -> Result<u64, (usize, DecisionIndex)> {
-        let Occasion { about, next } = self.now;
-        let at = *self.track_of.entry(about).or_insert_with(|| {
-            self.tracks.push(Track::new(about, self.given.as_deref()));
-            self.tracks.len() - 1
-        });
-        let track = &mut self.tracks[at];
-        let place = next.unwrap_or_else(|| {
-            let number = track.occasions;
-            track.occasions = number.saturating_add(1);
-            number.into()
-        });
+        let (at, place) = self.now.next.unwrap_or_else(|| self.begin_occasion());
         let index = place.index.saturating_add(1);
-        self.now.next = Some(DecisionIndex { index, ..place });
+        self.now.next = Some((at, DecisionIndex { index, ..place }));
         if self.given.is_none() {
             return Err((at, place));
         }
+        let track = &mut self.tracks[at];
         let value = track.given(place).unwrap_or(neutral);
         if value != neutral {
             track.recorded.push((place, value));
@@ -139,7 +130,39 @@ impl Tape {
         Ok(value)
     }
 
+    /// Numbers the current occasion, and returns its track and first position.
+    #[inline]
+    fn begin_occasion(&mut self) -> (usize, DecisionIndex) {
+        let about = self.now.about;
+        let known = self.track_of.get(&key(about)).copied();
+        let at = known.unwrap_or_else(|| self.add_track(about));
+        let occasions = &mut self.tracks[at].occasions;
+        (at, std::mem::replace(occasions, occasions.saturating_add(1)).into())
+    }
+
+    #[cold]
+    fn add_track(&mut self, subject: Subject) -> usize {
+        self.track_of.insert(key(subject), self.tracks.len());
+        self.tracks.push(Track::new(subject, self.given.as_deref()));
+        self.tracks.len() - 1
+    }
+
     pub fn record(&mut self, (track, place): (usize, DecisionIndex), value: u64) {
         self.tracks[track].recorded.push((place, value));
     }
+}
+
+/// Packs a subject into one word, which is several times cheaper to hash and compare than its nested enums.
+#[inline]
+fn key(Subject { topic, scope }: Subject) -> u64 {
+    let party = |endpoint| match endpoint {
+        Endpoint::Node(node) => 1 << 16 | u64::from(node.0),
+        Endpoint::Client(client) => 2 << 16 | u64::from(client.0),
+    };
+    let scope = match scope {
+        DecisionScope::World => 0,
+        DecisionScope::One(one) => party(one),
+        DecisionScope::Link(from, to) => party(from) << 18 | party(to),
+    };
+    scope << 8 | topic as u64
 }

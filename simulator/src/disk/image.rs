@@ -89,14 +89,14 @@ impl Pages {
         self.unreadable.insert(sector);
     }
 
-    /// Fills `out` from `offset`. Unwritten bytes read as zero.
-    pub fn read(&self, offset: u64, out: &mut [u8]) {
-        each_part(offset, out.len(), |number, place, target| {
-            match self.pages.get(&number) {
-                Some(page) => out[target].copy_from_slice(&page[place]),
-                None => out[target].fill(0),
-            }
+    /// Returns `len` bytes from `offset`. Unwritten bytes read as zero.
+    fn read(&self, offset: u64, len: usize) -> Vec<u8> {
+        let mut out = Vec::with_capacity(len);
+        each_part(offset, len, |number, place, target| match self.pages.get(&number) {
+            Some(page) => out.extend_from_slice(&page[place]),
+            None => out.resize(target.end, 0),
         });
+        out
     }
 
     fn each_page(&mut self, offset: u64, len: usize, mut act: impl FnMut(&mut [u8], Range<usize>, Range<usize>)) {
@@ -204,11 +204,7 @@ impl<'a> DiskImage<'a> {
                 );
                 out
             }
-            Source::Pages(pages) => {
-                let mut out = vec![0; (end - start) as usize];
-                pages.read(start, &mut out);
-                out
-            }
+            Source::Pages(pages) => pages.read(start, (end - start) as usize),
         }
     }
 

@@ -33,6 +33,7 @@ use raft_core::{Content, DurableState, Entry, Log, Persist, Snapshot};
 use record::{DecodedRecord, FileBytes, Header, Metadata, Record, RecordContent};
 use simulator::DiskImage;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// The minimum file size for a rewrite, in bytes.
 pub(super) const REWRITE_MIN: u64 = 64 << 10;
@@ -310,6 +311,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the record that continues the chain: the adjacent one, or one after damage that an earlier incarnation
     /// found.
+    #[inline(always)]
     fn next(&mut self) -> Option<DecodedRecord<'a>> {
         let Position { end, checksum, .. } = self.position;
         let continues = |(at, read): &(u64, DecodedRecord<'_>)| {
@@ -381,6 +383,7 @@ impl<'a> Reader<'a> {
 }
 
 /// Applies a record to `state`. Returns `None` if the record does not follow on from it.
+#[inline(always)]
 fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
     let Metadata {
         hard_state,
@@ -390,7 +393,7 @@ fn replay(state: &mut DurableState, record: Record<'_>) -> Option<()> {
     } = record.metadata;
     (state.hard_state, state.fence, state.amnesia) = (hard_state, fence, amnesia);
     if record.snapshot.is_some() {
-        state.snapshot = record.snapshot;
+        state.snapshot = record.snapshot.map(Arc::unwrap_or_clone);
     }
     if let Some(from) = record.truncate {
         let kept = from.checked_sub(state.start.index + 1)?;

@@ -14,7 +14,7 @@ use raft_core::{
 use squall::operation::{Operation, Reply};
 use squall::situations::{ServiceSignal, Sometimes};
 use squall::system::Reporter;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The observations of one node since they were last taken.
 #[derive(Clone, Debug)]
@@ -515,7 +515,7 @@ impl Observer {
 fn mark(entry: &Entry) -> EntryMark {
     let digest = match &entry.content {
         Content::Noop => 0,
-        Content::Command(bytes) => xxh3_64_with_seed(bytes, 1),
+        Content::Command(bytes) => xxh3_64(bytes),
         Content::Configuration(configuration) => {
             let bytes = postcard::to_allocvec(configuration).expect("a configuration can be encoded");
             xxh3_64_with_seed(&bytes, 2)

@@ -64,7 +64,7 @@ impl<'a> Command<'a> {
         if let Ok(bytes) = postcard::to_slice(self, &mut [0; 128]) {
             return Arc::from(&*bytes);
         }
-        postcard::to_allocvec(self)
+        postcard::to_extend(self, Vec::with_capacity(1024))
             .expect("a command of texts and numbers can be encoded")
             .into()
     }

@@ -26,6 +26,7 @@ impl Applying {
         }
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         let (limit, mut requests) = (turn.after.applied + turn.config.max_unapplied, false);
         for output in turn.outputs {

@@ -40,6 +40,7 @@ impl Campaigns {
         }
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         let Turn {
             before, after, config, ..

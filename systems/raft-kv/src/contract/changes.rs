@@ -41,6 +41,7 @@ impl Changes {
         }
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>, is_accepted: bool) -> Verdict {
         let after = turn.after;
         if let (Input::ChangeMembership { id, members }, true) = (turn.input, is_accepted) {

@@ -40,6 +40,7 @@ pub struct Duties {
 
 impl Duties {
     /// Records a turn of the core.
+    #[inline]
     pub fn add(&mut self, is_request: bool, answers: impl Iterator<Item = Answer>) {
         self.unanswered += usize::from(is_request);
         for answer in answers {
@@ -73,6 +74,7 @@ impl Duties {
     }
 
     /// Checks a driver that was `given` the entries up to an index, and has `told` its core of those up to another.
+    #[inline]
     pub fn check(&mut self, driver: Driver, given: Index, told: Index) -> Verdict {
         let Driver {
             applied,

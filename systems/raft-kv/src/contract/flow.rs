@@ -95,6 +95,7 @@ impl Flow {
     }
 
     /// Works out how the leader must serve the follower in this turn.
+    #[inline]
     pub fn begin_turn(&mut self, turn: &Turn<'_>, peer: &Progress, has_ticked: bool) -> Verdict {
         if has_ticked {
             self.tick(turn);
@@ -144,6 +145,7 @@ impl Flow {
     }
 
     /// Returns whether there is something to send, and room for it.
+    #[inline]
     fn is_open(&self, turn: &Turn<'_>) -> bool {
         let (config, has_entries) = (turn.config, self.next <= turn.after.last_index);
         match self.mode {
@@ -239,6 +241,7 @@ impl Flow {
         Ok(())
     }
 
+    #[inline]
     pub fn end_turn(&mut self, turn: &Turn<'_>, peer: &Progress) -> Verdict {
         self.has_replied = false;
         let (id, state): (u64, ProgressState) = (peer.id.0, peer.state());

@@ -62,6 +62,7 @@ impl Leadership {
         self.followers.iter().rfind(|follower| follower.id == id)
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         if !turn.leads() {
             return if turn.led() { self.step_down(turn) } else { Ok(()) };

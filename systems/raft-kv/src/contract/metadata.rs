@@ -15,6 +15,7 @@ pub struct Recorded {
 
 impl Recorded {
     /// Checks the `metadata` for the next record. `last` is the log's last index, if the file has all writes.
+    #[inline]
     pub fn check(&mut self, metadata: &Metadata, status: &Status, last: Option<Index>) -> Verdict {
         let may_be_fenced = !std::mem::take(&mut self.must_lift_fence);
         let is_fence_right = if metadata.fence.is_some() {

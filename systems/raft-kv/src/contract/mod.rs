@@ -11,7 +11,7 @@ macro_rules! require {
     ($holds:expr, $rule:literal, $($message:tt)+) => {{
         let holds: bool = $holds;
         if !holds {
-            return Err(Box::new(squall::system::Broken::new($rule, format!($($message)+))));
+            return Err(super::breach($rule, format_args!($($message)+)));
         }
     }};
 }
@@ -49,9 +49,16 @@ use squall::operation::{Operation, Reply};
 use squall::situations::Sometimes;
 use squall::system::Broken;
 use std::cell::RefCell;
+use std::fmt;
 use turn::{Cause, Turn};
 
 type Verdict<T = ()> = Result<T, Box<Broken>>;
+
+#[cold]
+#[inline(never)]
+fn breach(rule: &'static str, message: fmt::Arguments<'_>) -> Box<Broken> {
+    Box::new(Broken::new(rule, message.to_string()))
+}
 
 /// Checks one incarnation of a node, up to its first breach. The default checks nothing.
 #[derive(Clone, Debug, Default)]
@@ -243,6 +250,7 @@ impl Clauses {
             raft,
             outputs,
             persist: turn::persist(outputs),
+            kind: turn::Kind::of(&self.cause.input, &self.status, outputs),
             deadline: raft.next_deadline().map(|deadline| deadline.0),
             leader_heard: self.leader_heard,
             reached: &self.reached,

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 pub struct Proposals(VecDeque<(RequestId, EntryId)>);
 
 impl Proposals {
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>, is_accepted: bool, handed_out: Index) -> Verdict {
         if let (Input::Propose { id, .. }, true) = (turn.input, is_accepted) {
             self.0.push_back((

@@ -39,6 +39,7 @@ enum Wait {
 }
 
 impl Reads {
+    #[inline]
     pub fn check(
         &mut self,
         turn: &Turn<'_>,

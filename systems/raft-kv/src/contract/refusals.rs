@@ -15,6 +15,7 @@ pub struct Refusals {
 
 impl Refusals {
     /// Returns whether the input is a request that the node must accept.
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>, transfers: &Transfers, changes: &Changes) -> Verdict<bool> {
         let request = turn
             .request()

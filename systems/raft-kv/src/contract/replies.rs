@@ -15,6 +15,7 @@ pub struct Replies {
 }
 
 impl Replies {
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         let Some(request) = turn.message() else { return Ok(()) };
         let is_stale = request.term < turn.before.term;

@@ -30,6 +30,7 @@ impl Transfers {
         self.ordered_in == Some(turn.after.term)
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>, is_accepted: bool, leadership: &Leadership) -> Verdict {
         if let (&Input::Transfer { id, to }, true) = (turn.input, is_accepted) {
             self.pending = Some(Transfer {

@@ -14,6 +14,7 @@ pub struct Cause {
 }
 
 impl Cause {
+    #[inline]
     pub fn of(input: &Input) -> Self {
         if let Input::Message(message) = input
             && let Body::AppendEntries {
@@ -43,6 +44,50 @@ impl Cause {
     }
 }
 
+/// What nearly every clause asks about a turn, worked out once. See the methods of [`Turn`].
+pub struct Kind<'a> {
+    message: Option<&'a Message>,
+    current: Option<&'a Body>,
+    request: Option<RequestId>,
+    hears_leader: bool,
+    wakes: bool,
+    has_restored: bool,
+}
+
+impl<'a> Kind<'a> {
+    #[inline]
+    pub fn of(input: &'a Input, before: &Status, outputs: &[Output]) -> Self {
+        let (message, request, is_busy) = match input {
+            Input::Message(message) => {
+                let is_idle = matches!(
+                    message.body,
+                    Body::AppendAccepted { .. } | Body::AppendEntries { quiesce: true, .. }
+                );
+                (Some(message).filter(|_| !before.failed), None, !is_idle)
+            }
+            Input::Propose { id, .. }
+            | Input::Read { id }
+            | Input::ChangeMembership { id, .. }
+            | Input::Transfer { id, .. } => (None, Some(*id), true),
+            Input::Campaign | Input::WriteFailed(_) => (None, None, true),
+            Input::Persisted(_) | Input::Applied(_) | Input::SnapshotTaken { .. } | Input::Timeout => {
+                (None, None, false)
+            }
+        };
+        let current = message.filter(|message| message.term >= before.term);
+        let current = current.map(|message| &message.body);
+        let is_snapshot = matches!(current, Some(Body::InstallSnapshot { .. }));
+        Self {
+            message,
+            current,
+            request,
+            hears_leader: is_snapshot || matches!(current, Some(Body::AppendEntries { .. })),
+            wakes: before.quiet && is_busy,
+            has_restored: is_snapshot && outputs.iter().any(|output| matches!(output, Output::Restore(_))),
+        }
+    }
+}
+
 /// Timers that are due fire in any turn, after the input. Times are in nanoseconds on the node's clock.
 pub struct Turn<'a> {
     pub config: &'a Config,
@@ -57,6 +102,7 @@ pub struct Turn<'a> {
     pub outputs: &'a [Output],
     /// The write among the outputs.
     pub persist: Option<&'a Persist>,
+    pub kind: Kind<'a>,
     /// When the core wants its next turn.
     pub deadline: Option<u64>,
     /// When the node last heard from a leader before this turn.
@@ -75,24 +121,16 @@ impl Turn<'_> {
 
     /// Returns the incoming message. A node whose write has failed hears none.
     pub fn message(&self) -> Option<&Message> {
-        match self.input {
-            Input::Message(message) if !self.before.failed => Some(message),
-            _ => None,
-        }
+        self.kind.message
     }
 
     /// Returns the body of the incoming message, unless its term is over.
     pub fn current(&self) -> Option<&Body> {
-        self.message()
-            .filter(|message| message.term >= self.before.term)
-            .map(|message| &message.body)
+        self.kind.current
     }
 
     pub fn hears_leader(&self) -> bool {
-        matches!(
-            self.current(),
-            Some(Body::AppendEntries { .. } | Body::InstallSnapshot { .. })
-        )
+        self.kind.hears_leader
     }
 
     /// Returns whether the node leads, or has promised a leader to wait for it.
@@ -113,26 +151,12 @@ impl Turn<'_> {
 
     /// Returns whether the input must wake the node: it was quiet, and this is not part of going quiet.
     pub fn wakes(&self) -> bool {
-        self.before.quiet
-            && match self.input {
-                Input::Message(message) => !matches!(
-                    message.body,
-                    Body::AppendAccepted { .. } | Body::AppendEntries { quiesce: true, .. }
-                ),
-                Input::Persisted(_) | Input::Applied(_) | Input::SnapshotTaken { .. } | Input::Timeout => false,
-                _ => true,
-            }
+        self.kind.wakes
     }
 
     /// Returns the id of the input, if it is a request that needs an answer.
     pub fn request(&self) -> Option<RequestId> {
-        match *self.input {
-            Input::Propose { id, .. }
-            | Input::Read { id }
-            | Input::ChangeMembership { id, .. }
-            | Input::Transfer { id, .. } => Some(id),
-            _ => None,
-        }
+        self.kind.request
     }
 
     /// Returns the messages that leave at once.
@@ -168,8 +192,7 @@ impl Turn<'_> {
 
     /// Returns whether the node has installed a leader's snapshot.
     pub fn has_restored(&self) -> bool {
-        matches!(self.current(), Some(Body::InstallSnapshot { .. }))
-            && self.outputs.iter().any(|output| matches!(output, Output::Restore(_)))
+        self.kind.has_restored
     }
 
     /// Returns whether the entry at `index` is of the node's term.

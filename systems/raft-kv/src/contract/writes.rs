@@ -39,6 +39,7 @@ impl Writes {
         }
     }
 
+    #[inline]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         require!(
             turn.before.fenced == self.fence.is_some(),

@@ -7,6 +7,7 @@ use raft_core::{Configuration, Content, Entry, EntryId, HardState, Index, Log, P
 use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// The maximum size of a record's body, in bytes.
 const BODY_BYTES_MAX: usize = 64 << 20;
@@ -74,7 +75,7 @@ impl<'a> FileBytes<'a> {
 #[derive(Serialize, Deserialize)]
 pub struct Record<'a> {
     pub metadata: Metadata,
-    pub snapshot: Option<Snapshot>,
+    pub snapshot: Option<Arc<Snapshot>>,
     pub truncate: Option<Index>,
     pub start: Option<EntryId>,
     /// Index of the first of `entries`; 0 if there are none.
@@ -128,7 +129,7 @@ impl<'a> Record<'a> {
     pub fn of(persist: &'a Persist, metadata: Metadata) -> Self {
         Self {
             metadata,
-            snapshot: persist.snapshot.as_deref().cloned(),
+            snapshot: persist.snapshot.clone(),
             truncate: persist.truncate,
             start: persist.start,
             first: persist.entries.first().map_or(0, |entry| entry.index),
@@ -140,7 +141,7 @@ impl<'a> Record<'a> {
     pub fn whole(snapshot: Option<&Snapshot>, log: &'a Log, metadata: Metadata) -> Self {
         let first = log.start().index + 1;
         Self {
-            snapshot: snapshot.cloned(),
+            snapshot: snapshot.cloned().map(Arc::new),
             start: Some(log.start()),
             first,
             entries: log.from(first).map(RecordEntry::of).collect(),
@@ -187,6 +188,7 @@ impl<'a> RecordEntry<'a> {
 }
 
 /// Returns the complete, intact record that starts at `position`, if any, whether or not it belongs there.
+#[inline(always)]
 pub fn read(file: FileBytes<'_>, position: u64) -> Option<DecodedRecord<'_>> {
     Framed::at(file, position).filter(Framed::is_intact)?.decode()
 }
@@ -209,6 +211,7 @@ struct Framed<'a> {
 }
 
 impl<'a> Framed<'a> {
+    #[inline(always)]
     fn at(file: FileBytes<'a>, position: u64) -> Option<Self> {
         let bytes = file.from(position)?;
         let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
@@ -226,6 +229,7 @@ impl<'a> Framed<'a> {
         self.checksum == word(self.header, 8)
     }
 
+    #[inline(always)]
     fn decode(self) -> Option<DecodedRecord<'a>> {
         let Self { header, body, checksum } = self;
         let long = |at: usize| u64::from(word(header, at)) | u64::from(word(header, at + 4)) << 32;

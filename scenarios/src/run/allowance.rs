@@ -1,0 +1,41 @@
+//! Abandons a run once it is too large to be of use, as most runs of a shrinker soon are.
+
+use crate::run_plan::ends_a_fault;
+use simulator::Applied;
+
+/// A bound on the events and faults of a run together.
+#[derive(Clone, Copy, Debug)]
+pub struct SizeLimit {
+    /// The most events.
+    pub events: u64,
+    /// The number of events that each fault counts for. Faults are only seen if decisions are recorded or given.
+    pub per_fault: u64,
+}
+
+/// What a run's faults have left of its [`SizeLimit`].
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Allowance {
+    left: SizeLimit,
+    /// The number of applied actions that were charged.
+    charged: usize,
+}
+
+impl Allowance {
+    pub fn new(left: SizeLimit) -> Self {
+        Self { left, charged: 0 }
+    }
+
+    /// Charges the new faults among all that were `applied` so far.
+    pub fn charge(&mut self, applied: &[Applied]) {
+        let new = &applied[std::mem::replace(&mut self.charged, applied.len())..];
+        let faults = new.iter().filter(|new| !ends_a_fault(&new.fault.action)).count() as u64;
+        self.left.events = self
+            .left
+            .events
+            .saturating_sub(faults.saturating_mul(self.left.per_fault));
+    }
+
+    pub fn is_spent(&self, events: u64) -> bool {
+        events > self.left.events
+    }
+}
