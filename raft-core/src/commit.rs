@@ -82,7 +82,6 @@ impl Committed {
 impl Server {
     /// Advances the commit index to `index` and hands out the newly committed entries. Returns the result of
     /// [`Self::hand_out`].
-    #[inline]
     pub(crate) fn commit(&mut self, index: Index) -> usize {
         assert!(
             index <= self.storage.log().last_index(),
@@ -110,7 +109,6 @@ impl Server {
 
     /// Hands out committed entries once and in order, each followed by the answer to its proposal. Returns the size in
     /// bytes of the current term's entries, which a leader had counted as uncommitted.
-    #[inline]
     fn hand_out(&mut self) -> usize {
         let mut bytes = 0;
         while let Some(entry) = self.committed.next(self.storage.log(), self.config.max_unapplied) {

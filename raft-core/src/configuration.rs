@@ -122,7 +122,6 @@ impl Configuration {
     /// Returns the largest value reached by a majority of each set of voters, given each node's `value`. Returns 0 if
     /// there are no voters.
     #[must_use]
-    #[inline]
     pub fn reached(&self, value: impl Fn(NodeId) -> u64) -> u64 {
         let reached_in = |voters: &[NodeId]| {
             let mut values = [0; Self::MAX_VOTERS];
@@ -201,7 +200,6 @@ impl Configurations {
     }
 
     /// Records the configurations among newly appended entries.
-    #[inline]
     pub(crate) fn append_all<'e>(&mut self, entries: impl Iterator<Item = &'e Entry>) {
         for entry in entries {
             if let Content::Configuration(configuration) = &entry.content {

@@ -103,7 +103,6 @@ impl Raft {
     }
 
     /// Records a message from the leader of the current term.
-    #[inline]
     pub(crate) fn hear_leader(&mut self, leader: NodeId) {
         assert!(
             !matches!(self.role, RoleState::Leader(_)),
@@ -135,7 +134,6 @@ impl Raft {
 
     /// Thesis, section 4.2.3: while a leader is active, vote requests are ignored, unless the leader itself told the
     /// candidate to campaign. This keeps removed servers from disrupting its followers, and makes leases safe.
-    #[inline]
     pub(crate) fn ignores(&self, body: &Body) -> bool {
         let is_uncalled = matches!(body, Body::RequestVote { transfer: false, .. });
         mutate!(self.server, IgnoreHigherTermInReply, false => body.is_reply())
@@ -171,7 +169,6 @@ impl Raft {
     }
 
     /// Quiesces a follower along with its leader, if its whole log is committed.
-    #[inline]
     pub(crate) fn follow_into_quiet(&mut self, quiesce: bool) {
         let has_all = self.server.committed.index == self.server.storage.log().last_index();
         self.server.timer.quiet = quiesce && has_all && matches!(self.role, RoleState::Follower { .. });

@@ -142,7 +142,6 @@ impl Raft {
     }
 
     /// Builds the write and the appends for everything that has changed since the last call.
-    #[inline]
     fn flush(&mut self) {
         let server = &mut self.server;
         if server.storage.has_failed() {
@@ -226,7 +225,6 @@ impl Raft {
     }
 
     /// Becomes a follower in `term`, which is the current term or a later one. Drops the state of the previous role.
-    #[inline]
     pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
         let is_deposed = term > self.term();
         self.server.storage.adopt_term(term);

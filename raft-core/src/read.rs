@@ -176,7 +176,6 @@ impl Leader {
     }
 
     /// Records that a follower has replied, positively or not, to a request stamped with `round`.
-    #[inline]
     pub(crate) fn round_answered(&mut self, server: &mut Server, from: NodeId, round: u64) {
         let peer = self.peers.iter_mut().find(|peer| peer.id == from);
         if let Some(peer) = peer.filter(|peer| peer.round < round) {

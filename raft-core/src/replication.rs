@@ -56,7 +56,6 @@ impl Leader {
         }
     }
 
-    #[inline]
     pub(crate) fn on_append_accepted(
         &mut self,
         server: &mut Server,
@@ -134,7 +133,6 @@ impl Server {
 
     /// Sends a heartbeat. It starts where the logs are known to agree, so that the follower does not refuse it, or
     /// where the leader's log starts, if that is later.
-    #[inline]
     pub(crate) fn send_heartbeat(&mut self, peer: &mut Progress, quiesce: bool) {
         let prev_index = peer.match_index().max(self.storage.log().start().index);
         self.send_append_entries(peer, prev_index, Vec::new(), quiesce);
@@ -145,7 +143,6 @@ impl Server {
 /// Receiving.
 impl Server {
     /// Figure 2, AppendEntries 2 to 5.
-    #[inline]
     pub(crate) fn on_append_entries(
         &mut self,
         from: NodeId,
@@ -188,7 +185,6 @@ impl Server {
     }
 
     /// Figure 2, AppendEntries 5: the commit index moves no further than this request has verified the log.
-    #[inline]
     pub(crate) fn learn_commit(&mut self, leader_commit: Index, verified: Index) {
         let verified = mutate!(self, CommitNotCapped, verified => self.storage.log().last_index());
         self.commit(leader_commit.min(verified));

@@ -88,7 +88,6 @@ impl Server {
     }
 
     /// Acknowledges the leader's log up to `match_index`, once those entries and the current term are durable.
-    #[inline]
     pub(crate) fn acknowledge(&mut self, to: NodeId, match_index: Index, stamp: RequestStamp) {
         let match_index = mutate!(self, AckLastIndex, match_index => self.storage.log().last_index());
         let is_durable = mutate!(self, AckBeforePersist,

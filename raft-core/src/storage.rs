@@ -176,7 +176,6 @@ impl Storage {
     }
 
     /// Merges a leader's `entries`; see [`Log::merge`]. The result includes the index of the first removed entry.
-    #[inline]
     pub(crate) fn merge(&mut self, prev_index: Index, entries: Vec<Entry>) -> Merged {
         let merged = self.log.merge(prev_index, entries);
         if let Some(from) = merged.truncated {

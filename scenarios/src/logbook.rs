@@ -4,15 +4,66 @@
 //! An adapter for a third-party library records each action as it happens, in the algorithm's order, and calls
 //! [`tell`](Logbook::tell) from [`System::observe`](crate::system::System::observe) to pass them on. Observations that
 //! require knowledge of the library, such as the meaning of its messages, are added with [`note`](Logbook::note).
+//!
+//! A follower that accepts one entry from its leader, and later learns that it is committed:
+//!
+//! ```
+//! use squall::logbook::{LogWrite, Logbook, RecoveredState, Role, digest};
+//! use squall::prelude::*;
+//!
+//! // In `Process::boot`, with what the disk holds.
+//! fn booted<P: Process>(ctx: &mut Context<'_, P>) -> Logbook {
+//!     Logbook::new(RecoveredState::default(), ctx)
+//! }
+//!
+//! // After each input: role and term first, then the log. Keep the result with the write's sync token.
+//! fn accepted<P: Process>(book: &mut Logbook, command: &[u8], ctx: &mut Context<'_, P>) -> LogWrite {
+//!     let entries = vec![EntryMark { index: 1, term: 1, digest: digest(command, 0) }];
+//!     book.set_role(Role::Follower, 1, None, ctx);
+//!     book.appended(&entries, ctx);
+//!     LogWrite { hard: Some((1, None)), installed: None, entries }
+//! }
+//!
+//! // In `Process::on_sync`, before the acknowledgement leaves.
+//! fn synced(book: &mut Logbook, write: LogWrite) {
+//!     book.durable(write);
+//! }
+//!
+//! // The commit index, then each entry with the hash of the state after it.
+//! fn committed<P: Process>(book: &mut Logbook, entry: EntryMark, state: u64, ctx: &mut Context<'_, P>) {
+//!     book.committed(entry.index, ctx);
+//!     book.applied(entry, state, ctx);
+//! }
+//! ```
+
+pub use checker::properties::Role;
 
 use crate::system::Reporter;
-use checker::properties::{EntryMark, Observation, Role};
+use checker::properties::{EntryMark, Observation};
 use simulator::trace::events::{
     Append, Apply, Commit, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot, TracedRole,
     Truncate, Vote, spans,
 };
 use simulator::{Context, Process};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The properties that need nothing beyond a logbook's own methods, for
+/// [`System::log_properties`](crate::system::System::log_properties). Most others need a [`note`](Logbook::note).
+pub const PROPERTIES: [&str; 13] = [
+    "election-safety",
+    "leader-append-only",
+    "log-matching",
+    "leader-completeness",
+    "state-machine-safety",
+    "committed-durable",
+    "commit-own-term",
+    "monotonic-term",
+    "monotonic-commit",
+    "index-order",
+    "committed-immutable",
+    "apply-order",
+    "state-determinism",
+];
 
 /// A node's unreported observations, plus enough of its state to detect changes.
 #[derive(Clone, Debug)]
@@ -38,7 +89,7 @@ pub struct RecoveredState {
     pub snapshot: LogMark,
     /// The entries after the snapshot.
     pub entries: Vec<EntryMark>,
-    /// The highest index known to be committed.
+    /// The highest index known to be committed. Only the trace shows it; the properties take the snapshot's index.
     pub commit: u64,
 }
 

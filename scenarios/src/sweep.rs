@@ -120,7 +120,7 @@ impl Sweep<'_> {
 }
 
 /// The result of a sweep. Apart from the times, it does not depend on the thread count.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct SweepReport {
     /// The totals for each scenario, in sweep order.
     pub scenarios: Vec<Tally>,

@@ -169,7 +169,6 @@ impl Coded for HardState {
     }
 }
 
-#[inline]
 fn body_to_schema(body: &Body) -> schema::Body {
     match body {
         Body::PreVote { last } => schema::Body::PreVote(schema::PreVote {
@@ -243,7 +242,6 @@ fn body_to_schema(body: &Body) -> schema::Body {
     }
 }
 
-#[inline]
 fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
     Ok(match body {
         schema::Body::PreVote(body) => Body::PreVote {

@@ -41,7 +41,6 @@ impl Decoder {
     }
 
     /// Returns the next frame of any kind without decoding its body, or `None` if more bytes are needed.
-    #[inline]
     pub fn next_frame(&mut self) -> Option<Result<Frame, WireError>> {
         if self.broken {
             return None;

@@ -56,7 +56,6 @@ impl Header {
     }
 
     /// Parses the header from `bytes`, the start of the frame at stream position `at`.
-    #[inline]
     fn parse(bytes: &[u8], at: u64, limits: &Limits) -> Result<Self, WireError> {
         let found = bytes.first().copied().unwrap_or(VERSION);
         if found != VERSION {
@@ -111,7 +110,6 @@ pub struct Frame {
 impl Frame {
     /// Takes the frame at the front of `buffer`, which is at position `at` of its stream. Returns how many bytes were
     /// taken, and `None` while the frame is not complete. A frame with a damaged body is taken as well.
-    #[inline]
     pub(super) fn take(buffer: &mut BytesMut, at: u64, limits: &Limits) -> (usize, Option<Result<Self, WireError>>) {
         let header = match Header::parse(buffer, at, limits) {
             Ok(header) => header,
@@ -140,7 +138,6 @@ impl Frame {
         Self::checked(header, bytes.slice(..needed), 0)
     }
 
-    #[inline]
     fn checked(header: Header, bytes: Bytes, at: u64) -> Result<Self, WireError> {
         if crc32c::crc32c(&bytes[HEADER_BYTES..]) != header.body_checksum {
             return Err(WireError::BodyChecksum { at });

@@ -105,7 +105,7 @@ impl Capsule {
             return Err(CapsuleError::Version { found });
         }
         let file: File = serde_json::from_str(text)?;
-        let name = format!("`scenario` of {source}");
+        let name = format!("{source}, in the text of `scenario`");
         let scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
         closed(&scenario)?;
         fits(&file.run_plan, &scenario)?;

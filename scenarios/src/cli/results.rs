@@ -129,6 +129,12 @@ impl Counts {
         )
     }
 
+    /// Returns the count of `name`, or 0 if it is not listed.
+    pub fn get(&self, name: &str) -> u64 {
+        let listed = self.0.iter().find(|(listed, _)| *listed == name);
+        listed.map_or(0, |(_, count)| *count)
+    }
+
     /// Formats each name with its count. Zero counts are included only with `all`.
     fn words(&self, all: bool) -> Vec<String> {
         let shown = self.0.iter().filter(|(_, count)| all || *count > 0);

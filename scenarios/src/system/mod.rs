@@ -108,13 +108,15 @@ pub trait System: Sized + Send + Sync + 'static {
         None
     }
 
-    /// Returns a node's own view of its role, in the protocol's terms. Defaults to `None`.
+    /// Returns a node's own view of its role, in the protocol's terms. Defaults to `None`, which suits a system with a
+    /// [`Logbook`](crate::logbook::Logbook): that reports roles already.
     fn status(&self, process: &Self::Process) -> Option<NodeStatus> {
         let _ = process;
         None
     }
 
     /// Returns the names of the [`checker::properties`] to check the system's observations against. Defaults to none.
+    /// With a logbook, start from [`logbook::PROPERTIES`](crate::logbook::PROPERTIES).
     fn log_properties(&self) -> Vec<&'static str> {
         Vec::new()
     }

@@ -172,7 +172,8 @@ impl SweepResult {
                     .iter()
                     .any(|row| row.musts.iter().any(|must| must == name))
         };
-        let columns: Vec<usize> = (0..all.len()).filter(|at| is_told(all[*at].0, all[*at].1)).collect();
+        let told = all.iter().filter(|(name, runs)| is_told(name, *runs));
+        let columns: Vec<&str> = told.map(|(name, _)| *name).collect();
         if columns.is_empty() {
             return String::new();
         }
@@ -180,13 +181,13 @@ impl SweepResult {
             "<h2>{title}</h2>\n<p class=\"soft key\">The share of a scenario's runs in which each {verb}:{SHADES}\
              <span class=\"never\"></span>expected, but never seen</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
         );
-        page.extend(columns.iter().map(|at| format!("<th>{}</th>", text(all[*at].0))));
+        page.extend(columns.iter().map(|name| format!("<th>{}</th>", text(name))));
         page += "</tr></thead>\n";
         for row in self.scenarios.iter().take(ROWS_MAX) {
             let (runs, times) = counts(row);
             let _ = write!(page, "<tr><th>{}</th>", text(&row.name));
-            for &at in &columns {
-                let ((name, with), (_, times)) = (runs.0[at], times.0[at]);
+            for &name in &columns {
+                let (with, times) = (runs.get(name), times.get(name));
                 let must = row.runs > 0 && row.musts.iter().any(|must| must == name);
                 page += &match (with, must) {
                     (0, false) => "<td></td>".to_owned(),
@@ -383,6 +384,10 @@ fn text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::subject::Subject;
+    use crate::situations::{Situation, Situations};
+    use crate::sweep::SweepReport;
+    use crate::tally::Tally;
 
     #[test]
     fn the_steps_of_a_story_are_a_list() {
@@ -391,6 +396,37 @@ mod tests {
             explanation(story),
             "<pre>FAIL\n</pre><ol><li>1 s  n0  a &lt; b<li>2 s  n1  c</ol><pre>table</pre>"
         );
+    }
+
+    /// A system may reach situations that it has not declared, and then each scenario lists only those that it reached.
+    #[test]
+    fn scenarios_may_list_different_situations() {
+        crate::raft_kv::known();
+        let names = ["calm", "storm"].map(str::to_owned);
+        let subjects = Subject::load_all(&names, &Default::default()).unwrap_or_else(|_| panic!("they are built in"));
+        let tally = |situation| {
+            let mut situations = Situations::default();
+            situations.reached(situation, 1);
+            Tally {
+                runs: 1,
+                situations,
+                runs_with_situation: situations,
+                ..Tally::default()
+            }
+        };
+        let report = SweepReport {
+            scenarios: vec![tally(Situation::SplitVote), tally(Situation::LeaderElected)],
+            ..SweepReport::default()
+        };
+        let result = SweepResult::new(&subjects, &report, Vec::new(), 1);
+        let page = result.page(Path::new("nowhere"));
+        let row = |name: &str| {
+            let start = format!("<tr><th>{name}</th>");
+            page.lines().rfind(|line| line.starts_with(&start)).unwrap().to_owned()
+        };
+        assert!(row("calm").contains("split-vote: in 1 of 1") && !row("calm").contains("leader-elected: in"));
+        assert!(row("storm").contains("leader-elected: in 1 of 1") && !row("storm").contains("split-vote: in"));
+        assert!(result.text(true).contains("split-vote"));
     }
 
     #[test]

@@ -228,8 +228,8 @@ impl SweepResult {
             let head = [String::new(), "runs".to_owned()];
             let mut table = Table::new(1, head.into_iter().chain(numbers));
             let (_, runs) = counts(&self.total);
-            for (line, (name, runs)) in runs.0.iter().enumerate() {
-                let cell = |row: &'a ScenarioRow| match counts(row).0.0[line].1 {
+            for (name, runs) in &runs.0 {
+                let cell = |row: &'a ScenarioRow| match counts(row).0.get(name) {
                     0 if row.runs > 0 && row.musts.iter().any(|must| must == name) => "!".to_owned(),
                     count => compact(count),
                 };
