@@ -3,6 +3,7 @@
 use noraft_kv::{Mutant, info};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
+use std::process::Command;
 
 fn scenario(name: &str) -> Scenario {
     let system = info();
@@ -37,5 +38,15 @@ fn every_mistake_of_the_driver_is_found() {
                 .any(|scenario| run(scenario, seed, options).failure.is_some())
         });
         assert!(found, "{} is not found", planted.id);
+    }
+}
+
+#[test]
+fn the_capsules_fail_as_recorded() {
+    for defect in 1..=4 {
+        let capsule = format!("../capsules/noraft-{defect}.capsule.json");
+        let mut replay = Command::new(env!("CARGO_BIN_EXE_noraft-kv"));
+        let output = replay.args(["replay", &capsule, "--expect", "fail"]).output().unwrap();
+        assert!(output.status.success(), "{capsule}: {output:?}");
     }
 }

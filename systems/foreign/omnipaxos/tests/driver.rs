@@ -22,7 +22,7 @@ fn one_seed_is_one_run() {
 
 #[test]
 fn the_capsules_fail_as_recorded() {
-    for defect in 1..=5 {
+    for defect in [1, 2, 3, 4, 5, 9, 10] {
         let capsule = format!("../capsules/omnipaxos-{defect}.capsule.json");
         let mut replay = Command::new(env!("CARGO_BIN_EXE_omnipaxos-kv"));
         let output = replay.args(["replay", &capsule, "--expect", "fail"]).output().unwrap();
