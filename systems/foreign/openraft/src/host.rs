@@ -7,20 +7,24 @@ use crate::mutants::Mutant;
 use crate::network::Calls;
 use crate::node::{Ctx, ServerConfig};
 use crate::observer;
+use crate::types::LogId;
 use squall::logbook::Logbook;
 use squall::prelude::*;
 use std::cell::RefCell;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use tokio::sync::oneshot;
 
 /// The library's log store, state machine and network factory.
 #[derive(Clone)]
 pub(crate) struct Host {
+    pub(crate) id: u16,
     pub(crate) config: Rc<ServerConfig>,
     pub(crate) stored: Rc<RefCell<Stored>>,
     pub(crate) state: Rc<RefCell<State>>,
     pub(crate) calls: Rc<RefCell<Calls>>,
+    /// The last entry that the library was told each server has stored, this one included.
+    pub(crate) acknowledged: Rc<RefCell<BTreeMap<u16, LogId>>>,
     pub(crate) effects: Rc<RefCell<Vec<Effect>>>,
 }
 
@@ -30,6 +34,8 @@ type Effect = Box<dyn FnOnce(&mut Io, &mut Ctx<'_>)>;
 pub(crate) struct Io {
     pub(crate) disk: Records<Record>,
     pub(crate) book: Logbook,
+    /// The commit index that was reported when this server last stepped down. The library may save lower ones after it.
+    pub(crate) final_commit: u64,
     /// What to report once the writes since the latest sync request are durable.
     pub(crate) unsynced: Vec<Observation<'static>>,
     pub(crate) syncs: VecDeque<PendingSync>,

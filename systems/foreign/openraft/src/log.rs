@@ -89,6 +89,7 @@ impl RaftLogStorage<Types> for Host {
 
     /// "The vote must be persisted on disk before returning."
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        observer::leaves_vote(self);
         self.write(Record::Vote(*vote));
         if !self.has(Mutant::VoteNotSynced) {
             self.synced().await;
@@ -118,11 +119,16 @@ impl RaftLogStorage<Types> for Host {
         callback: IOFlushed<Types>,
     ) -> io::Result<()> {
         self.write(Record::Append(entries.into_iter().collect()));
-        if self.has(Mutant::FlushedBeforeSync) {
+        let (host, last) = (self.clone(), self.stored.borrow().last());
+        let flushed = move || {
+            observer::acknowledged(&host, host.id, last);
             callback.io_completed(Ok(()));
+        };
+        if self.has(Mutant::FlushedBeforeSync) {
+            flushed();
             self.sync(|| {});
         } else {
-            self.sync(|| callback.io_completed(Ok(())));
+            self.sync(flushed);
         }
         Ok(())
     }

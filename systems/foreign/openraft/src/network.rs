@@ -201,6 +201,7 @@ impl RaftNetworkV2<Types> for Peer {
         option: RPCOption,
     ) -> LocalBoxFuture<'s, Rpc<LocalBoxStream<'s, Rpc<StreamAppendResult<Types>>>>> {
         let (window, mut latest) = (self.0.config.max_inflight, None);
+        let (host, peer) = (self.0.clone(), self.1);
         let calls = requests.map(move |request| {
             let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
             let assumed = self.0.has(Mutant::TimeoutAsSuccess).then_some(Ok(last));
@@ -215,6 +216,11 @@ impl RaftNetworkV2<Types> for Peer {
             let response = calls.next().await?;
             let rest = matches!(response, Ok(Ok(_))).then_some(calls);
             Some((response, rest))
+        });
+        let responses = responses.inspect(move |response| {
+            if let Ok(Ok(last)) = response {
+                observer::acknowledged(&host, peer.0, *last);
+            }
         });
         Box::pin(async { Ok(responses.boxed_local()) })
     }

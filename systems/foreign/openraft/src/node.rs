@@ -60,21 +60,24 @@ impl Process for Server {
         let mut stored = Stored::default();
         records.into_iter().for_each(|record| stored.replay(record));
         let host = Host {
+            id: ctx.id().0,
             config: Rc::new(config.clone()),
             state: Rc::new(stored.snapshot.clone().into()),
             stored: Rc::new(stored.into()),
             calls: Rc::new(Calls::new(ctx.boots()).into()),
+            acknowledged: Rc::default(),
             effects: Rc::default(),
         };
         let io = Io {
             disk,
             book: observer::booted(&host, ctx),
+            final_commit: 0,
             unsynced: Vec::new(),
             syncs: VecDeque::new(),
             working: VecDeque::new(),
         };
         let (executor, raft) = (Executor::new(ctx.random()), Rc::default());
-        executor.spawn(start(ctx.id(), host.clone(), Rc::clone(&raft)));
+        executor.spawn(start(host.clone(), Rc::clone(&raft)));
         let mut server = Self {
             executor,
             clock: ctx.now(),
@@ -127,8 +130,14 @@ impl Process for Server {
 }
 
 /// Starts the library. A new cluster is initialized "on exactly one node" (`docs::cluster_control::cluster_formation`).
-async fn start(id: NodeId, host: Host, started: Rc<OnceCell<Raft>>) {
-    let raft = Raft::new(id.0, host.config.raft.clone(), host.clone(), host.clone(), host.clone());
+async fn start(host: Host, started: Rc<OnceCell<Raft>>) {
+    let raft = Raft::new(
+        host.id,
+        host.config.raft.clone(),
+        host.clone(),
+        host.clone(),
+        host.clone(),
+    );
     let raft = raft.await.expect("the library cannot start from its storage");
     let raft = started.get_or_init(|| raft);
     if let Some(voters) = host.config.founds.clone() {

@@ -95,7 +95,8 @@ fn voted(vote: Vote, book: &mut Logbook, ctx: &mut Ctx<'_>) {
 }
 
 /// Reports a change in memory, and notes what to report when it is durable.
-pub(crate) fn written(record: &Record, Io { book, unsynced, .. }: &mut Io, ctx: &mut Ctx<'_>) {
+pub(crate) fn written(record: &Record, io: &mut Io, ctx: &mut Ctx<'_>) {
+    let Io { book, unsynced, .. } = io;
     match record {
         Record::Vote(vote) => {
             voted(*vote, book, ctx);
@@ -115,22 +116,66 @@ pub(crate) fn written(record: &Record, Io { book, unsynced, .. }: &mut Io, ctx: 
             book.truncated(*from, ctx);
             unsynced.push(Observation::DurableTruncated { from: from + 1 });
         }
-        Record::Committed(last) => book.committed(last.next_index(), ctx),
+        Record::Committed(last) => book.committed(last.next_index().max(io.final_commit), ctx),
         Record::Purge(_) | Record::Snapshot(_) => {}
     }
 }
 
-/// Reports the configuration that the log now ends with. Commits are checked against it, not against the library's.
-pub(crate) fn members_in_force(host: &Host) {
-    let stored = host.stored.borrow();
+/// Returns the configuration that the log ends with, and its index.
+fn latest_members(stored: &Stored) -> Option<(u64, Members)> {
     let State {
         applied,
         members: of_snapshot,
         ..
     } = &stored.snapshot;
     let of_snapshot = || applied.map(|last| (last.index + 1, members(of_snapshot.membership())));
-    if let Some((index, members)) = tail(&stored).rev().find_map(configuration).or_else(of_snapshot) {
+    tail(stored).rev().find_map(configuration).or_else(of_snapshot)
+}
+
+/// Reports the configuration that the log now ends with. Commits are checked against it, not against the library's.
+pub(crate) fn members_in_force(host: &Host) {
+    if let Some((index, members)) = latest_members(&host.stored.borrow()) {
         host.effect(move |io, ctx| io.book.acts_under(index, &members, ctx));
+    }
+}
+
+/// Notes that the library is told that `node` has stored the entries up to `last`.
+pub(crate) fn acknowledged(host: &Host, node: u16, last: Option<LogId>) {
+    if let Some(last) = last {
+        let mut acknowledged = host.acknowledged.borrow_mut();
+        let known = acknowledged.entry(node).or_insert(last);
+        *known = last.max(*known);
+    }
+}
+
+/// Reports a leader's final commit, before its vote is replaced.
+///
+/// A leader that handles an acknowledgement and a higher vote together commits and steps down. It saves that commit
+/// only later, as a follower, and its metrics are late too. So the commit is worked out here: the last entry of the
+/// leader's own that a quorum has acknowledged. The checkers hold it against the disks like any other.
+pub(crate) fn leaves_vote(host: &Host) {
+    let (stored, acknowledged) = (host.stored.borrow(), host.acknowledged.borrow());
+    let led = stored
+        .vote
+        .filter(|vote| vote.committed && vote.leader_id.node_id == host.id);
+    let (Some(vote), Some((_, members))) = (led, latest_members(&stored)) else {
+        return;
+    };
+    let has_majority = |voters: &[u32], last: &LogId| {
+        let holds = |(node, stored): &(&u16, &LogId)| voters.contains(&u32::from(**node)) && *stored >= last;
+        2 * acknowledged.iter().filter(holds).count() > voters.len()
+    };
+    let committed = acknowledged.values().copied().filter(|last| {
+        last.leader_id == vote.leader_id
+            && has_majority(&members.voters, last)
+            && (members.outgoing.is_empty() || has_majority(&members.outgoing, last))
+    });
+    let committed = committed.max();
+    if committed > stored.committed {
+        host.effect(move |io, ctx| {
+            io.final_commit = committed.next_index();
+            io.book.committed(io.final_commit, ctx);
+        });
     }
 }
 
