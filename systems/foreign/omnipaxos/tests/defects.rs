@@ -2,7 +2,7 @@
 //! simulator or driver. See `docs/foreign`. If a test here fails, the library has fixed the defect.
 
 use omnipaxos::messages::Message;
-use omnipaxos::storage::{Entry, Snapshot};
+use omnipaxos::storage::{Entry, Snapshot, Storage};
 use omnipaxos::unicache::UniCache;
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, OmniPaxosConfig, ServerConfig};
@@ -67,24 +67,25 @@ fn three<const SNAPSHOTS: bool>() -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
     named([1, 2, 3])
 }
 
+fn config(pid: u64, pids: [u64; 3]) -> OmniPaxosConfig {
+    OmniPaxosConfig {
+        cluster_config: ClusterConfig {
+            configuration_id: 1,
+            nodes: pids.to_vec(),
+            flexible_quorum: None,
+        },
+        server_config: ServerConfig {
+            pid,
+            election_tick_timeout: 1,
+            // Disable automatic retransmission.
+            resend_message_tick_timeout: 1_000,
+            ..ServerConfig::default()
+        },
+    }
+}
+
 fn named<const SNAPSHOTS: bool>(pids: [u64; 3]) -> (Vec<Node<SNAPSHOTS>>, usize, usize) {
-    let node = |pid| {
-        let config = OmniPaxosConfig {
-            cluster_config: ClusterConfig {
-                configuration_id: 1,
-                nodes: pids.to_vec(),
-                flexible_quorum: None,
-            },
-            server_config: ServerConfig {
-                pid,
-                election_tick_timeout: 1,
-                // Disable automatic retransmission.
-                resend_message_tick_timeout: 1_000,
-                ..ServerConfig::default()
-            },
-        };
-        config.build(MemoryStorage::default()).unwrap()
-    };
+    let node = |pid| config(pid, pids).build(MemoryStorage::default()).unwrap();
     let mut nodes: Vec<Node<SNAPSHOTS>> = pids.map(node).into();
     let leads = |nodes: &[Node<SNAPSHOTS>]| {
         (0..3).find(|place| nodes[*place].get_current_leader() == Some((pids[*place], true)))
@@ -357,9 +358,9 @@ fn tell(nodes: &mut [Node<true>], from: usize, to: &[usize]) {
     }
 }
 
-/// docs/foreign/omnipaxos-10.md
-#[test]
-fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on() {
+/// Makes node 1 forget a promise by `withdraw`, which gets node 0 and a delayed message of node 1's for it. Returns
+/// what node 1 and a follower then decide.
+fn after_a_withdrawn_promise(withdraw: fn(&mut Node<true>, Message<Number<true>>)) -> [Vec<u64>; 2] {
     let mut nodes = [1, 2, 3, 4, 5].map(|pid| {
         let cluster = ClusterConfig {
             configuration_id: 1,
@@ -372,6 +373,13 @@ fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on(
         };
         cluster.build_for_server(server, MemoryStorage::default()).unwrap()
     });
+    nodes[1].try_become_leader();
+    deliver(&mut nodes, None);
+    nodes[0].reconnected(2);
+    for (from, to) in [(0, 1), (1, 0), (0, 1)] {
+        tell(&mut nodes, from, &[to]);
+    }
+    let delayed = says(&mut nodes[1]).remove(0);
     nodes[0].try_become_leader();
     deliver(&mut nodes, None);
 
@@ -382,10 +390,11 @@ fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on(
     tell(&mut nodes, 3, &[0]);
     tell(&mut nodes, 0, &[]);
 
-    // Node 0 promises to follow node 1, and reconnects before the other promises arrive.
+    // Node 0 promises to follow node 1, and withdraws that before the other promises arrive.
     nodes[1].try_become_leader();
     tell(&mut nodes, 1, &[0, 2, 3, 4]);
-    nodes[0].reconnected(2);
+    tell(&mut nodes, 0, &[1]);
+    withdraw(&mut nodes[0], delayed);
     tell(&mut nodes, 0, &[1]);
     deliver(&mut nodes, Some(0));
 
@@ -393,5 +402,46 @@ fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on(
         nodes[1].append(Number(number)).unwrap();
         deliver(&mut nodes, Some(0));
     }
-    assert_eq!((decided(&nodes[1]), decided(&nodes[4])), (vec![1, 2, 3], vec![2, 3]));
+    [decided(&nodes[1]), decided(&nodes[4])]
+}
+
+/// docs/foreign/omnipaxos-10.md
+#[test]
+fn a_leader_that_adopts_the_snapshot_of_a_withdrawn_promise_does_not_pass_it_on() {
+    let decided = after_a_withdrawn_promise(|node, _| node.reconnected(2));
+    assert_eq!(decided, [vec![1, 2, 3], vec![2, 3]]);
+}
+
+/// docs/foreign/omnipaxos-10.md
+#[test]
+fn a_refusal_of_an_overtaken_message_withdraws_a_promise_too() {
+    let decided = after_a_withdrawn_promise(|node, overtaken| {
+        node.try_become_leader();
+        says(node);
+        node.handle_incoming(overtaken);
+    });
+    assert_eq!(decided, [vec![1, 2, 3], vec![2, 3]]);
+}
+
+/// The limitation in this system's README.
+#[test]
+fn a_server_that_restarts_with_an_unannounced_ballot_stays_behind() {
+    let (mut nodes, leader, follower) = three::<false>();
+    // The follower campaigns, stores its promise, and restarts before it has sent anything.
+    let mut storage = MemoryStorage::default();
+    storage.set_accepted_round(nodes[follower].get_promise()).unwrap();
+    nodes[follower].try_become_leader();
+    storage.set_promise(nodes[follower].get_promise()).unwrap();
+    nodes[follower] = config(follower as u64 + 1, [1, 2, 3]).build(storage).unwrap();
+
+    nodes[leader].append(Number(1)).unwrap();
+    for _ in 0..3_000 {
+        nodes.iter_mut().for_each(OmniPaxos::tick);
+        deliver(&mut nodes, None);
+    }
+    assert_eq!(decided(&nodes[leader]), [1]);
+    assert!(decided(&nodes[follower]).is_empty());
+    nodes[follower].try_become_leader();
+    deliver(&mut nodes, None);
+    assert_eq!(decided(&nodes[follower]), [1], "a change of leader ends it");
 }
