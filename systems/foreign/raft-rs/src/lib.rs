@@ -120,6 +120,8 @@ impl System for RaftRs {
             waits_for_snapshot: cluster.flag("waits_for_snapshot"),
             only_voters_campaign: cluster.flag("only_voters_campaign"),
             heeds_old_refusals: cluster.flag("heeds_old_refusals"),
+            demoted_leader_quits: cluster.flag("demoted_leader_quits"),
+            waits_for_entries: cluster.flag("waits_for_entries"),
             skips_syncs: cluster.flag("skips_syncs"),
             mutant: Mutant::of(cluster),
         }
@@ -215,7 +217,7 @@ impl System for RaftRs {
     }
 }
 
-const SETTINGS: [Setting; 13] = [
+const SETTINGS: [Setting; 15] = [
     Setting::word(
         "reads",
         &["index", "lease"],
@@ -277,6 +279,16 @@ const SETTINGS: [Setting; 13] = [
         "heeds_old_refusals",
         true,
         "whether a refused pre-vote of a lower term may advance the commit index; the library drops it",
+    ),
+    Setting::flag(
+        "demoted_leader_quits",
+        true,
+        "whether a leader steps down once another server is the sole voter; the library serves stale reads",
+    ),
+    Setting::flag(
+        "waits_for_entries",
+        true,
+        "whether the driver holds a sole voter's election back until its entries are durable; the library panics",
     ),
     Setting::flag(
         "batch_append",

@@ -34,6 +34,10 @@ pub struct ServerConfig {
     pub only_voters_campaign: bool,
     /// Whether a refused pre-vote of a lower term may advance the commit index.
     pub heeds_old_refusals: bool,
+    /// Whether a leader steps down once another server is the sole voter.
+    pub demoted_leader_quits: bool,
+    /// Whether the driver holds a sole voter's election back until its entries are durable.
+    pub waits_for_entries: bool,
     /// Whether a `Ready` is synced only if its `must_sync` says so.
     pub skips_syncs: bool,
     /// The planted bug to enable, if any.
@@ -295,10 +299,15 @@ impl Server {
         );
     }
 
-    /// The library panics if it campaigns while entries that a snapshot replaced still count as unapplied.
+    /// The library panics if it campaigns while entries that a snapshot replaced still count as unapplied, or if it
+    /// wins by its own vote while entries are not durable.
     fn may_campaign(&self) -> bool {
         let log = &self.raft.raft.raft_log;
-        !self.config.waits_for_snapshot || log.applied + 1 >= log.first_index()
+        let mut voters = self.members.voters.iter().chain(&self.members.voters_outgoing);
+        let wins_at_once = !self.is_primary() && voters.all(|voter| *voter == self.raft().id);
+        let is_writing = self.waiting.iter().any(|pending| !pending.written.entries.is_empty());
+        (!self.config.waits_for_snapshot || log.applied + 1 >= log.first_index())
+            && !(self.config.waits_for_entries && wins_at_once && is_writing)
     }
 
     /// Draws a deterministic election timeout whenever the election timer restarts. The library draws its own from the

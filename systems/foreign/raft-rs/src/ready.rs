@@ -60,10 +60,15 @@ impl Server {
     }
 
     /// Makes a removed leader step down. The library would keep leading after applying the removal, and panic at its
-    /// next commit.
+    /// next commit. So does a leader that has become the learner of a sole voter: it would confirm reads by itself.
     pub(super) fn quit_if_removed(&mut self) {
-        let raft = &mut self.raft.raft;
-        if self.config.removed_leader_quits && raft.state == StateRole::Leader && raft.prs().get(raft.id).is_none() {
+        let (raft, members) = (&mut self.raft.raft, &self.members);
+        let has_sole_voter = members.voters.len() == 1 && members.voters_outgoing.is_empty();
+        let quits = match raft.prs().get(raft.id) {
+            None => self.config.removed_leader_quits,
+            Some(_) => self.config.demoted_leader_quits && has_sole_voter && !raft.promotable(),
+        };
+        if quits && raft.state == StateRole::Leader {
             raft.become_follower(raft.term, raft::INVALID_ID);
         }
     }

@@ -163,15 +163,19 @@ fn three(config_of: impl Fn(u64) -> Config) -> Vec<RawNode<MemStorage>> {
     nodes
 }
 
-fn removal(node_id: u64) -> ConfChangeV2 {
-    let mut remove = ConfChangeSingle {
+fn change(kind: ConfChangeType, node_id: u64) -> ConfChangeV2 {
+    let mut single = ConfChangeSingle {
         node_id,
         ..ConfChangeSingle::default()
     };
-    remove.set_change_type(ConfChangeType::RemoveNode);
+    single.set_change_type(kind);
     let mut change = ConfChangeV2::default();
-    change.set_changes(vec![remove].into());
+    change.set_changes(vec![single].into());
     change
+}
+
+fn removal(node_id: u64) -> ConfChangeV2 {
+    change(ConfChangeType::RemoveNode, node_id)
 }
 
 /// docs/foreign/raft-rs-2.md
@@ -328,4 +332,45 @@ fn a_voter_in_a_higher_term_never_learns_that_its_peer_was_removed() {
         deliver(&mut nodes, messages, |_| false);
         assert!(nodes.iter().all(|node| node.raft.state != StateRole::Leader));
     }
+}
+
+/// Returns a leader that has made itself a learner, and its follower, which is now the sole voter.
+fn with_a_demoted_leader() -> [RawNode<MemStorage>; 2] {
+    let mut nodes = [1, 2].map(|id| node(&config(id), storage(&[1, 2], &[])));
+    nodes[0].campaign().unwrap();
+    let messages = handle(&mut nodes[0]).messages;
+    deliver(&mut nodes, messages, |_| false);
+    let demotion = change(ConfChangeType::AddLearnerNode, 1);
+    nodes[0].propose_conf_change(Vec::new(), demotion).unwrap();
+    let messages = handle(&mut nodes[0]).messages;
+    deliver(&mut nodes, messages, |_| false);
+    nodes
+}
+
+/// docs/foreign/raft-rs-7.md
+#[test]
+fn a_demoted_leader_confirms_a_read_without_asking_the_sole_voter() {
+    let [mut demoted, mut voter] = with_a_demoted_leader();
+    // The two are cut off from each other. The voter elects itself, and commits.
+    while !voter.tick() {}
+    voter.propose(Vec::new(), b"new".to_vec()).unwrap();
+    assert_eq!(data(&handle(&mut voter).applied), [b"new"]);
+
+    demoted.read_index(b"read".to_vec());
+    let answers = demoted.ready().take_read_states();
+    let indices: Vec<u64> = answers.iter().map(|answer| answer.index).collect();
+    assert_eq!((indices, voter.raft.raft_log.committed), (vec![3], 5));
+}
+
+/// docs/foreign/raft-rs-8.md
+#[test]
+#[should_panic(expected = "left: 4\n right: 3")]
+fn a_sole_voter_panics_at_its_election_timeout_while_an_entry_is_not_durable() {
+    let [mut demoted, mut voter] = with_a_demoted_leader();
+    demoted.propose(Vec::new(), b"A".to_vec()).unwrap();
+    for message in handle(&mut demoted).messages {
+        voter.step(message).unwrap();
+    }
+    handle_early(&mut voter);
+    while !voter.tick() {}
 }

@@ -6,6 +6,7 @@ use squall::scenario::{Scenario, parse};
 use squall::simulator::trace::events::{Append, Commit, Install, Recovered, Truncate, TypedEvent};
 use squall::situations::Situation;
 use std::collections::BTreeMap;
+use std::process::Command;
 
 fn scenario(name: &str) -> Scenario {
     let system = info();
@@ -92,4 +93,30 @@ fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
         })
     };
     assert_eq!((failed("false"), failed("true")), (true, false));
+}
+
+fn replay(capsule: &str, expected: &str) {
+    let mut replay = Command::new(env!("CARGO_BIN_EXE_raft-rs"));
+    let output = replay.args(["replay", capsule, "--expect", expected]).output().unwrap();
+    assert!(output.status.success(), "{capsule}: {output:?}");
+}
+
+#[test]
+fn the_capsules_fail_as_recorded() {
+    (1..=8).for_each(|defect| replay(&format!("../capsules/raft-rs-{defect}.capsule.json"), "fail"));
+}
+
+#[test]
+fn a_workaround_mends_its_capsule() {
+    for (defect, setting) in [
+        (6, "heeds_old_refusals"),
+        (7, "demoted_leader_quits"),
+        (8, "waits_for_entries"),
+    ] {
+        let text = std::fs::read_to_string(format!("../capsules/raft-rs-{defect}.capsule.json")).unwrap();
+        let text = text.replace(&format!("{setting} = false"), &format!("{setting} = true"));
+        let mended = format!("{}/{setting}.capsule.json", env!("CARGO_TARGET_TMPDIR"));
+        std::fs::write(&mended, text).unwrap();
+        replay(&mended, "pass");
+    }
 }
