@@ -360,7 +360,8 @@ pub enum DecisionSource {
     /// Drawn from the seed's named streams and recorded for [`crate::World::decisions`].
     Recorded,
     /// Taken from this set, with neutral defaults for the rest. The seed is ignored, and [`crate::World::decisions`]
-    /// returns the decisions that were used.
+    /// returns the decisions that were used. Once the world is healed, given losses, duplicates, reorderings and sync
+    /// errors are ignored, and given latencies are capped at their usual maximum.
     Given(Arc<Decisions>),
 }
 

@@ -79,6 +79,11 @@ impl Latency {
             in_tail = Some(is_in_tail);
             latency.0
         });
+        let latency = if stream.is_healed() {
+            latency.min(self.max.0)
+        } else {
+            latency
+        };
         (Duration(latency), in_tail.unwrap_or(latency > self.max.0))
     }
 

@@ -179,6 +179,19 @@ impl Stream {
         self.decide_on_tape(neutral, draw)
     }
 
+    /// Ends the faults among the supplied decisions. They are not tied to a time, so a shrinker that ends the faults
+    /// earlier would otherwise leave some of them in the recovery.
+    pub(crate) fn heal(&mut self) {
+        if let Some(tape) = &mut self.tape {
+            tape.is_healed = true;
+        }
+    }
+
+    /// Returns whether [`heal`](Self::heal) has ended any supplied faults.
+    pub(crate) fn is_healed(&self) -> bool {
+        self.tape.as_ref().is_some_and(|tape| tape.is_healed)
+    }
+
     /// Returns whether decisions are recorded or supplied.
     #[inline]
     pub(crate) fn is_taped(&self) -> bool {

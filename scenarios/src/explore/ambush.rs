@@ -29,7 +29,6 @@ impl Ambush {
         let after = within(*stream.pick(&[0, 0, scales.round_trip])?);
         let any = any_kinds(scenario, scales, stream);
         let kind = match is_free {
-            true if super::search::trial() == "priority" => any[7],
             true => *stream.pick(&any)?,
             false => *stream.pick(&own_kinds(scenario, &any))?,
         };

@@ -65,7 +65,6 @@ pub struct Search<'a> {
     warm_up: WarmUp,
     shares: Shares,
     archive: Archive,
-    free: Option<(usize, Time)>,
     recipes: Recipes,
     /// What was learned about each pairwise swarm, by its index in `scenarios`.
     needs: BTreeMap<usize, Needs>,
@@ -82,7 +81,6 @@ impl<'a> Search<'a> {
             warm_up: WarmUp::default(),
             shares: Shares::new(scenarios, first_seed),
             archive: Archive::default(),
-            free: None,
             recipes: Recipes::default(),
             needs: BTreeMap::new(),
         }
@@ -104,36 +102,8 @@ impl<'a> Search<'a> {
     /// [`RunOptions::sightings`](crate::run::RunOptions).
     pub fn propose(&mut self) -> Batch {
         let steers = self.strategy == Strategy::Branch && self.warm_up.is_over() && !self.stream.chance(PLAIN);
-        let steered = steers.then(|| match trial() {
-            "priority" => self.prioritised(),
-            "no-needs" => self.branches(),
-            "no-archive" => self.enriched(),
-            _ => self.enriched().or_else(|| self.branches()),
-        });
-        let steered = steered.flatten();
+        let steered = steers.then(|| self.enriched().or_else(|| self.branches())).flatten();
         steered.unwrap_or_else(|| Batch(vec![self.shares.next()]))
-    }
-
-    /// A plain seed of a swarm in which, at up to four random times, the messages of one node get the lowest priority.
-    fn prioritised(&mut self) -> Option<Batch> {
-        let (scenario, until) = self.free?;
-        let stream = &mut self.stream;
-        let mut run = Candidate::of_seed(scenario, stream.next_u64());
-        let resolved = run.resolve(&self.scenarios[scenario]);
-        let until = resolved.time.chaos_ns.min(until.0 + resolved.time.chaos_ns);
-        let mut times: Vec<u64> = (0..stream.range(1, 4)).map(|_| stream.range(1, until - 2)).collect();
-        times.sort_unstable();
-        times.dedup();
-        for at in times {
-            let (seed, variant) = (stream.next_u64(), stream.next_u64());
-            let ambushes = vec![Ambush { on: None, variant }];
-            run.turns.push(Turn {
-                at: Time(at),
-                seed,
-                ambushes,
-            });
-        }
-        Some(Batch(vec![run]))
     }
 
     fn enriched(&mut self) -> Option<Batch> {
@@ -163,7 +133,6 @@ impl<'a> Search<'a> {
                 variant: stream.next_u64(),
             }));
         }
-        ambushes.retain(|_| trial() != "no-ambushes");
         let mut future = Candidate::clone(&moment.run);
         let (at, seed) = (moment.at, stream.next_u64());
         future.turns.push(Turn { at, seed, ambushes });
@@ -175,10 +144,6 @@ impl<'a> Search<'a> {
         let run = &outcome.candidate;
         if run.is_plain() {
             self.shares.settle(run.scenario, outcome.events);
-            self.free = outcome
-                .is_free
-                .then_some((run.scenario, outcome.branchable_until))
-                .or(self.free);
         }
         self.warm_up.count(self.seen());
         if outcome.sightings.is_empty() {
@@ -198,11 +163,4 @@ impl<'a> Search<'a> {
             }
         }
     }
-}
-
-/// Returns the variant of `branch` that is on trial: `priority`, `no-needs`, `no-archive` or `no-ambushes`.
-pub(super) fn trial() -> &'static str {
-    static NAME: std::sync::LazyLock<String> =
-        std::sync::LazyLock::new(|| std::env::var("SQUALL_TRIAL").unwrap_or_default());
-    &NAME
 }

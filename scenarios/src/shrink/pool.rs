@@ -10,10 +10,11 @@ use crate::scenario;
 use crate::sweep::threads;
 use simulator::{DecisionSource, Decisions};
 use std::collections::BTreeMap;
+use std::hash::Hash as _;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::Xxh3Default;
 
 /// A candidate, and where its decisions come from.
 #[derive(Clone, Debug)]
@@ -61,19 +62,16 @@ impl<'a> Variant<'a> {
             flips,
             decisions: _,
         } = &self.capsule.run_plan;
-        let inputs = (
-            faults,
-            losses,
-            clients,
-            orders,
-            damageable,
-            flips,
-            &self.chance,
-            self.seed,
-        );
         let mut bytes = self.capsule.scenario.to_toml().into_bytes();
+        let inputs = (faults, losses, clients, orders, damageable, flips);
         serde_json::to_writer(&mut bytes, &inputs).expect("a run plan can be written");
-        xxh3_128(&bytes)
+        let mut hasher = Xxh3Default::new();
+        hasher.update(&bytes);
+        (self.seed, std::mem::discriminant(&self.chance)).hash(&mut hasher);
+        if let DecisionSource::Given(decisions) = &self.chance {
+            decisions.iter().for_each(|decision| decision.hash(&mut hasher));
+        }
+        hasher.digest128()
     }
 }
 
@@ -174,9 +172,6 @@ impl Pool<'_> {
 
     /// Returns the candidate's run if it is acceptable.
     fn counts(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
-        if std::env::var_os("X_NOMEMO").is_some() {
-            return self.tried(variant, than);
-        }
         let fingerprint = variant.fingerprint();
         let rejected = || self.rejected.lock().expect("nothing panics under this lock");
         if rejected().get(&fingerprint).is_some_and(|cost| than <= *cost) {
@@ -189,16 +184,27 @@ impl Pool<'_> {
         accepted
     }
 
-    fn tried(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
-        let limit = if std::env::var_os("X_NOLIMIT").is_some() {
-            SizeLimit {
-                events: than / 10 + 1,
-                per_fault: 0,
-            }
-        } else {
-            cost::limit(variant.capsule, than)
+    /// Returns whether the candidate fails with the signature if no other property is checked. Most do not, and the
+    /// other checks, which could only end the run sooner, would take a third of their time.
+    fn may_fail(&self, variant: &Variant<'_>, limit: Option<SizeLimit>) -> bool {
+        let mut alone = variant.capsule.clone();
+        let property = self.signature.split('/').next();
+        let properties = &mut alone.scenario.expect.properties;
+        properties.retain(|name| Some(name.as_str()) == property);
+        let options = RunOptions {
+            limit,
+            ..RunOptions::default()
         };
-        let capsule = evaluate(variant, Some(limit)).ok()?;
+        let failure = alone.run_by(&variant.chance, variant.seed, options).failure;
+        failure.is_some_and(|failure| failure.signature == self.signature)
+    }
+
+    fn tried(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
+        let limit = Some(cost::limit(variant.capsule, than));
+        if !self.may_fail(variant, limit) {
+            return None;
+        }
+        let capsule = evaluate(variant, limit).ok()?;
         let counts = capsule.signature() == Some(self.signature) && cost(&capsule.size()) < than;
         (counts && reads_back(&capsule)).then_some(capsule)
     }

@@ -22,6 +22,8 @@ pub(crate) struct Tape {
     track_of: HashMap<u64, usize, FxBuildHasher>,
     tracks: Vec<Track>,
     given: Option<Arc<Decisions>>,
+    /// Whether the faults have ended. Given decisions that would be faults are then ignored.
+    pub is_healed: bool,
 }
 
 /// The decisions about one subject.
@@ -78,6 +80,7 @@ impl Tape {
             track_of: HashMap::default(),
             tracks: Vec::new(),
             given,
+            is_healed: false,
         }))
     }
 
@@ -121,6 +124,10 @@ impl Tape {
         self.now.next = Some((at, DecisionIndex { index, ..place }));
         if self.given.is_none() {
             return Err((at, place));
+        }
+        let topic = self.now.about.topic;
+        if self.is_healed && matches!(topic, Topic::Loss | Topic::Behind | Topic::Copy | Topic::SyncError) {
+            return Ok(neutral);
         }
         let track = &mut self.tracks[at];
         let value = track.given(place).unwrap_or(neutral);

@@ -132,6 +132,13 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
+    /// Ends the faults among the supplied decisions of the network, the disks and background work.
+    pub fn heal_streams(&mut self) {
+        for name in [StreamName::Network, StreamName::Disk, StreamName::OwnWork] {
+            self.stream_mut(name).heal();
+        }
+    }
+
     /// Like [`reseed`](Self::reseed), but every stream keeps its tape.
     pub fn redraw(&mut self, seed: u64) {
         let seed = Stream::new(seed, "fork", u64::MAX).next_u64();

@@ -300,6 +300,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let step = self.record(None, "heal", StepKind::Healed, || Value::Null);
         self.plan_active = false;
         self.kernel.network.heal();
+        self.kernel.heal_streams();
         self.kernel.release_all();
         self.kernel.restore(None);
         self.kernel.forget();

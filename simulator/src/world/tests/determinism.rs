@@ -173,3 +173,31 @@ fn each_event_of_a_trace_names_an_earlier_cause() {
         assert!(all.contains(kind), "no {kind} in {all:?}");
     }
 }
+
+#[test]
+fn given_decisions_cause_no_faults_once_the_world_is_healed() {
+    use crate::{DecisionSource, FaultClass};
+    let mut recorded = stormy(6);
+    recorded.chance = DecisionSource::Recorded;
+    let mut original = storm(recorded.clone());
+    original.run_until(at(1_500));
+    let faults = |world: &World<Probe, ScriptedClient>| {
+        let classes = [
+            FaultClass::Loss,
+            FaultClass::Duplicate,
+            FaultClass::Reorder,
+            FaultClass::DelayTail,
+        ];
+        classes.map(|class| world.exposure().count(class))
+    };
+    assert!(!faults(&original).contains(&0), "{:?}", faults(&original));
+    recorded.chance = DecisionSource::Given(original.decisions().into());
+    let mut healed = storm(recorded);
+    healed.heal();
+    // What was sent at boot is on its way already.
+    healed.run_until(at(200));
+    let before = (faults(&healed), healed.steps());
+    healed.run_until(at(1_500));
+    assert!(healed.steps() > before.1 + 100);
+    assert_eq!(faults(&healed), before.0);
+}
