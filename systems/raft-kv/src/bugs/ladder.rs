@@ -9,11 +9,10 @@ use raft_core::Bug;
 use squall::system::PlantedBug;
 use std::sync::LazyLock;
 
-/// Each rung's ID, its bug and its gate.
+/// Each rung's ID, its bug and its gate. The missing IDs belonged to candidates that were too easy, or never found.
 #[rustfmt::skip]
 const RUNGS: &[(&str, Bug, [&str; 3])] = &[
     ("G2", Bug::LocalLeaderRead, ["snapshot-during-leader-change", "group-quiet", "committed-before-own-sync"]),
-    ("G3", Bug::ReadQuorumMinusOne, ["lease-held-across-pause", "priority-yielded", "update-over-limit"]),
     ("G4", Bug::ReadIndexByTermParity, ["retry-after-expiry", "leader-has-uncommitted-tail", "learner-promoted"]),
     ("G6", Bug::ReadQuorumMinusOne, ["snapshot-resumed", "lease-ran-out-in-pause", "leader-crashed"]),
     ("G7", Bug::SelfVoteAfterSend, ["transfer-started", "snapshot-cut-short", "retry-after-expiry"]),
@@ -22,8 +21,6 @@ const RUNGS: &[(&str, Bug, [&str; 3])] = &[
     ("G12", Bug::ReadQuorumMinusOne, ["leader-deaf", "snapshot-cut-short", "leader-reaches-one"]),
     ("G13", Bug::ReadIndexByTermParity, ["session-expired", "configuration-rolled-back", "promotion-refused"]),
     ("G16", Bug::TermVoteNotPersisted, ["lease-held-across-pause", "group-quiet", "target-refused"]),
-    ("G17", Bug::ReadQuorumMinusOne, ["transfer-received", "rewritten-log-recovered", "write-retried"]),
-    ("G18", Bug::ReadIndexByTermParity, ["node-returned", "rewritten-log-recovered", "leader-mute"]),
     ("G20", Bug::TermVoteNotPersisted, ["command-too-large", "entries-batched", "disruption-prevented"]),
     ("G21", Bug::ReadQuorumMinusOne, ["promotion-refused", "lease-half-spent", "transfer-received"]),
     ("G22", Bug::ReadIndexByTermParity, ["transfer-succeeded", "joint-leader-crashed", "lease-ran-out-in-pause"]),
@@ -34,26 +31,14 @@ const RUNGS: &[(&str, Bug, [&str; 3])] = &[
     ("G28", Bug::ReadQuorumMinusOne, ["rewrite-cut-short", "transfer-started", "leader-isolated"]),
     ("G29", Bug::AckLastIndex, ["entries-regained", "lease-held-across-pause", "transfer-started"]),
     ("G30", Bug::ReadIndexByTermParity, ["durable-entries-truncated", "group-woken", "update-held-up"]),
-    ("G31", Bug::LocalLeaderRead, ["lease-dropped", "rewritten-log-recovered", "transfer-succeeded"]),
-    ("G32", Bug::LocalLeaderRead, ["leader-deaf", "target-refused", "transfer-received"]),
-    ("G33", Bug::ReadQuorumMinusOne, ["node-returned", "snapshot-resumed", "snapshot-during-leader-change"]),
-    ("G34", Bug::ReadQuorumMinusOne, ["stale-leader-refused-read", "promotion-refused", "leader-has-uncommitted-tail"]),
-    ("G35", Bug::AckLastIndex, ["transfer-received", "duplicate-vote", "entries-batched"]),
     ("G36", Bug::ReadIndexByTermParity, ["durable-entries-truncated", "promotion-refused", "campaigned-by-order"]),
-    ("G37", Bug::TermVoteNotPersisted, ["rewrite-cut-short", "update-over-limit", "lease-dropped"]),
-    ("G38", Bug::ReadIndexByTermParity, ["long-divergence", "leader-isolated", "lease-held"]),
     ("G39", Bug::ReadIndexByTermParity, ["lease-ran-out-in-pause", "rewritten-log-recovered", "transfer-started"]),
     ("G40", Bug::LocalLeaderRead, ["lease-half-spent", "duplicate-vote", "snapshot-during-leader-change"]),
     ("G41", Bug::ReadQuorumMinusOne, ["leader-reaches-one", "quorum-lost", "group-quiet"]),
-    ("G42", Bug::TermVoteNotPersisted, ["snapshot-resumed", "learner-promoted", "command-too-large"]),
-    ("G43", Bug::ReadIndexByTermParity, ["lease-held-across-pause", "quorum-lost", "priority-yielded"]),
-    ("G44", Bug::LocalLeaderRead, ["long-divergence", "stale-leader-refused-read", "snapshot-during-leader-change"]),
     ("G45", Bug::ReadQuorumMinusOne, ["entries-batched", "priority-yielded", "rewritten-log-recovered"]),
     ("G46", Bug::SelfVoteAfterSend, ["rewrite-cut-short", "long-divergence", "session-expired"]),
     ("G47", Bug::ReadIndexByTermParity, ["node-returned", "snapshot-resumed", "retry-after-expiry"]),
-    ("G48", Bug::ReadQuorumMinusOne, ["session-expired", "command-too-large", "snapshot-resumed"]),
     ("G49", Bug::ReadIndexByTermParity, ["entries-regained", "configuration-rolled-back", "session-expired"]),
-    ("G50", Bug::TermVoteNotPersisted, ["durable-entries-truncated", "transfer-received", "priority-yielded"]),
 ];
 
 /// The one bug of the ladder that is not in the catalogue.
