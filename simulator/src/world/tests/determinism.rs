@@ -176,28 +176,24 @@ fn each_event_of_a_trace_names_an_earlier_cause() {
 
 #[test]
 fn given_decisions_cause_no_faults_once_the_world_is_healed() {
-    use crate::{DecisionSource, FaultClass};
-    let mut recorded = stormy(6);
-    recorded.chance = DecisionSource::Recorded;
-    let mut original = storm(recorded.clone());
-    original.run_until(at(1_500));
-    let faults = |world: &World<Probe, ScriptedClient>| {
-        let classes = [
-            FaultClass::Loss,
-            FaultClass::Duplicate,
-            FaultClass::Reorder,
-            FaultClass::DelayTail,
-        ];
-        classes.map(|class| world.exposure().count(class))
+    let received = |heals: bool| {
+        let mut given = crate::Decisions::default();
+        let faults = [("loss", 0, 1), ("loss", 1, 1), ("copy", 2, 1), ("delay", 3, ms(900).0)];
+        for (topic, message, value) in faults {
+            given.insert(format!("{topic} n0>n1").parse().unwrap(), message, value);
+        }
+        let mut config = config(1);
+        config.chance = crate::DecisionSource::Given(given.into());
+        let says = [0, 1, 2, 3].map(|word| [Op::Say(NodeId(1), word)]);
+        let script = [0, 1, 2, 3].map(|word| (100 * (word as u64 + 1), 0, &says[word][..]));
+        let mut world = world(config, 2, &script);
+        world.run_until(at(150));
+        if heals {
+            world.heal();
+        }
+        world.run_until(at(500));
+        words(&world, 1)
     };
-    assert!(!faults(&original).contains(&0), "{:?}", faults(&original));
-    recorded.chance = DecisionSource::Given(original.decisions().into());
-    let mut healed = storm(recorded);
-    healed.heal();
-    // What was sent at boot is on its way already.
-    healed.run_until(at(200));
-    let before = (faults(&healed), healed.steps());
-    healed.run_until(at(1_500));
-    assert!(healed.steps() > before.1 + 100);
-    assert_eq!(faults(&healed), before.0);
+    assert_eq!(received(false), [2, 2]);
+    assert_eq!(received(true), [1, 2, 3]);
 }
