@@ -360,9 +360,12 @@ pub enum DecisionSource {
     /// Drawn from the seed's named streams and recorded for [`crate::World::decisions`].
     Recorded,
     /// Taken from this set, with neutral defaults for the rest. The seed is ignored, and [`crate::World::decisions`]
-    /// returns the decisions that were used. Once the world is healed, given losses, duplicates, reorderings and sync
-    /// errors are ignored, and given latencies are capped at their usual maximum.
+    /// returns the decisions that were used.
     Given(Arc<Decisions>),
+    /// Like `Given`, but once the world is healed, losses, duplicates, reorderings, sync errors and unusually long
+    /// latencies are left out. Decisions are not tied to a time, so in an edited run they may otherwise fall after the
+    /// end of the faults. Given the decisions that were used, the run is the same again.
+    Proposed(Arc<Decisions>),
 }
 
 #[cfg(test)]

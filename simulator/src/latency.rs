@@ -79,11 +79,9 @@ impl Latency {
             in_tail = Some(is_in_tail);
             latency.0
         });
-        let latency = if stream.is_healed() {
-            latency.min(self.max.0)
-        } else {
-            latency
-        };
+        if latency > self.max.0 && stream.retract_if_healed() {
+            return (self.min, false);
+        }
         (Duration(latency), in_tail.unwrap_or(latency > self.max.0))
     }
 

@@ -179,17 +179,16 @@ impl Stream {
         self.decide_on_tape(neutral, draw)
     }
 
-    /// Ends the faults among the supplied decisions. They are not tied to a time, so a shrinker that ends the faults
-    /// earlier would otherwise leave some of them in the recovery.
+    /// Ends the faults among [proposed](DecisionSource::Proposed) decisions.
     pub(crate) fn heal(&mut self) {
         if let Some(tape) = &mut self.tape {
-            tape.is_healed = true;
+            tape.heal();
         }
     }
 
-    /// Returns whether [`heal`](Self::heal) has ended any supplied faults.
-    pub(crate) fn is_healed(&self) -> bool {
-        self.tape.as_ref().is_some_and(|tape| tape.is_healed)
+    /// Takes back the latest decision, which was a fault, if [`heal`](Self::heal) has ended those.
+    pub(crate) fn retract_if_healed(&mut self) -> bool {
+        self.tape.as_mut().is_some_and(|tape| tape.retract_if_healed())
     }
 
     /// Returns whether decisions are recorded or supplied.

@@ -123,7 +123,7 @@ pub fn shrink(
         now,
     };
     let watch = Stopwatch::start();
-    let own = Variant::own(capsule);
+    let own = Variant::unchanged(capsule);
     let now = pool::evaluate(&own, None).map_err(|now| now.map_or(ShrinkError::Passes, stale))?;
     let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
     if !now.outcome.ends_like(&capsule.outcome) {

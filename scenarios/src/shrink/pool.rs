@@ -25,9 +25,18 @@ pub(super) struct Variant<'a> {
 }
 
 impl<'a> Variant<'a> {
-    /// Uses the capsule's own decisions.
-    pub fn own(capsule: &'a Capsule) -> Self {
+    /// Runs the capsule exactly as a replay does.
+    pub fn unchanged(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
+        Self {
+            chance,
+            ..Self::own(capsule)
+        }
+    }
+
+    /// Uses the capsule's own decisions, except for faults that an edit has moved into the recovery.
+    pub fn own(capsule: &'a Capsule) -> Self {
+        let chance = DecisionSource::Proposed(Arc::clone(&capsule.run_plan.decisions));
         Self {
             capsule,
             chance,
@@ -68,7 +77,7 @@ impl<'a> Variant<'a> {
         let mut hasher = Xxh3Default::new();
         hasher.update(&bytes);
         (self.seed, std::mem::discriminant(&self.chance)).hash(&mut hasher);
-        if let DecisionSource::Given(decisions) = &self.chance {
+        if let DecisionSource::Given(decisions) | DecisionSource::Proposed(decisions) = &self.chance {
             decisions.iter().for_each(|decision| decision.hash(&mut hasher));
         }
         hasher.digest128()

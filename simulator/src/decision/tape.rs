@@ -22,8 +22,10 @@ pub(crate) struct Tape {
     track_of: HashMap<u64, usize, FxBuildHasher>,
     tracks: Vec<Track>,
     given: Option<Arc<Decisions>>,
-    /// Whether the faults have ended. Given decisions that would be faults are then ignored.
-    pub is_healed: bool,
+    /// Whether the given decisions are [proposed](DecisionSource::Proposed).
+    is_proposal: bool,
+    /// Whether given decisions that would be faults are left out.
+    is_healed: bool,
 }
 
 /// The decisions about one subject.
@@ -73,13 +75,14 @@ impl Tape {
         let given = match chance {
             DecisionSource::Drawn => return None,
             DecisionSource::Recorded => None,
-            DecisionSource::Given(decisions) => Some(Arc::clone(decisions)),
+            DecisionSource::Given(decisions) | DecisionSource::Proposed(decisions) => Some(Arc::clone(decisions)),
         };
         Some(Box::new(Self {
             now: Occasion { about, next: None },
             track_of: HashMap::default(),
             tracks: Vec::new(),
             given,
+            is_proposal: matches!(chance, DecisionSource::Proposed(_)),
             is_healed: false,
         }))
     }
@@ -100,6 +103,17 @@ impl Tape {
     /// Resumes an interrupted occasion.
     pub fn resume(&mut self, occasion: Occasion) {
         self.now = occasion;
+    }
+
+    /// Ends the faults among proposed decisions.
+    pub fn heal(&mut self) {
+        self.is_healed = self.is_proposal;
+    }
+
+    /// Takes back the latest decision, which was a fault, if the faults have ended. Returns whether it did.
+    pub fn retract_if_healed(&mut self) -> bool {
+        let latest = self.now.next.filter(|_| self.is_healed);
+        latest.is_some_and(|(track, _)| self.tracks[track].recorded.pop().is_some())
     }
 
     pub fn neutral_bits(&self) -> u64 {

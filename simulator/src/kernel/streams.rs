@@ -132,7 +132,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
     }
 
-    /// Ends the faults among the supplied decisions of the network, the disks and background work.
+    /// Ends the faults among the proposed decisions of the network, the disks and background work.
     pub fn heal_streams(&mut self) {
         for name in [StreamName::Network, StreamName::Disk, StreamName::OwnWork] {
             self.stream_mut(name).heal();

@@ -175,25 +175,23 @@ fn each_event_of_a_trace_names_an_earlier_cause() {
 }
 
 #[test]
-fn given_decisions_cause_no_faults_once_the_world_is_healed() {
-    let received = |heals: bool| {
-        let mut given = crate::Decisions::default();
-        let faults = [("loss", 0, 1), ("loss", 1, 1), ("copy", 2, 1), ("delay", 3, ms(900).0)];
-        for (topic, message, value) in faults {
-            given.insert(format!("{topic} n0>n1").parse().unwrap(), message, value);
-        }
-        let mut config = config(1);
-        config.chance = crate::DecisionSource::Given(given.into());
+fn proposed_decisions_cause_no_faults_once_the_world_is_healed() {
+    use crate::DecisionSource::{Given, Proposed};
+    let healed_after_one_word = |chance| {
         let says = [0, 1, 2, 3].map(|word| [Op::Say(NodeId(1), word)]);
         let script = [0, 1, 2, 3].map(|word| (100 * (word as u64 + 1), 0, &says[word][..]));
-        let mut world = world(config, 2, &script);
+        let mut world = world(WorldConfig { chance, ..config(1) }, 2, &script);
         world.run_until(at(150));
-        if heals {
-            world.heal();
-        }
+        world.heal();
         world.run_until(at(500));
-        words(&world, 1)
+        world
     };
-    assert_eq!(received(false), [2, 2]);
-    assert_eq!(received(true), [1, 2, 3]);
+    let faults = [("loss", 0, 1), ("loss", 1, 1), ("copy", 2, 1), ("delay", 3, ms(900).0)];
+    let decision = |(topic, message, value): (_, u32, _)| (format!("{topic} n0>n1").parse().unwrap(), message, value);
+    let faults = std::sync::Arc::new(crate::Decisions::from_iter(faults.map(decision)));
+    assert_eq!(words(&healed_after_one_word(Given(faults.clone())), 1), [2, 2]);
+    let proposed = healed_after_one_word(Proposed(faults));
+    assert_eq!(words(&proposed, 1), [1, 2, 3]);
+    let again = healed_after_one_word(Given(proposed.decisions().into()));
+    assert_eq!(again.digest(), proposed.digest());
 }
