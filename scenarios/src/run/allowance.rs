@@ -39,3 +39,30 @@ impl Allowance {
         events > self.left.events
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use simulator::{FaultAction, NodeId, PlannedFault, Target, Time};
+
+    #[test]
+    fn each_fault_is_charged_once_and_its_end_not_at_all() {
+        let crash = FaultAction::Crash {
+            target: Target::Node(NodeId(0)),
+            restart_after: None,
+        };
+        let restart = FaultAction::Restart { node: NodeId(0) };
+        let applied = [crash.clone(), restart, crash].map(|action| Applied {
+            fault: PlannedFault { at: Time(0), action },
+            after: 0,
+        });
+        let mut allowance = Allowance::new(SizeLimit {
+            events: 250,
+            per_fault: 100,
+        });
+        for (known, left) in [(0, 250), (1, 150), (1, 150), (2, 150), (3, 50)] {
+            allowance.charge(&applied[..known]);
+            assert!(!allowance.is_spent(left) && allowance.is_spent(left + 1), "{known}");
+        }
+    }
+}

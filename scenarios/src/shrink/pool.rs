@@ -194,7 +194,7 @@ impl Pool<'_> {
     }
 
     /// Returns whether the candidate fails with the signature if no other property is checked. Most do not, and the
-    /// other checks, which could only end the run sooner, would take a third of their time.
+    /// other checks take time and could only end the run sooner.
     fn may_fail(&self, variant: &Variant<'_>, limit: Option<SizeLimit>) -> bool {
         let mut alone = variant.capsule.clone();
         let property = self.signature.split('/').next();

@@ -173,7 +173,7 @@ impl Tape {
     }
 }
 
-/// Packs a subject into one word, which is several times cheaper to hash and compare than its nested enums.
+/// Packs a subject into one word, which is cheaper to hash and compare than its nested enums.
 #[inline]
 fn key(Subject { topic, scope }: Subject) -> u64 {
     let party = |endpoint| match endpoint {
