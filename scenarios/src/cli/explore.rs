@@ -36,7 +36,7 @@ It counts abstract states: situations, orders of two situations, and shapes of t
 Examples:
   squall explore                                   a minute, over all built-in scenarios
   squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
-  squall explore --bug G25                         a planted bug that plain seeds seldom find
+  squall explore --bug G29 --time 10m              a planted bug that plain seeds seldom find
   squall explore --time 10m --max-fail 0           every failure found in ten minutes";
 
 /// Arguments of `squall explore`.
