@@ -28,7 +28,13 @@ use alloc::vec::Vec;
 #[cfg(feature = "bugs")]
 macro_rules! mutate {
     ($holder:expr, $($bug:ident)|+, $right:expr => $wrong:expr) => {
-        if matches!($holder.planted.bug, Some($($crate::Bug::$bug)|+)) { $wrong } else { $right }
+        if matches!($holder.planted.bug, Some($($crate::Bug::$bug)|+)) {
+            // Keeps the planted bugs out of the instruction cache.
+            core::hint::cold_path();
+            $wrong
+        } else {
+            $right
+        }
     };
 }
 #[cfg(not(feature = "bugs"))]

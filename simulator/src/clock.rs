@@ -176,6 +176,7 @@ fn scale(value: u64, by: u64, of: u64, up: bool) -> u64 {
     if let Some(product) = value.checked_mul(by).and_then(|product| product.checked_add(round)) {
         return product / of;
     }
+    std::hint::cold_path();
     let wide = (u128::from(value) * u128::from(by) + u128::from(round)) / u128::from(of);
     u64::try_from(wide).unwrap_or(u64::MAX)
 }

@@ -2,7 +2,7 @@
 //!
 //! The network and the disks both use them, and each decides whether a tail draw counts as a fault.
 
-use crate::random::{Ratio, Stream};
+use crate::random::{Generator, Ratio, Stream};
 use crate::time::Duration;
 use serde::{Deserialize, Serialize};
 
@@ -66,7 +66,7 @@ impl Latency {
     #[inline(always)]
     pub(crate) fn draw(&self, stream: &mut Stream) -> (Duration, bool) {
         if !stream.is_taped() {
-            return self.sample(stream);
+            return self.sample(stream.generator());
         }
         self.draw_on_tape(stream)
     }
@@ -75,7 +75,7 @@ impl Latency {
     fn draw_on_tape(&self, stream: &mut Stream) -> (Duration, bool) {
         let mut in_tail = None;
         let latency = stream.decide(self.min.0, |stream| {
-            let (latency, is_in_tail) = self.sample(stream);
+            let (latency, is_in_tail) = self.sample(stream.generator());
             in_tail = Some(is_in_tail);
             latency.0
         });
@@ -85,24 +85,25 @@ impl Latency {
         (Duration(latency), in_tail.unwrap_or(latency > self.max.0))
     }
 
+    /// Like [`draw`](Self::draw), past the tape.
     #[inline(always)]
-    fn sample(&self, stream: &mut Stream) -> (Duration, bool) {
-        let usual = stream.duration(self.min, self.max);
-        if stream.chance(self.tail) {
-            (self.draw_tail(stream), true)
+    pub(crate) fn sample(&self, generator: &mut Generator) -> (Duration, bool) {
+        let usual = Duration(generator.range(self.min.0, self.max.0));
+        if generator.chance(self.tail) {
+            (self.draw_tail(generator), true)
         } else {
             (usual, false)
         }
     }
 
     #[cold]
-    fn draw_tail(&self, stream: &mut Stream) -> Duration {
+    fn draw_tail(&self, generator: &mut Generator) -> Duration {
         // Octaves start at 1 us or more; otherwise a maximum of zero would make them all empty.
         let start = self.max.0.max(1_000).min(self.tail_max.0);
         let octaves = u64::from((self.tail_max.0 / start.max(1)).checked_ilog2().unwrap_or(0)) + 1;
-        let low = start << stream.below(octaves);
+        let low = start << generator.below(octaves);
         let high = low.saturating_mul(2).min(self.tail_max.0);
-        Duration(stream.range(low.min(high), high))
+        Duration(generator.range(low.min(high), high))
     }
 }
 

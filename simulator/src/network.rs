@@ -1,19 +1,20 @@
 //! The network: which messages pass, when they arrive, and in which order.
 //!
-//! This module owns links, cuts, and the draws that decide a message's fate. A link is unidirectional and FIFO, except
+//! This module owns links and cuts, and `fate` the draws that every message makes. A link is unidirectional and FIFO, except
 //! that a reordered message takes an extra delay without blocking the link. Nodes connect to nodes and clients; clients
 //! connect only to nodes. Payloads and scheduling are left to `kernel`. See [`links`](LinkConfig) for per-link
 //! variation and [`impairment`](Impairment) for temporary degradation.
 
+mod fate;
 mod impairment;
 mod links;
 
-use crate::decision::{DecisionScope, Topic};
 use crate::exposure::{Exposure, FaultClass};
-use crate::id::Endpoint;
+use crate::id::{Endpoint, NodeId};
 use crate::latency::Latency;
 use crate::random::{Ratio, Stream};
 use crate::time::{Duration, Time};
+use fate::Fate;
 use impairment::{ImpairedDelivery, Impairments, Load};
 use links::{LinkDelivery, Links};
 use serde::{Deserialize, Serialize};
@@ -186,7 +187,9 @@ struct Cut {
 pub(crate) struct Network {
     pub config: NetworkConfig,
     nodes: u32,
-    clients: u32,
+    /// The links between nodes come first. These are the indexes of the first link from a client, and to one.
+    first_request: u32,
+    first_response: u32,
     links: Vec<Link>,
     cuts: BTreeMap<CutId, Cut>,
     /// For each link, the cuts that have not yet blocked a message on it.
@@ -203,11 +206,12 @@ pub(crate) struct Network {
 impl Network {
     pub fn new(config: NetworkConfig, nodes: u16, clients: u16, link_stream: Stream, impaired_stream: Stream) -> Self {
         let (nodes, clients) = (u32::from(nodes), u32::from(clients));
-        let links = nodes as usize * (nodes as usize + 2 * clients as usize);
+        let links = (nodes * (nodes + 2 * clients)) as usize;
         let mut network = Self {
             config,
             nodes,
-            clients,
+            first_request: nodes * nodes,
+            first_response: nodes * (nodes + clients),
             links: vec![Link::default(); links],
             cuts: BTreeMap::new(),
             fresh: vec![BTreeSet::new(); links],
@@ -252,13 +256,13 @@ impl Network {
     /// Returns the index of a link, or `None` between two clients.
     #[inline(always)]
     fn link(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
-        let (nodes, clients) = (self.nodes as usize, self.clients as usize);
-        let requests = nodes * nodes;
-        let responses = requests + clients * nodes;
+        let index = |first: u32, row: u16, node: NodeId| {
+            Some(first as usize + usize::from(row) * self.nodes as usize + node.index())
+        };
         match (from, to) {
-            (Endpoint::Node(from), Endpoint::Node(to)) => Some(from.index() * nodes + to.index()),
-            (Endpoint::Client(from), Endpoint::Node(to)) => Some(requests + from.index() * nodes + to.index()),
-            (Endpoint::Node(from), Endpoint::Client(to)) => Some(responses + to.index() * nodes + from.index()),
+            (Endpoint::Node(from), Endpoint::Node(to)) => index(0, from.0, to),
+            (Endpoint::Client(from), Endpoint::Node(to)) => index(self.first_request, from.0, to),
+            (Endpoint::Node(from), Endpoint::Client(to)) => index(self.first_response, to.0, from),
             (Endpoint::Client(_), Endpoint::Client(_)) => None,
         }
     }
@@ -282,23 +286,24 @@ impl Network {
     ) -> Sent {
         let index = self.expect_link(from, to);
         let config = &self.config;
-        let between_nodes = index < (self.nodes * self.nodes) as usize;
+        let between_nodes = index < self.first_request as usize;
         let latency = if between_nodes {
             &config.latency
         } else {
             &config.client_latency
         };
-        stream.about(Topic::Loss, DecisionScope::Link(from, to));
+        let Fate {
+            lost,
+            mut delay,
+            in_tail,
+            behind,
+            twice,
+        } = Fate::of_message(config, latency, (from, to), stream);
         let is_connection = !between_nodes && config.client_connections;
-        let lost = stream.chance(config.loss) && !is_connection;
-        stream.topic(Topic::Delay);
-        let (mut delay, in_tail) = latency.draw(stream);
-        stream.topic(Topic::Behind);
-        let behind = maybe_delay(stream, config.reorder, config.reorder_delay_max);
-        let mut behind = behind.filter(|_| !is_connection);
-        stream.topic(Topic::Copy);
-        let twice = maybe_delay(stream, config.duplicate, config.duplicate_delay_max);
-        let twice = twice.filter(|_| !is_connection);
+        let (lost, mut behind, twice) = match is_connection {
+            true => (false, None, None),
+            false => (lost, behind, twice),
+        };
         let link = &mut self.links[index];
         if link.cuts > 0 {
             self.count_stopped(index, seen);
@@ -526,25 +531,8 @@ impl Network {
         seen.add_many(FaultClass::OneWayPartition, link.cuts_one_way);
         seen.add_many(FaultClass::Partition, both_ways);
         seen.add_many(FaultClass::IsolatePrimary, link.cuts_around_primary);
-        self.effective.append(&mut self.fresh[index]);
+        self.effective.extend(std::mem::take(&mut self.fresh[index]));
     }
-}
-
-/// With probability `ratio`, returns a duration of up to `max`. This is a single decision.
-#[inline(always)]
-fn maybe_delay(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
-    #[inline(always)]
-    fn draw(stream: &mut Stream, ratio: Ratio, max: Duration) -> Option<Duration> {
-        stream.chance(ratio).then(|| stream.duration(Duration::ZERO, max))
-    }
-    if !stream.is_taped() {
-        return draw(stream, ratio, max);
-    }
-    let more = stream.decide(0, move |stream| {
-        let span = draw(stream, ratio, max);
-        span.map_or(0, |span| span.0.saturating_add(1))
-    });
-    more.checked_sub(1).map(Duration)
 }
 
 #[cfg(test)]

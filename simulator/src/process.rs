@@ -120,11 +120,15 @@ pub(crate) type KernelOf<P> = Kernel<<P as Process>::Message, <P as Process>::Re
 pub struct Context<'a, P: Process> {
     kernel: &'a mut KernelOf<P>,
     node: NodeId,
+    /// The node's clock, which stands still during an event.
+    now: LocalTime,
 }
 
 impl<'a, P: Process> Context<'a, P> {
+    #[inline(always)]
     pub(crate) fn new(kernel: &'a mut KernelOf<P>, node: NodeId) -> Self {
-        Self { kernel, node }
+        let now = kernel.local_now(node);
+        Self { kernel, node, now }
     }
 
     /// Returns the ID of this process's node.
@@ -166,7 +170,7 @@ impl<'a, P: Process> Context<'a, P> {
     /// Reads this node's local clock.
     #[inline]
     pub fn now(&self) -> LocalTime {
-        self.kernel.local_now(self.node)
+        self.now
     }
 
     /// Sends a message to a node. A message to this node itself also goes through the network.

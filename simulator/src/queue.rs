@@ -57,7 +57,8 @@ impl<T> Queue<T> {
         let Some(slot) = self.free.pop().or_else(|| self.grow()) else {
             return false;
         };
-        self.slots[slot as usize].get_or_insert_with(event);
+        // The slot is empty. An assignment would still drop what it holds, and build the event elsewhere first.
+        std::mem::forget(self.slots[slot as usize].replace(event()));
         self.calendar.insert(time, self.next_ticket, slot);
         self.next_ticket += 1;
         true

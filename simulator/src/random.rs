@@ -12,7 +12,7 @@ mod generator;
 use crate::decision::{DecisionIndex, DecisionScope, DecisionSource, Subject, Tape, Topic};
 use crate::time::Duration;
 use blake3::hazmat::{ContextKey, HasherExt as _, hash_derive_key_context};
-use generator::Generator;
+pub(crate) use generator::Generator;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::LazyLock;
@@ -197,6 +197,13 @@ impl Stream {
         self.tape.is_some()
     }
 
+    /// Returns the generator, whose draws are neither recorded nor supplied. Use it only if there is no tape, or within
+    /// [`decide`](Self::decide).
+    #[inline(always)]
+    pub(crate) fn generator(&mut self) -> &mut Generator {
+        &mut self.generator
+    }
+
     #[cold]
     #[inline(never)]
     fn decide_on_tape(&mut self, neutral: u64, draw: impl FnOnce(&mut Self) -> u64) -> u64 {
@@ -239,24 +246,10 @@ impl Stream {
         if self.tape.is_some() {
             // A supplied decision may have been recorded with different bounds.
             return self
-                .decide_on_tape(0, move |stream| stream.draw_below(bound))
+                .decide_on_tape(0, move |stream| stream.generator.below(bound))
                 .min(bound - 1);
         }
-        self.draw_below(bound)
-    }
-
-    #[inline(always)]
-    fn draw_below(&mut self, bound: u64) -> u64 {
-        let mut product = u128::from(self.generator.next_u64()) * u128::from(bound);
-        if (product as u64) < bound {
-            // Only this branch can hit the incomplete last stripe, so only it pays for the division.
-            std::hint::cold_path();
-            let stripe = bound.wrapping_neg() % bound;
-            while (product as u64) < stripe {
-                product = u128::from(self.generator.next_u64()) * u128::from(bound);
-            }
-        }
-        (product >> 64) as u64
+        self.generator.below(bound)
     }
 
     /// Returns a uniform number in `min..=max`.
@@ -289,7 +282,7 @@ impl Stream {
         if self.tape.is_some() {
             return self.decide_on_tape(0, move |stream| stream.chance(ratio).into()) != 0;
         }
-        self.draw_below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
+        self.generator.chance(ratio)
     }
 
     /// Picks an item uniformly, or returns `None` if `items` is empty.

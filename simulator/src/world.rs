@@ -146,6 +146,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub fn step_until(&mut self, until: Time) -> Option<Step> {
         while self.kernel.halt.is_none() {
             if let Some(fired_crash) = self.kernel.fired_crash.take() {
+                std::hint::cold_path();
                 self.steps += 1;
                 return Some(self.cut_power(fired_crash));
             }

@@ -255,11 +255,7 @@ fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
         schema::Body::VoteReply(body) => Body::VoteReply { granted: body.granted },
         schema::Body::AppendEntries(body) => Body::AppendEntries {
             prev: entry_id_from_schema(body.prev),
-            entries: body
-                .entries
-                .into_iter()
-                .map(Coded::from_schema)
-                .collect::<Result<_, _>>()?,
+            entries: entries_from_schema(body.entries)?,
             commit: body.commit,
             quiesce: body.quiesce,
             stamp: stamp_from_schema(body.stamp),
@@ -295,6 +291,15 @@ fn body_from_schema(body: schema::Body) -> Result<Body, WireError> {
             index: body.index,
         },
     })
+}
+
+fn entries_from_schema(entries: Vec<schema::Entry>) -> Result<Vec<Entry>, WireError> {
+    // `collect` would convert in place, and then reallocate for the smaller type.
+    let mut converted = Vec::with_capacity(entries.len());
+    for entry in entries {
+        converted.push(Entry::from_schema(entry)?);
+    }
+    Ok(converted)
 }
 
 fn entry_id_to_schema(id: EntryId) -> Option<schema::EntryId> {

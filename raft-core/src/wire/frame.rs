@@ -69,7 +69,8 @@ impl Header {
                 have,
             });
         };
-        let word = |from: usize| u32::from_le_bytes([0, 1, 2, 3].map(|nth| header[from + nth]));
+        let word =
+            |from: usize| u32::from_le_bytes([header[from], header[from + 1], header[from + 2], header[from + 3]]);
         if crc32c::crc32c(&header[..12]) != word(12) {
             return Err(WireError::HeaderChecksum { at });
         }

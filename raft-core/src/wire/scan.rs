@@ -1,9 +1,10 @@
-//! Checks a body before it is decoded, without allocating. This makes decoding safe and its errors useful: `prost`
+//! Checks a body before it is decoded, without allocating for it. This makes decoding safe and its errors useful: `prost`
 //! reports neither where a body is malformed nor how much memory it needs, and two bytes on the wire can become a
 //! hundred-byte entry in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Any
 //! number of unknown fields is skipped. Groups, which proto3 removed, are rejected.
 
 use super::error::WireError;
+use alloc::boxed::Box;
 
 /// The known fields of a message type.
 ///
@@ -69,132 +70,143 @@ pub static HARD_STATE: Shape = Shape(&[Number, Number]);
 
 /// Checks that `body` is a message of this shape with at most `max_items` entries and node ids.
 pub fn check(body: &[u8], shape: &'static Shape, max_items: usize) -> Result<(), WireError> {
-    let mut scan = Scan {
-        body,
-        at: 0,
-        items: 0,
-        max_items,
-    };
-    scan.message(shape, body.len())
+    let mut items = max_items;
+    message(
+        Cursor {
+            rest: body,
+            end: body.len(),
+        },
+        shape,
+        &mut items,
+    )
+    .map_err(|flaw| match *flaw {
+        Flaw::Malformed(body_at, reason) => WireError::Malformed { body_at, reason },
+        Flaw::TooManyItems(body_at) => WireError::TooManyItems {
+            body_at,
+            max: max_items,
+        },
+    })
 }
 
-struct Scan<'a> {
-    body: &'a [u8],
-    at: usize,
-    items: usize,
-    max_items: usize,
+/// What is wrong, and where in the body.
+enum Flaw {
+    Malformed(usize, &'static str),
+    TooManyItems(usize),
 }
 
-impl Scan<'_> {
-    /// Checks a message up to `end`. The recursion is as deep as the shapes are, which is four levels.
-    fn message(&mut self, shape: &'static Shape, end: usize) -> Result<(), WireError> {
-        while self.at < end {
-            let start = self.at;
-            let key = self.varint(end)?;
-            let number = u32::try_from(key >> 3)
-                .ok()
-                .filter(|number| (1..1 << 29).contains(number));
-            let Some(number) = number else {
-                return Err(malformed(start, "a field number out of range"));
-            };
-            let known = shape.0.get(number as usize - 1);
-            match (key & 7, known) {
-                (0, None | Some(Number)) => self.varint(end).map(drop)?,
-                (0, Some(Numbers)) => {
-                    self.item()?;
-                    self.varint(end)?;
-                }
-                (1, None) => self.skip(8, end)?,
-                (5, None) => self.skip(4, end)?,
-                (2, field) => {
-                    let end = self.length(end)?;
-                    match field {
-                        None | Some(Bytes) => self.at = end,
-                        Some(Message(shape)) => self.message(shape, end)?,
-                        Some(Messages(shape)) => {
-                            self.item()?;
-                            self.message(shape, end)?;
-                        }
-                        Some(Numbers) => {
-                            while self.at < end {
-                                self.item()?;
-                                self.varint(end)?;
-                            }
-                        }
-                        Some(Number) => return Err(malformed(start, "bytes where the schema has a number")),
+/// The box keeps a result in registers.
+type Checked<T = ()> = Result<T, Box<Flaw>>;
+
+/// Checks a message that may hold `items` more items. The recursion is as deep as the shapes are, which is four levels.
+fn message(mut body: Cursor<'_>, shape: &'static Shape, items: &mut usize) -> Checked {
+    while !body.rest.is_empty() {
+        let field = body;
+        let key = body.varint()?;
+        let number = key >> 3;
+        if !(1..1 << 29).contains(&number) {
+            return Err(field.malformed("a field number out of range"));
+        }
+        match (key & 7, shape.0.get(number as usize - 1)) {
+            (0, None | Some(Number)) => _ = body.varint()?,
+            (0, Some(Numbers)) => {
+                body.item(items)?;
+                body.varint()?;
+            }
+            (1, None) => body.skip(8)?,
+            (5, None) => body.skip(4)?,
+            (2, known) => {
+                let mut inner = body.delimited()?;
+                match known {
+                    None | Some(Bytes) => {}
+                    Some(Message(shape)) => message(inner, shape, items)?,
+                    Some(Messages(shape)) => {
+                        inner.item(items)?;
+                        message(inner, shape, items)?;
                     }
-                }
-                (3 | 4, _) => return Err(malformed(start, "a group, which this schema does not use")),
-                (6 | 7, _) => return Err(malformed(start, "a wire type that does not exist")),
-                _ => {
-                    return Err(malformed(
-                        start,
-                        "a number of a type that the schema does not have there",
-                    ));
+                    Some(Numbers) => {
+                        while !inner.rest.is_empty() {
+                            inner.item(items)?;
+                            inner.varint()?;
+                        }
+                    }
+                    Some(Number) => return Err(field.malformed("bytes where the schema has a number")),
                 }
             }
+            (3 | 4, _) => return Err(field.malformed("a group, which this schema does not use")),
+            (6 | 7, _) => return Err(field.malformed("a wire type that does not exist")),
+            _ => return Err(field.malformed("a number of a type that the schema does not have there")),
         }
-        Ok(())
+    }
+    Ok(())
+}
+
+/// The unread part of a message or a field.
+#[derive(Clone, Copy)]
+struct Cursor<'a> {
+    rest: &'a [u8],
+    /// Where `rest` ends in the body.
+    end: usize,
+}
+
+impl Cursor<'_> {
+    fn at(self) -> usize {
+        self.end - self.rest.len()
     }
 
-    fn item(&mut self) -> Result<(), WireError> {
-        self.items += 1;
-        if self.items > self.max_items {
-            return Err(WireError::TooManyItems {
-                body_at: self.at,
-                max: self.max_items,
-            });
-        }
+    #[inline(always)]
+    fn malformed(self, reason: &'static str) -> Box<Flaw> {
+        core::hint::cold_path();
+        Box::new(Flaw::Malformed(self.at(), reason))
+    }
+
+    /// Takes one of the `items` that are left.
+    #[inline(always)]
+    fn item(self, items: &mut usize) -> Checked {
+        *items = items.checked_sub(1).ok_or_else(|| Flaw::TooManyItems(self.at()))?;
         Ok(())
     }
 
     #[inline(always)]
-    fn varint(&mut self, end: usize) -> Result<u64, WireError> {
-        if let Some(&byte @ ..0x80) = self.body[..end].get(self.at) {
-            self.at += 1;
-            return Ok(byte.into());
+    fn varint(&mut self) -> Checked<u64> {
+        if let [byte @ ..0x80, rest @ ..] = self.rest {
+            self.rest = rest;
+            return Ok((*byte).into());
         }
-        self.long_varint(end)
-    }
-
-    fn long_varint(&mut self, end: usize) -> Result<u64, WireError> {
-        let start = self.at;
         let mut value = 0;
-        for (nth, byte) in self.body[start..end].iter().take(10).enumerate() {
+        for (nth, byte) in self.rest.iter().enumerate() {
             if nth == 9 && *byte > 1 {
-                return Err(malformed(start, "a number of more than 64 bits"));
+                return Err(self.malformed("a number of more than 64 bits"));
             }
             value |= u64::from(byte & 0x7f) << (7 * nth);
             if byte & 0x80 == 0 {
-                self.at = start + nth + 1;
+                self.rest = &self.rest[nth + 1..];
                 return Ok(value);
             }
         }
-        Err(malformed(start, "a number that does not end"))
+        Err(self.malformed("a number that does not end"))
     }
 
-    /// Reads the length of a field, and returns where the field ends.
-    fn length(&mut self, end: usize) -> Result<usize, WireError> {
-        let start = self.at;
-        let length = self.varint(end)?;
-        let left = end - self.at;
-        match usize::try_from(length) {
-            Ok(length) if length <= left => Ok(self.at + length),
-            _ => Err(malformed(start, "a length that goes beyond the end")),
-        }
+    /// Reads a length, and splits off that many bytes.
+    #[inline(always)]
+    fn delimited(&mut self) -> Checked<Self> {
+        let before = *self;
+        let length = usize::try_from(self.varint()?).ok();
+        let Some((inner, rest)) = length.and_then(|length| self.rest.split_at_checked(length)) else {
+            return Err(before.malformed("a length that goes beyond the end"));
+        };
+        self.rest = rest;
+        Ok(Self {
+            rest: inner,
+            end: self.at(),
+        })
     }
 
-    fn skip(&mut self, bytes: usize, end: usize) -> Result<(), WireError> {
-        if end - self.at < bytes {
-            return Err(malformed(self.at, "a number that does not end"));
-        }
-        self.at += bytes;
+    #[inline(always)]
+    fn skip(&mut self, bytes: usize) -> Checked {
+        let rest = self.rest.get(bytes..);
+        self.rest = rest.ok_or_else(|| self.malformed("a number that does not end"))?;
         Ok(())
     }
-}
-
-fn malformed(body_at: usize, reason: &'static str) -> WireError {
-    WireError::Malformed { body_at, reason }
 }
 
 #[cfg(test)]

@@ -173,6 +173,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Applies the faults that are due after `events` events at this instant, and any faults that they trigger.
+    #[inline(always)]
     fn strike(&mut self, events: u64) -> Checked {
         loop {
             let now = self.world.now();
@@ -182,6 +183,7 @@ impl<S: System> Run<'_, S> {
             let Some(strike) = self.triggers.due(now, events) else {
                 return Ok(());
             };
+            std::hint::cold_path();
             let (when, fault) = (strike.situation.map(Situation::name), strike.fault);
             self.world
                 .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));

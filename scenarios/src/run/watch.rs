@@ -5,14 +5,14 @@ use super::judgement::Judgement;
 use super::node_report::NodeReport;
 use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
 use crate::situations::Connectivity;
-use crate::system::{Moment, NodeStatus, PlantedBug, System};
+use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
 use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
 use simulator::trace::events::{StatusChanged, Verdict, Violated};
-use simulator::{ClientId, Digest, NodeId, Step, StepKind};
+use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
@@ -48,6 +48,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Checks the system's custom properties after a step, or at the end of the run if `step` is `None`.
+    #[inline(always)]
     fn own_properties_hold(&mut self, step: Option<&Step>) -> Checked {
         if self.own_properties.is_empty() {
             return Ok(());
@@ -59,17 +60,8 @@ impl<S: System> Run<'_, S> {
                 None => property.at_rest(&moment),
             };
             if let Err(broken) = judged {
-                let nodes: Vec<u32> = broken.nodes.iter().map(|node| node.0.into()).collect();
                 let last = step.map_or_else(|| self.world.last_event(), |step| step.seq);
-                let (event, time) = broken.occurred.unwrap_or((last, moment.now()));
-                let failure = Failure::new(FailureKind::Safety, name, broken.rule, broken.message);
-                return Err(Box::new(Failure {
-                    event: Some(event),
-                    time: Some(time.0),
-                    node: nodes.first().copied(),
-                    nodes,
-                    ..failure
-                }));
+                return Err(own_failure(name, *broken, (last, moment.now())));
             }
         }
         Ok(())
@@ -218,6 +210,7 @@ impl<S: System> Run<'_, S> {
 
     /// Informs the properties, before they check a boot, if the node's disk violated its guarantees since the previous
     /// boot.
+    #[cold]
     fn judge_disk(&mut self, at: At, node: NodeId) -> Checked {
         let broken = self.world.broken_promises(node);
         let before = std::mem::replace(&mut self.broken_promises[node.index()], broken);
@@ -228,6 +221,7 @@ impl<S: System> Run<'_, S> {
         verdict.or_else(|violation| self.violated(&violation))
     }
 
+    #[inline(always)]
     fn observe(&mut self, at: At, node: NodeId) -> Checked {
         let clock = *self.world.clock(node);
         let Some(process) = self.world.process_mut(node) else {
@@ -258,6 +252,7 @@ impl<S: System> Run<'_, S> {
         if before == status {
             return;
         }
+        std::hint::cold_path();
         let stood = || StatusChanged {
             word: status.map(|status| status.word.to_owned()),
             epoch: status.map_or(0, |status| status.epoch),
@@ -394,7 +389,22 @@ impl<S: System> Run<'_, S> {
     }
 }
 
+/// Converts a violation of a custom property that was noticed at the event `noticed`.
+#[cold]
+fn own_failure(property: &str, broken: Broken, noticed: (u64, Time)) -> Box<Failure> {
+    let nodes: Vec<u32> = broken.nodes.iter().map(|node| node.0.into()).collect();
+    let (event, time) = broken.occurred.unwrap_or(noticed);
+    Box::new(Failure {
+        event: Some(event),
+        time: Some(time.0),
+        node: nodes.first().copied(),
+        nodes,
+        ..Failure::new(FailureKind::Safety, property, broken.rule, broken.message)
+    })
+}
+
 /// Returns the current connectivity between nodes.
+#[cold]
 pub(super) fn links<S: System>(world: &WorldOf<S>) -> Connectivity {
     let node = |index: usize| NodeId(index as u16);
     Connectivity::new(world.nodes().count(), |from, to| world.is_cut(node(from), node(to)))

@@ -1,7 +1,7 @@
 //! The catalog of situations: their names in scenarios and reports, and when each counts as reached.
 
 use std::fmt;
-use std::sync::{PoisonError, RwLock};
+use std::sync::OnceLock;
 
 /// A noteworthy condition that a run may reach. It is either built in or declared by a system.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -125,8 +125,8 @@ pub struct Sometimes {
     pub about: &'static str,
 }
 
-/// The situations declared by this program's systems, in registration order.
-static DECLARED: RwLock<Vec<Sometimes>> = RwLock::new(Vec::new());
+/// The situations declared by this program's systems, in registration order. Runs read it without a lock.
+static DECLARED: [OnceLock<Sometimes>; SITUATIONS_MAX - Situation::ALL.len()] = [const { OnceLock::new() }; _];
 
 /// The maximum number of situations in a program.
 pub(crate) const SITUATIONS_MAX: usize = 128;
@@ -140,24 +140,19 @@ impl Situation {
         if let Some(known) = Self::from_name(sometimes.name) {
             return known;
         }
-        let mut declared = DECLARED.write().unwrap_or_else(PoisonError::into_inner);
-        let place = Self::ALL.len() + declared.len();
-        assert!(
-            place < SITUATIONS_MAX,
-            "a program has at most {SITUATIONS_MAX} situations, and `{}` is one more",
-            sometimes.name
-        );
-        declared.push(sometimes);
-        Self(place as u8)
+        // Another thread may take the free slot first, for this name or another.
+        let has_it = |slot: &OnceLock<Sometimes>| slot.get_or_init(|| sometimes).name == sometimes.name;
+        let Some(place) = DECLARED.iter().position(has_it) else {
+            panic!(
+                "a program has at most {SITUATIONS_MAX} situations, and `{}` is one more",
+                sometimes.name
+            )
+        };
+        Self((Self::ALL.len() + place) as u8)
     }
 
-    fn declared(self) -> Option<Sometimes> {
-        let place = self.index().checked_sub(Self::ALL.len())?;
-        DECLARED
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(place)
-            .copied()
+    fn declared(self) -> Option<&'static Sometimes> {
+        DECLARED.get(self.index().checked_sub(Self::ALL.len())?)?.get()
     }
 
     /// Returns the index among all situations.
@@ -172,7 +167,7 @@ impl Situation {
 
     /// Returns all built-in and declared situations, in report order.
     pub fn all() -> impl Iterator<Item = Self> {
-        let declared = DECLARED.read().unwrap_or_else(PoisonError::into_inner).len();
+        let declared = DECLARED.iter().map_while(OnceLock::get).count();
         (0..Self::ALL.len() + declared).map(|place| Self(place as u8))
     }
 
@@ -203,7 +198,9 @@ impl Situation {
 
     /// Looks up a situation by name.
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::all().find(|situation| situation.name() == name)
+        let declared = DECLARED.iter().map_while(|slot| Some(slot.get()?.name));
+        let mut names = Self::NAMES.iter().copied().chain(declared);
+        names.position(|known| known == name).map(|place| Self(place as u8))
     }
 }
 

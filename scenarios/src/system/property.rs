@@ -65,6 +65,7 @@ pub struct Broken {
 
 impl Broken {
     /// Creates a violation that names no nodes yet.
+    #[cold]
     pub fn new(rule: &'static str, message: impl Into<String>) -> Self {
         Self {
             rule,
@@ -181,18 +182,18 @@ impl<P: Process> OwnProperty<P> {
 
 /// The dyn-compatible form of [`Property`].
 pub(crate) trait Judge<P: Process> {
-    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken>;
-    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken>;
+    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>>;
+    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>>;
     fn copied(&self) -> Box<dyn Judge<P>>;
 }
 
 impl<P: Process, J: Property<P>> Judge<P> for J {
-    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
-        Property::judge(self, moment)
+    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
+        Ok(Property::judge(self, moment)?)
     }
 
-    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
-        Property::at_rest(self, moment)
+    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Box<Broken>> {
+        Ok(Property::at_rest(self, moment)?)
     }
 
     fn copied(&self) -> Box<dyn Judge<P>> {

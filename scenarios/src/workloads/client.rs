@@ -371,6 +371,11 @@ impl Client {
         self.outcome_unknown(ctx);
     }
 
+    /// Returns the number of operations that the client has invoked.
+    pub(crate) fn invoked(&self) -> u64 {
+        self.sequence
+    }
+
     fn record(&self, current: &Current, returned: Option<(Time, Reply)>) -> OperationRecord {
         let Current {
             event, operation, call, ..

@@ -206,14 +206,13 @@ impl Online {
             }
             known.recorded += 1;
         }
-        if let Some(OperationRecord {
-            process,
-            call,
-            operation,
-            command,
-            ..
-        }) = client.in_flight()
-            && command.1 as usize > known.operations.len()
+        if client.invoked() as usize > known.operations.len()
+            && let Some(OperationRecord {
+                process,
+                call,
+                operation,
+                ..
+            }) = client.in_flight()
         {
             let asked = CheckerOp::of(&operation);
             let operation = self.follows.invoke(process, call.0, asked.op());

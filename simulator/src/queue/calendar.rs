@@ -69,7 +69,7 @@ impl Calendar {
     }
 
     /// Inserts a slot. Its ticket must be the greatest so far, so that comparing times is enough.
-    #[inline]
+    #[inline(always)]
     pub fn insert(&mut self, time: Time, ticket: u64, slot: u32) {
         let number = time.0 >> WIDTH_BITS;
         if number.wrapping_sub(self.start) >= BUCKETS as u64 {
@@ -92,6 +92,7 @@ impl Calendar {
         }
     }
 
+    #[inline(never)]
     fn insert_before_last(&mut self, at: usize, due: Due) {
         let (mut before, mut after) = (None, self.buckets[at].first);
         for _ in 0..WALK_MAX {

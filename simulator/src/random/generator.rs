@@ -1,5 +1,6 @@
 //! ChaCha8, read a block at a time, so that a draw is a comparison and a load that can be inlined anywhere.
 
+use super::Ratio;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 
@@ -7,7 +8,7 @@ const WORDS: usize = 32;
 
 /// Yields the same numbers as `ChaCha8Rng::next_u64`.
 #[derive(Clone, Debug)]
-pub(super) struct Generator {
+pub(crate) struct Generator {
     block: [[u8; 8]; WORDS],
     next: usize,
     chacha: ChaCha8Rng,
@@ -29,6 +30,42 @@ impl Generator {
         };
         self.next += 1;
         u64::from_le_bytes(*word)
+    }
+
+    /// See [`Stream::below`](super::Stream::below).
+    #[inline(always)]
+    pub fn below(&mut self, bound: u64) -> u64 {
+        let product = u128::from(self.next_u64()) * u128::from(bound);
+        if (product as u64) < bound {
+            return self.below_unbiased(product, bound);
+        }
+        (product >> 64) as u64
+    }
+
+    /// Redraws while `product` is in the incomplete last stripe. Few draws come here, and pay for the division.
+    #[cold]
+    #[inline(never)]
+    fn below_unbiased(&mut self, mut product: u128, bound: u64) -> u64 {
+        let stripe = bound.wrapping_neg() % bound;
+        while (product as u64) < stripe {
+            product = u128::from(self.next_u64()) * u128::from(bound);
+        }
+        (product >> 64) as u64
+    }
+
+    /// See [`Stream::range`](super::Stream::range).
+    #[inline(always)]
+    pub fn range(&mut self, min: u64, max: u64) -> u64 {
+        match (max - min).checked_add(1) {
+            Some(width) => min + self.below(width),
+            None => self.next_u64(),
+        }
+    }
+
+    /// Returns true with probability `ratio`.
+    #[inline(always)]
+    pub fn chance(&mut self, ratio: Ratio) -> bool {
+        self.below(u64::from(Ratio::ONE.0)) < u64::from(ratio.0)
     }
 
     #[cold]

@@ -19,6 +19,8 @@ struct Bare {
     in_flight: u64,
     committed: u64,
     codec: Option<Codec>,
+    /// A reusable buffer for the core's outputs.
+    outputs: Vec<Output>,
 }
 
 /// Both ends of a connection.
@@ -81,6 +83,7 @@ impl Process for Bare {
             in_flight: 0,
             committed: 0,
             codec: config.encodes.then(Codec::new),
+            outputs: Vec::new(),
         }
     }
 
@@ -103,10 +106,12 @@ impl Bare {
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         let now = Time(ctx.now().0);
         self.raft.handle(now, input);
+        let mut outputs = std::mem::take(&mut self.outputs);
         loop {
             let mut applied = None;
             let mut persisted = None;
-            while let Some(output) = self.raft.poll_output() {
+            self.raft.poll_outputs(&mut outputs);
+            for output in outputs.drain(..) {
                 match output {
                     Output::Send(message) => self.send(message, ctx),
                     Output::Persist(write) => {
@@ -132,6 +137,7 @@ impl Bare {
                 .into_iter()
                 .for_each(|index| self.raft.handle(now, Input::Applied(index)));
         }
+        self.outputs = outputs;
         ctx.set_timer(self.raft.next_deadline().map(|at| LocalTime(at.0)));
     }
 

@@ -32,6 +32,7 @@ pub fn size(message: &Message) -> u64 {
 }
 
 /// Encodes a message with `codec` and decodes it again. Also returns the size of its frame.
+#[inline(never)]
 pub fn round_trip(message: &Message, codec: Codec) -> (Message, usize) {
     let compression = match codec {
         Codec::Off | Codec::Plain => Compression::None,

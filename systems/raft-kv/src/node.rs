@@ -296,6 +296,7 @@ impl KvNode {
     }
 
     /// Builds a membership change from this node's configuration that makes `node` a voter or a learner, or removes it.
+    #[cold]
     fn one_member(&self, id: RequestId, node: u16, learner: Option<bool>) -> Input {
         let node = NodeId(u64::from(node));
         let now = self.raft.configuration().1;
@@ -381,6 +382,7 @@ impl KvNode {
     }
 
     /// Takes a snapshot of the state machine, and returns the input that reports it.
+    #[cold]
     fn take_snapshot(&self) -> Input {
         let (index, data) = (self.raft.status().applied, self.store.encode());
         Input::SnapshotTaken { index, data }
@@ -411,6 +413,7 @@ impl KvNode {
     }
 
     /// Applies a committed entry and returns its index.
+    #[inline(never)]
     pub(super) fn apply(&mut self, entry: &raft_core::Entry, ctx: &mut Ctx<'_>) -> u64 {
         self.applied = entry.index;
         if let Content::Command(bytes) = &entry.content {
@@ -432,6 +435,7 @@ impl KvNode {
     }
 
     /// Restores the state machine from a snapshot and returns its index.
+    #[cold]
     fn restore(&mut self, snapshot: &Snapshot) -> u64 {
         let store = Store::decode(&snapshot.data).expect("what a node of this service sent");
         self.store = store.with_bug(self.mutant.bug);
@@ -445,6 +449,7 @@ impl KvNode {
         self.replies.swap_remove(at.expect("applied just before")).1
     }
 
+    #[inline(never)]
     pub(super) fn answer(&mut self, answer: Answer, ctx: &mut Ctx<'_>) {
         let pending = self
             .pending

@@ -128,20 +128,8 @@ impl Observer {
     /// # Errors
     /// The first error of `tell`; the rest is then forgotten too.
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
-        self.found.drain(..).for_each(|signal| tell.signal(signal));
-        if let Some(Boot {
-            term,
-            voted_for,
-            snapshot,
-            entries,
-        }) = self.boot.take()
-        {
-            tell.observation(&Observation::Booted {
-                term,
-                voted_for,
-                snapshot,
-                entries: &entries,
-            })?;
+        if self.boot.is_some() {
+            self.tell_boot(tell)?;
         }
         let told = self.notes.iter().try_for_each(|note| match note {
             Note::Plain(observation) => tell.observation(observation),
@@ -167,6 +155,26 @@ impl Observer {
         });
         self.notes.clear();
         told
+    }
+
+    #[cold]
+    fn tell_boot<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        self.found.drain(..).for_each(|signal| tell.signal(signal));
+        if let Some(Boot {
+            term,
+            voted_for,
+            snapshot,
+            entries,
+        }) = self.boot.take()
+        {
+            tell.observation(&Observation::Booted {
+                term,
+                voted_for,
+                snapshot,
+                entries: &entries,
+            })?;
+        }
+        Ok(())
     }
 
     /// Whether anything waits to be taken.

@@ -50,7 +50,7 @@ fn window(cluster: &Cluster<'_>, largest: u64) -> u64 {
 pub fn leader<'w>(survivors: &Survivors<'w, KvNode>) -> Option<(NodeId, &'w KvNode)> {
     survivors
         .up()
-        .filter(|(_, node)| node.raft().status().role == Role::Leader)
+        .filter(|(_, node)| node.raft().role() == Role::Leader)
         .max_by_key(|(_, node)| node.raft().term())
 }
 

@@ -118,6 +118,7 @@ impl Storage {
     }
 
     /// Starts a write.
+    #[inline(never)]
     pub fn write(&mut self, persist: Persist, ctx: &mut Ctx<'_>) {
         if self.pending_discard.is_some() {
             return self.held.push(persist);
@@ -155,6 +156,7 @@ impl Storage {
     }
 
     /// Rewrites the file if that is worthwhile. `snapshot` and `log` must reflect all writes so far.
+    #[cold]
     pub fn rewrite(&mut self, snapshot: Option<&Snapshot>, log: &Log, ctx: &mut Ctx<'_>) {
         self.contract.considered_rewrite();
         self.compacted = false;
@@ -264,6 +266,7 @@ impl Storage {
     }
 
     /// Handles a failed sync, and returns the failed write to report to the core.
+    #[cold]
     pub fn failed(&mut self, token: SyncToken, error: DiskError, ctx: &Ctx<'_>) -> Option<WriteId> {
         let Synced { id, .. } = self.synced(token)?;
         self.contract.sync_failed(ctx.now());

@@ -31,7 +31,15 @@ pub(super) fn booted(raft: &Raft, applied: Index, ctx: &mut Ctx<'_>) {
 }
 
 /// Records the changes of one input, before its `outputs` are executed.
+#[inline]
 pub(super) fn handled(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
+    if transition.changes_anything(outputs) {
+        changed(transition, raft, outputs, ctx);
+    }
+}
+
+#[inline(never)]
+fn changed(transition: &Transition, raft: &Raft, outputs: &[Output], ctx: &mut Ctx<'_>) {
     let Transition { before, after } = transition;
     let HardState { term, voted_for } = after.hard_state;
     if transition.changes_role_or_term() {

@@ -1,10 +1,10 @@
 //! Tracks a core's state from input to input. The checkers (`observe`) and the trace (`traced`) both report the same
 //! [`Transition`].
 
-use raft_core::{HardState, Index, Raft, Role};
+use raft_core::{HardState, Index, Output, Raft, Role};
 
 /// The part of a core's state whose changes are reported.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CoreState {
     pub role: Role,
     pub hard_state: HardState,
@@ -51,6 +51,13 @@ impl CoreState {
 }
 
 impl Transition {
+    /// Returns whether there is anything to report. Entries may be replaced without a change of the state.
+    #[inline]
+    pub fn changes_anything(&self, outputs: &[Output]) -> bool {
+        let changes_log = |output: &Output| matches!(output, Output::Persist(_) | Output::Restore(_));
+        self.before != self.after || outputs.iter().any(changes_log)
+    }
+
     pub fn changes_term(&self) -> bool {
         self.before.hard_state.term != self.after.hard_state.term
     }

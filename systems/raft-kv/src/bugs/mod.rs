@@ -21,7 +21,12 @@ use std::sync::LazyLock;
 /// the service's planted bug `Name`.
 macro_rules! mutate {
     ($bug:expr, $($name:ident)|+, $right:expr => $wrong:expr) => {
-        if cfg!(feature = "bugs") && ($($bug == Some(ServiceBug::$name.mutation()))||+) { $wrong } else { $right }
+        if cfg!(feature = "bugs") && ($($bug == Some(ServiceBug::$name.mutation()))||+) {
+            std::hint::cold_path();
+            $wrong
+        } else {
+            $right
+        }
     };
 }
 pub(super) use mutate;

@@ -55,6 +55,7 @@ impl Applying {
         self.check_compaction(turn)
     }
 
+    #[inline(always)]
     fn check_snapshot(&mut self, turn: &Turn<'_>, requests: bool) -> Verdict {
         let (since, threshold) = (
             turn.after.applied.saturating_sub(turn.after.snapshot_index),
@@ -84,6 +85,7 @@ impl Applying {
         Ok(())
     }
 
+    #[inline(always)]
     fn check_compaction(&mut self, turn: &Turn<'_>) -> Verdict {
         let Turn { before, after, .. } = turn;
         let (first, mut due) = (after.first_index, before.first_index);

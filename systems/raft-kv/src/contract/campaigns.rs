@@ -40,7 +40,7 @@ impl Campaigns {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn check(&mut self, turn: &Turn<'_>) -> Verdict {
         let Turn {
             before, after, config, ..
@@ -188,6 +188,7 @@ fn must_campaign(turn: &Turn<'_>) -> bool {
 }
 
 /// Returns whether the node votes in the committed configuration or a later one.
+#[cold]
 fn may_still_vote(turn: &Turn<'_>) -> bool {
     let Turn {
         after, config, raft, ..
@@ -204,6 +205,7 @@ fn may_still_vote(turn: &Turn<'_>) -> bool {
         .is_none_or(|snapshot| snapshot.configuration.is_voter(config.id))
 }
 
+#[cold]
 fn check_requests(turn: &Turn<'_>, takes_over: bool) -> Verdict {
     let members = turn.raft.configuration().1;
     let asked = turn.outgoing().filter(|sent| match sent.body {

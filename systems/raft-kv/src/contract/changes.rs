@@ -16,6 +16,7 @@ pub struct Changes {
 
 impl Changes {
     /// Records the members that a request finds.
+    #[cold]
     pub fn asked(&mut self, raft: &Raft) {
         let active = raft.configuration().1;
         let learners = raft.peers().iter().filter(|peer| active.learners.contains(&peer.id));
@@ -24,6 +25,7 @@ impl Changes {
     }
 
     /// Returns why a leader cannot change to `members` now.
+    #[cold]
     pub fn obstacle(&self, turn: &Turn<'_>, Members { voters, learners }: &Members) -> Option<Refusal> {
         let before = turn.before;
         let lags = |(id, has): &(NodeId, Index)| {
@@ -92,6 +94,7 @@ impl Changes {
 }
 
 /// The members come from the log: its first entry has them, and they follow every truncation and snapshot.
+#[inline(always)]
 fn check_active(turn: &Turn<'_>) -> Verdict {
     let after = turn.after;
     require!(
@@ -100,6 +103,7 @@ fn check_active(turn: &Turn<'_>) -> Verdict {
         "has a log without members"
     );
     if turn.has_restored() || turn.persist.is_some_and(|persist| persist.truncate.is_some()) {
+        std::hint::cold_path();
         let mut entries = (after.snapshot_index + 1..=after.last_index)
             .rev()
             .map_while(|index| turn.raft.log().entry(index));
@@ -120,6 +124,7 @@ fn check_active(turn: &Turn<'_>) -> Verdict {
     Ok(())
 }
 
+#[cold]
 fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
     nodes.iter().copied().collect()
 }

@@ -40,7 +40,7 @@ pub struct Duties {
 
 impl Duties {
     /// Records a turn of the core.
-    #[inline]
+    #[inline(always)]
     pub fn add(&mut self, is_request: bool, answers: impl Iterator<Item = Answer>) {
         self.unanswered += usize::from(is_request);
         for answer in answers {

@@ -199,6 +199,7 @@ impl FileUse {
     }
 
     /// Checks the file at the end of an event.
+    #[inline(always)]
     pub(super) fn check(&mut self, raft: &Raft) -> Verdict {
         if let Some((rule, message)) = self.breach {
             return Err(Box::new(Broken::new(rule, message)));
@@ -222,6 +223,7 @@ impl FileUse {
         let Some(file) = self.rewritten.take() else {
             return Ok(());
         };
+        std::hint::cold_path();
         let entries: usize = raft.log().from(raft.log().start().index + 1).map(size).sum();
         let live = (entries + raft.snapshot().map_or(0, |snapshot| snapshot.data.len())) as u64;
         require!(

@@ -145,7 +145,7 @@ impl Flow {
     }
 
     /// Returns whether there is something to send, and room for it.
-    #[inline]
+    #[inline(always)]
     fn is_open(&self, turn: &Turn<'_>) -> bool {
         let (config, has_entries) = (turn.config, self.next <= turn.after.last_index);
         match self.mode {
@@ -165,6 +165,7 @@ impl Flow {
     }
 
     /// Checks a message with entries or with a chunk.
+    #[inline(never)]
     pub fn sent(&mut self, turn: &Turn<'_>, body: &Body) -> Verdict {
         require!(
             self.is_open(turn),

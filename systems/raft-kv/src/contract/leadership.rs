@@ -83,6 +83,7 @@ impl Leadership {
 
     /// A leader that commits its own removal tells the others before it leaves. One that has lost its quorum sends no
     /// more heartbeats, which would put off the next election.
+    #[cold]
     fn step_down(&mut self, turn: &Turn<'_>) -> Verdict {
         let Turn { before, after, .. } = turn;
         *self = Self::default();

@@ -221,11 +221,17 @@ impl Contract {
         Some((&clauses.status, clauses.writes.hard_state, clauses.writes.fence))
     }
 
-    /// After a breach, the accounts no longer describe the node.
+    #[inline(always)]
     fn conclude(&mut self, verdict: Verdict) {
         if let Err(breach) = verdict {
-            (self.clauses, self.breach) = (None, Some(breach));
+            self.give_up(breach);
         }
+    }
+
+    /// After a breach, the accounts no longer describe the node.
+    #[cold]
+    fn give_up(&mut self, breach: Box<Broken>) {
+        (self.clauses, self.breach) = (None, Some(breach));
     }
 }
 

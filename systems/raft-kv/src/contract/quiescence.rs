@@ -13,7 +13,7 @@ pub struct Quiescence {
 }
 
 impl Quiescence {
-    #[inline]
+    #[inline(always)]
     pub fn check(&mut self, turn: &Turn<'_>, leadership: &Leadership, transfers: &Transfers) -> Verdict {
         let after = turn.after;
         if !turn.led() || turn.wakes() || turn.request().is_some() || matches!(turn.input, Input::Campaign) {

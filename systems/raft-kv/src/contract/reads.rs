@@ -39,8 +39,24 @@ enum Wait {
 }
 
 impl Reads {
-    #[inline]
+    #[inline(always)]
     pub fn check(
+        &mut self,
+        turn: &Turn<'_>,
+        is_accepted: bool,
+        leadership: &Leadership,
+        transfers: &Transfers,
+    ) -> Verdict {
+        let is_forwarded = |message: &Message| matches!(message.body, Body::ReadIndex { .. });
+        let may_arrive = is_accepted || matches!(turn.input, Input::Message(message) if is_forwarded(message));
+        if self.0.is_empty() && !may_arrive && turn.after.reads_pending == 0 && leadership.confirmed_at.is_none() {
+            return Ok(());
+        }
+        self.check_all(turn, is_accepted, leadership, transfers)
+    }
+
+    #[inline(never)]
+    fn check_all(
         &mut self,
         turn: &Turn<'_>,
         is_accepted: bool,

@@ -72,6 +72,7 @@ impl Replies {
     }
 
     /// Accounts for a chunk of a snapshot, and returns the reply to it.
+    #[cold]
     fn chunk(
         &mut self,
         turn: &Turn<'_>,
@@ -131,6 +132,7 @@ fn is_eligible(turn: &Turn<'_>, request: &Message, last: EntryId) -> bool {
     (is_free || request.term > before.term) && remembers(before) && last >= turn.raft.log().last()
 }
 
+#[inline(never)]
 fn pre_vote(turn: &Turn<'_>, request: &Message, last: EntryId) -> Verdict {
     let is_open = request.term > turn.before.term || turn.before.leader.is_none();
     let granted = is_open && is_eligible(turn, request, last) && !turn.has_leader();
@@ -141,6 +143,7 @@ fn pre_vote(turn: &Turn<'_>, request: &Message, last: EntryId) -> Verdict {
     expect(turn, request, Some(&Body::PreVoteReply { granted }))
 }
 
+#[inline(never)]
 fn vote(turn: &Turn<'_>, request: &Message, last: EntryId, transfer: bool) -> Verdict {
     if request.term > turn.before.term && !transfer && turn.config.check_quorum && turn.has_leader() {
         require!(

@@ -30,7 +30,7 @@ impl Transfers {
         self.ordered_in == Some(turn.after.term)
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn check(&mut self, turn: &Turn<'_>, is_accepted: bool, leadership: &Leadership) -> Verdict {
         if let (&Input::Transfer { id, to }, true) = (turn.input, is_accepted) {
             self.pending = Some(Transfer {
@@ -48,6 +48,7 @@ impl Transfers {
         let Some(Transfer { id, deadline, .. }) = self.pending else {
             return Ok(());
         };
+        std::hint::cold_path();
         let (outcome, is_deposed) = (turn.outcome(id), turn.after.term > turn.before.term);
         let is_right = match outcome {
             None => turn.leads() && turn.awaits(deadline),
@@ -70,6 +71,7 @@ impl Transfers {
         let Some(transfer) = self.pending.as_mut().filter(|_| turn.leads()) else {
             return Ok(());
         };
+        std::hint::cold_path();
         let due = transfer
             .untold
             .take_if(|target| leadership.vouched_for(*target) == turn.before.last_index);

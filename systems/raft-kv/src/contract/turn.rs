@@ -213,6 +213,7 @@ impl Turn<'_> {
 }
 
 /// Adds a situation unless it was reached before.
+#[inline(never)]
 pub fn reach(reached: &RefCell<Vec<Sometimes>>, situation: Sometimes) {
     let mut reached = reached.borrow_mut();
     if reached.iter().all(|known| known.name != situation.name) {

@@ -119,6 +119,7 @@ impl Writes {
 
     fn follow_fence(&mut self, turn: &Turn<'_>) {
         let Some(fence) = self.fence else { return };
+        std::hint::cold_path();
         self.confirmed = turn
             .outgoing()
             .filter_map(acknowledged)
@@ -139,6 +140,7 @@ impl Writes {
             self.failed
         );
         if after.failed {
+            std::hint::cold_path();
             let is_silent = turn.persist.is_none() && turn.sent().next().is_none() && turn.deadline.is_none();
             let is_still = after.role == raft_core::Role::Follower
                 && (before.term, before.last_index) == (after.term, after.last_index);

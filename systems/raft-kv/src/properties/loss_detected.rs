@@ -54,6 +54,7 @@ impl Disk {
 }
 
 impl Property<KvNode> for LossDetected {
+    #[inline]
     fn judge(&mut self, moment: &Moment<'_, KvNode>) -> Result<(), Broken> {
         let Some((id, (status, hard_state, fence))) = moment
             .node()

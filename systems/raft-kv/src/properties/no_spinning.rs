@@ -34,6 +34,7 @@ impl NoSpinning {
 }
 
 impl Property<KvNode> for NoSpinning {
+    #[inline]
     fn judge(&mut self, moment: &Moment<'_, KvNode>) -> Result<(), Broken> {
         match moment
             .step()
