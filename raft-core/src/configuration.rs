@@ -172,11 +172,13 @@ impl Configurations {
     }
 
     /// Returns the active configuration. This is the single source of truth for it.
+    #[inline(always)]
     pub(crate) fn active(&self) -> &Configuration {
         &self.history.last().expect("there is always one").1
     }
 
     /// The index of the entry that holds the active configuration.
+    #[inline(always)]
     pub(crate) fn active_index(&self) -> Index {
         self.history.last().expect("there is always one").0
     }
@@ -200,6 +202,7 @@ impl Configurations {
     }
 
     /// Records the configurations among newly appended entries.
+    #[inline(always)]
     pub(crate) fn append_all<'e>(&mut self, entries: impl Iterator<Item = &'e Entry>) {
         for entry in entries {
             if let Content::Configuration(configuration) = &entry.content {

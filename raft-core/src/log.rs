@@ -56,6 +56,7 @@ impl Log {
 
     /// The index of the last entry, or that of the start if there are no entries.
     #[must_use]
+    #[inline(always)]
     pub fn last_index(&self) -> Index {
         self.start.index + self.entries.len() as Index
     }
@@ -71,6 +72,7 @@ impl Log {
         self.entry(index).map(|entry| entry.term)
     }
 
+    #[inline(always)]
     fn position(&self, index: Index) -> Option<usize> {
         usize::try_from(index.checked_sub(self.start.index + 1)?).ok()
     }
@@ -86,6 +88,7 @@ impl Log {
     ///
     /// # Panics
     /// If the entry at `from` was compacted.
+    #[inline(always)]
     pub fn from(&self, from: Index) -> impl ExactSizeIterator<Item = &Entry> {
         let at = self
             .position(from)

@@ -72,6 +72,7 @@ impl Leader {
 
     /// Stops tracking removed nodes once they have the entry that removes them. A node that never learns of its removal
     /// would campaign forever. (A later leader does not track them.)
+    #[inline]
     pub(crate) fn forget_former_members(&mut self, server: &Server) {
         let (index, active) = (server.storage.configuration_index(), server.storage.configuration());
         if index <= server.committed.index {

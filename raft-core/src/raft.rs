@@ -237,6 +237,7 @@ impl Raft {
     }
 
     /// Runs `act` if this server is the leader, and steps down if that ends its tenure.
+    #[inline(always)]
     pub(crate) fn lead<T: Into<Tenure>>(&mut self, act: impl FnOnce(&mut Leader, &mut Server) -> T) {
         if let RoleState::Leader(leader) = &mut self.role
             && act(leader, &mut self.server).into() == Tenure::Over

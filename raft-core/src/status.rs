@@ -22,6 +22,7 @@ impl Raft {
 
     /// The role of this node.
     #[must_use]
+    #[inline]
     pub fn role(&self) -> Role {
         match self.role {
             RoleState::Follower { .. } => Role::Follower,
@@ -43,30 +44,35 @@ impl Raft {
 
     /// The latest term that this node has seen.
     #[must_use]
+    #[inline]
     pub fn term(&self) -> Term {
         self.server.term()
     }
 
     /// The current term and vote.
     #[must_use]
+    #[inline]
     pub fn hard_state(&self) -> HardState {
         self.server.storage.hard_state()
     }
 
     /// The in-memory log, which may be ahead of the disk.
     #[must_use]
+    #[inline]
     pub fn log(&self) -> &Log {
         self.server.storage.log()
     }
 
     /// The last entry that this node knows to be committed.
     #[must_use]
+    #[inline]
     pub fn commit_index(&self) -> Index {
         self.server.committed.index
     }
 
     /// The latest snapshot.
     #[must_use]
+    #[inline]
     pub fn snapshot(&self) -> Option<&Snapshot> {
         self.server.storage.snapshot().map(AsRef::as_ref)
     }
@@ -88,6 +94,7 @@ impl Raft {
 
     /// A leader's replication progress for each other member. Empty on any other node.
     #[must_use]
+    #[inline]
     pub fn peers(&self) -> &[Progress] {
         match &self.role {
             RoleState::Leader(leader) => &leader.peers,

@@ -153,17 +153,19 @@ impl Storage {
     }
 
     /// Returns the active configuration: the last one in the log, committed or not (thesis, section 4.1).
+    #[inline(always)]
     pub(crate) fn configuration(&self) -> &Configuration {
         self.configurations.active()
     }
 
     /// Returns the index of the entry that holds the active configuration.
+    #[inline(always)]
     pub(crate) fn configuration_index(&self) -> Index {
         self.configurations.active_index()
     }
 
     /// Whether the node votes in a configuration that may still decide when entries up to `commit` are committed.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn may_be_voter(&self, id: NodeId, commit: Index) -> bool {
         self.configurations.may_be_voter(id, commit)
     }

@@ -56,7 +56,7 @@ pub enum Content {
 impl Content {
     /// Returns the size in bytes that counts against the limits: a command's length, or 8 per member.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn size(&self) -> usize {
         match self {
             Self::Noop => 0,

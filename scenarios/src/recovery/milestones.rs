@@ -219,6 +219,7 @@ impl RecoveryProgress {
 
     /// Returns the unreached milestone with the earliest deadline, and that deadline. If all were reached but do not
     /// hold at once, the cluster must converge again.
+    #[inline]
     pub fn next_deadline(&self) -> (Milestone, Time) {
         let open = Milestone::ALL
             .into_iter()

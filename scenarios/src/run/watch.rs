@@ -246,7 +246,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Traces a node's status if it has changed.
-    #[inline]
+    #[inline(always)]
     fn trace_status(&mut self, at: At, node: NodeId, status: Option<NodeStatus>) {
         let before = std::mem::replace(&mut self.statuses[node.index()], status);
         if before == status {

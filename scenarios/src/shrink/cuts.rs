@@ -4,6 +4,7 @@ use super::change::{
     decisions, faults, lists, merged_clients, operations, span_of, with_decisions, without_client, without_decisions,
     without_faults, without_node, without_operations,
 };
+use super::effort::Effort::{self, Coarse, Fine, Medium};
 use super::settings::{plainer, quieter, sooner_snapshots};
 use crate::capsule::{Capsule, ScheduledFault};
 use crate::setup::Parameters;
@@ -21,8 +22,8 @@ pub(super) enum Cuts {
         without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
         /// Whether fresh decisions are tried too.
         fresh: bool,
-        /// The maximum number of chunks.
-        pieces: usize,
+        /// Returns the maximum number of chunks.
+        pieces: fn(Effort) -> usize,
     },
     /// Tries independent changes in turn.
     Each {
@@ -36,52 +37,54 @@ pub(super) enum Cuts {
     },
     /// Redraws the random decisions.
     Fresh,
+    /// Keeps only the last faults, and moves them to the beginning.
+    Excerpts,
 }
 
-/// All passes, with their progress bar labels. Passes that make later attempts cheaper come first.
-pub(super) const PASSES: &[(&str, Cuts)] = &[
-    ("time", each(shorter, 1)),
+/// All passes, each with its progress bar label and the least effort at which it runs. Passes that make later attempts
+/// cheaper come first.
+pub(super) const PASSES: &[(&str, Effort, Cuts)] = &[
+    ("time", Coarse, each(shorter, 1)),
+    ("crashes", Coarse, with_slack(crashes_at_disk, 1_000)),
+    ("excerpts", Coarse, Cuts::Excerpts),
+    ("chance", Coarse, Cuts::Fresh),
+    ("clients", Coarse, each(fewer_clients, 1)),
+    ("snapshots", Coarse, each(sooner_snapshots, 16)),
+    ("faults", Coarse, list(faults, without_faults, |_| usize::MAX)),
     (
-        "crashes",
-        Cuts::Each {
-            candidates: crashes_at_disk,
-            fresh: 0,
-            slack: 1_000,
-        },
+        "operations",
+        Coarse,
+        list(operations, without_operations, Effort::pieces),
     ),
-    ("chance", Cuts::Fresh),
-    ("time", each(sooner, 1)),
-    ("snapshots", each(sooner_snapshots, 16)),
-    ("faults", list(faults, without_faults, usize::MAX)),
-    ("operations", list(operations, without_operations, 64)),
-    ("nodes", each(fewer_nodes, 1)),
-    ("clients", each(fewer_clients, 1)),
-    ("time", each(sooner, 1)),
-    ("chance", Cuts::Fresh),
-    ("decisions", each(fewer_topics, 0)),
-    ("pauses", each(shorter_pauses, 0)),
-    ("spans", each(shorter_spans, 0)),
-    (
-        "settings",
-        Cuts::Each {
-            candidates: plainer,
-            fresh: 0,
-            slack: 1,
-        },
-    ),
-    ("clients", each(merged_clients, 1)),
-    ("quiet", each(quieter, 0)),
-    ("decisions", each(fewer_subjects, 0)),
+    ("nodes", Coarse, each(fewer_nodes, 1)),
+    ("time", Coarse, each(sooner, 1)),
+    ("chance", Coarse, Cuts::Fresh),
+    ("decisions", Coarse, each(fewer_topics, 0)),
+    ("pauses", Fine, each(shorter_pauses, 0)),
+    ("spans", Medium, each(shorter_spans, 0)),
+    ("settings", Coarse, with_slack(plainer, 1)),
+    ("clients", Coarse, each(merged_clients, 1)),
+    ("quiet", Coarse, each(quieter, 0)),
+    ("decisions", Medium, each(fewer_subjects, 0)),
     (
         "decisions",
+        Fine,
         Cuts::List {
             items: decisions,
             without: without_decisions,
             fresh: false,
-            pieces: 128,
+            pieces: |_| 128,
         },
     ),
 ];
+
+const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
+    Cuts::Each {
+        candidates,
+        fresh: 0,
+        slack,
+    }
+}
 
 const fn each(candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64) -> Cuts {
     Cuts::Each {
@@ -94,7 +97,7 @@ const fn each(candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64) -> Cuts {
 const fn list(
     items: fn(&Capsule) -> usize,
     without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
-    pieces: usize,
+    pieces: fn(Effort) -> usize,
 ) -> Cuts {
     Cuts::List {
         items,

@@ -1,7 +1,7 @@
 //! Shrinks a capsule to the smallest one that fails in the same way.
 //!
-//! This module owns the search order. `cost` says what is smaller, `cuts` and `settings` generate candidates, `change`
-//! edits capsules, and `pool` evaluates candidates in parallel.
+//! This module owns the search order. `cost` says what is smaller and `effort` how hard a round tries. `cuts`,
+//! `excerpt` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates candidates in parallel.
 //!
 //! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
 //! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
@@ -17,6 +17,8 @@
 mod change;
 mod cost;
 mod cuts;
+mod effort;
+mod excerpt;
 mod pool;
 mod settings;
 #[cfg(test)]
@@ -26,7 +28,9 @@ use crate::capsule::{Capsule, Size};
 use crate::clock::Stopwatch;
 pub(crate) use cost::cost;
 use cuts::Cuts;
-use pool::{Pool, Variant};
+use effort::Effort;
+use excerpt::{Excerpt, excerpts};
+use pool::{BatchResult, Pool, Variant};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
@@ -149,7 +153,7 @@ pub fn shrink(
         attempts: 0,
         observer,
         pass: "",
-        fresh: 0,
+        effort: Effort::Coarse,
     };
     let finished = search.exhaust();
     let (mut smallest, attempts, watch) = (search.current, search.attempts, search.pool.watch);
@@ -188,8 +192,7 @@ struct Shrinker<'a> {
     attempts: u64,
     observer: &'a mut dyn ShrinkObserver,
     pass: &'static str,
-    /// The number of fresh decision sets that each candidate gets in addition to its own.
-    fresh: u64,
+    effort: Effort,
 }
 
 /// The number of fresh decision sets tried when looking for an earlier failure.
@@ -200,28 +203,37 @@ const REROLLED_EVENTS: u64 = 100_000;
 const REROLLED_MAX: u64 = 3;
 /// The maximum number of chunks tried in one batch.
 const PIECES: usize = 32;
+/// Chunks of a list that is divided more finely get no fresh decisions. The capsule's own nearly always do as well.
+const FRESH_PIECES_MAX: usize = 16;
 
 impl Shrinker<'_> {
     /// Repeats all passes until none makes progress. Returns false if stopped early.
     fn exhaust(&mut self) -> bool {
-        let mut cost_before = u64::MAX;
-        for round in 0.. {
-            let cost_now = cost(&self.current.size());
-            if cost_now >= cost_before {
-                return true;
-            }
-            cost_before = cost_now;
-            // Later rounds try more fresh decision sets per candidate.
-            self.fresh = if round < 2 { 2 } else { 6 };
-            for (pass, cuts) in cuts::PASSES {
-                self.pass = pass;
-                self.run_pass(*cuts);
-                if self.is_over() {
-                    return false;
-                }
+        loop {
+            let before = self.cost();
+            self.run_round();
+            match self.effort.next(before, self.cost()) {
+                _ if self.is_over() => return false,
+                Some(effort) => self.effort = effort,
+                None => return true,
             }
         }
-        true
+    }
+
+    fn run_round(&mut self) {
+        let effort = self.effort;
+        for &(pass, _, cuts) in cuts::PASSES.iter().filter(|(_, least, _)| *least <= effort) {
+            let before = self.cost();
+            self.pass = pass;
+            self.run_pass(cuts);
+            if self.is_over() || effort.is_overtaken(before, self.cost()) {
+                return;
+            }
+        }
+    }
+
+    fn cost(&self) -> u64 {
+        cost(&self.current.size())
     }
 
     fn is_over(&self) -> bool {
@@ -235,13 +247,14 @@ impl Shrinker<'_> {
                 without,
                 fresh,
                 pieces,
-            } => self.cut_list(items, without, fresh, pieces),
+            } => self.cut_list(items, without, fresh, pieces(self.effort)),
             Cuts::Each {
                 candidates,
                 fresh,
                 slack,
             } => self.try_each(candidates, fresh, slack),
             Cuts::Fresh => self.reroll(),
+            Cuts::Excerpts => self.try_excerpts(),
         }
     }
 
@@ -270,7 +283,8 @@ impl Shrinker<'_> {
                 let changed = without(&self.current, *start, (*start + size).min(count));
                 candidates.extend(changed.into_iter().map(|capsule| (*start, capsule)));
             }
-            let fresh = if fresh { self.fresh } else { 0 };
+            let is_rough = count.div_ceil(size) <= FRESH_PIECES_MAX;
+            let fresh = if fresh && is_rough { self.effort.fresh() } else { 0 };
             start = match self.first_of(candidates, fresh, 0) {
                 Some(at) => at,
                 None => starts.last().map_or(count, |last| last + size),
@@ -278,12 +292,26 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries candidates until none is accepted, regenerating them after each success.
+    /// Tries candidates in turn. After a success it regenerates them, and goes on from the same position.
     fn try_each(&mut self, candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64, slack: u64) {
-        let fresh = if fresh > 0 { fresh.max(self.fresh) } else { 0 };
-        while !self.is_over() {
-            let candidates = candidates(&self.current).into_iter().map(|capsule| (0, capsule));
-            if self.first_of(candidates.collect(), fresh, slack).is_none() {
+        let fresh = if fresh > 0 { fresh.max(self.effort.fresh()) } else { 0 };
+        let mut next = Some(0);
+        while let Some(from) = next.filter(|_| !self.is_over()) {
+            let rest = candidates(&self.current).into_iter().enumerate().skip(from);
+            let patience = self.effort.patience(self.current.size().events);
+            next = self.first_of(rest.take(patience).collect(), fresh, slack);
+        }
+    }
+
+    /// Accepts the first excerpt that fails about as soon as it should.
+    fn try_excerpts(&mut self) {
+        let size = self.current.size();
+        for Excerpt { capsule, events } in excerpts(&self.current) {
+            let seeds = 1..=self.effort.excerpt_seeds(events);
+            let variants: Vec<_> = seeds.map(|seed| Variant::fresh(&capsule, seed)).collect();
+            let events = size.events.min(events * 3 / 2 + 50);
+            let found = self.pool.first(&variants, cost(&Size { events, ..size }), self.left());
+            if self.accept(found).is_some() || self.is_over() {
                 return;
             }
         }
@@ -292,14 +320,14 @@ impl Shrinker<'_> {
     /// Looks for decisions under which the failure occurs sooner, and repeats while that helps substantially.
     fn reroll(&mut self) {
         for turn in 0..REROLLED_MAX {
-            let before = cost(&self.current.size());
+            let before = self.cost();
             let current = self.current.clone();
             let mut variants = vec![Variant::neutral(&current)];
             let many = (REROLLED_EVENTS / self.current.size().events.max(1)).clamp(4, REROLLS);
             let seeds = turn * REROLLS + 1..=turn * REROLLS + many;
             variants.extend(seeds.map(|seed| Variant::fresh(&current, seed)));
-            self.best_of(&variants);
-            if self.is_over() || cost(&self.current.size()) * 10 > before * 9 {
+            self.accept(self.pool.best(&variants, before, self.left()));
+            if self.is_over() || self.cost() * 10 > before * 9 {
                 return;
             }
         }
@@ -309,31 +337,22 @@ impl Shrinker<'_> {
     fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
         let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
         let mut variants: Vec<Variant<'_>> = capsules.iter().map(Variant::own).collect();
-        if fresh > 0 {
-            variants.extend(capsules.iter().map(Variant::neutral));
-            for seed in 1..=fresh {
-                variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
-            }
+        for seed in 1..=fresh {
+            variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
         }
-        let found = self
-            .pool
-            .first(&variants, cost(&self.current.size()) + slack, self.left());
+        let found = self.pool.first(&variants, self.cost() + slack, self.left());
+        self.accept(found).map(|index| marks[index % marks.len()])
+    }
+
+    /// Charges a batch's attempts, and goes on from the variant that it took. Returns that variant's index.
+    fn accept(&mut self, found: BatchResult) -> Option<usize> {
         self.attempts += found.attempts;
         let taken = found.taken.map(|(index, capsule)| {
             self.current = capsule;
-            marks[index % marks.len()]
+            index
         });
         self.report_progress();
         taken
-    }
-
-    fn best_of(&mut self, variants: &[Variant<'_>]) {
-        let found = self.pool.best(variants, cost(&self.current.size()), self.left());
-        self.attempts += found.attempts;
-        if let Some((_, capsule)) = found.taken {
-            self.current = capsule;
-        }
-        self.report_progress();
     }
 
     /// Returns the number of attempts remaining.

@@ -195,25 +195,29 @@ impl Pool<'_> {
 
     /// Returns whether the candidate fails with the signature if no other property is checked. Most do not, and the
     /// other checks take time and could only end the run sooner.
-    fn may_fail(&self, variant: &Variant<'_>, limit: Option<SizeLimit>) -> bool {
+    fn may_fail(&self, variant: &Variant<'_>, than: u64) -> bool {
         let mut alone = variant.capsule.clone();
         let property = self.signature.split('/').next();
         let properties = &mut alone.scenario.expect.properties;
         properties.retain(|name| Some(name.as_str()) == property);
+        // Fresh decisions are the same whether they are recorded or not.
+        let (chance, limit) = match &variant.chance {
+            DecisionSource::Recorded => (&DecisionSource::Drawn, cost::limit_unrecorded(&alone, than)),
+            given => (given, cost::limit(&alone, than)),
+        };
         let options = RunOptions {
-            limit,
+            limit: Some(limit),
             ..RunOptions::default()
         };
-        let failure = alone.run_by(&variant.chance, variant.seed, options).failure;
+        let failure = alone.run_by(chance, variant.seed, options).failure;
         failure.is_some_and(|failure| failure.signature == self.signature)
     }
 
     fn tried(&self, variant: &Variant<'_>, than: u64) -> Option<Capsule> {
-        let limit = Some(cost::limit(variant.capsule, than));
-        if !self.may_fail(variant, limit) {
+        if !self.may_fail(variant, than) {
             return None;
         }
-        let capsule = evaluate(variant, limit).ok()?;
+        let capsule = evaluate(variant, Some(cost::limit(variant.capsule, than))).ok()?;
         let counts = capsule.signature() == Some(self.signature) && cost(&capsule.size()) < than;
         (counts && reads_back(&capsule)).then_some(capsule)
     }

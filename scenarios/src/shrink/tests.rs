@@ -111,6 +111,24 @@ fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
 }
 
 #[test]
+fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
+    use crate::capsule::ScheduledFault;
+    use simulator::{FaultAction, NodeId, Time};
+    const MS: u64 = 1_000_000;
+    let fault = |(ms, node)| ScheduledFault {
+        at: Time(ms * MS),
+        after: 0,
+        action: FaultAction::Restart { node: NodeId(node) },
+    };
+    let mut capsule = failing("calm", 0, "E4");
+    capsule.scenario.time.chaos_ns = 9_000 * MS;
+    capsule.run_plan.faults = [(1_000, 0), (5_000, 1), (5_010, 2), (8_000, 0)].map(fault).into();
+    let excerpt = excerpt::excerpt(&capsule, 5_000 * MS, 400 * MS, 500 * MS);
+    assert_eq!(excerpt.run_plan.faults, [(400, 1), (410, 2), (910, 0)].map(fault));
+    assert_eq!(excerpt.scenario.time.chaos_ns, 1_410 * MS);
+}
+
+#[test]
 fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_is_gone() {
     // The crash falls between the writes of a vote and its term. At a fixed time, any removal makes it miss them.
     let capsule = failing("transfer-cut", 0, "E2");

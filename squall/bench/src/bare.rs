@@ -19,8 +19,6 @@ struct Bare {
     in_flight: u64,
     committed: u64,
     codec: Option<Codec>,
-    /// A reusable buffer for the core's outputs.
-    outputs: Vec<Output>,
 }
 
 /// Both ends of a connection.
@@ -83,7 +81,6 @@ impl Process for Bare {
             in_flight: 0,
             committed: 0,
             codec: config.encodes.then(Codec::new),
-            outputs: Vec::new(),
         }
     }
 
@@ -106,12 +103,10 @@ impl Bare {
     fn input(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         let now = Time(ctx.now().0);
         self.raft.handle(now, input);
-        let mut outputs = std::mem::take(&mut self.outputs);
         loop {
             let mut applied = None;
             let mut persisted = None;
-            self.raft.poll_outputs(&mut outputs);
-            for output in outputs.drain(..) {
+            while let Some(output) = self.raft.poll_output() {
                 match output {
                     Output::Send(message) => self.send(message, ctx),
                     Output::Persist(write) => {
@@ -137,7 +132,6 @@ impl Bare {
                 .into_iter()
                 .for_each(|index| self.raft.handle(now, Input::Applied(index)));
         }
-        self.outputs = outputs;
         ctx.set_timer(self.raft.next_deadline().map(|at| LocalTime(at.0)));
     }
 

@@ -249,6 +249,7 @@ impl<'a> Framed<'a> {
     }
 }
 
+#[inline(always)]
 fn word(header: &[u8], at: usize) -> u32 {
     u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
 }
