@@ -1,8 +1,8 @@
 //! The network: which messages pass, when they arrive, and in which order.
 //!
-//! This module owns links and cuts, and `fate` the draws that every message makes. A link is unidirectional and FIFO, except
-//! that a reordered message takes an extra delay without blocking the link. Nodes connect to nodes and clients; clients
-//! connect only to nodes. Payloads and scheduling are left to `kernel`. See [`links`](LinkConfig) for per-link
+//! This module owns links and cuts, and `fate` the draws that every message makes. A link is unidirectional and FIFO,
+//! except that a reordered message takes an extra delay without blocking the link. Nodes connect to nodes and clients;
+//! clients connect only to nodes. Payloads and scheduling are left to `kernel`. See [`links`](LinkConfig) for per-link
 //! variation and [`impairment`](Impairment) for temporary degradation.
 
 mod fate;

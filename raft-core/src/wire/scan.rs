@@ -1,4 +1,4 @@
-//! Checks a body before it is decoded, without allocating for it. This makes decoding safe and its errors useful: `prost`
+//! Checks a body before it is decoded, copying none of it. This makes decoding safe and its errors useful: `prost`
 //! reports neither where a body is malformed nor how much memory it needs, and two bytes on the wire can become a
 //! hundred-byte entry in memory. After this check, decoding cannot fail, and cannot allocate more than was counted. Any
 //! number of unknown fields is skipped. Groups, which proto3 removed, are rejected.

@@ -298,7 +298,9 @@ impl Shrinker<'_> {
         let mut next = Some(0);
         while let Some(from) = next.filter(|_| !self.is_over()) {
             let rest = candidates(&self.current).into_iter().enumerate().skip(from);
-            let patience = self.effort.patience(self.current.size().events);
+            // A change that enables later passes is worth any number of attempts.
+            let effort = if slack > 1 { Effort::Fine } else { self.effort };
+            let patience = effort.patience(self.current.size().events);
             next = self.first_of(rest.take(patience).collect(), fresh, slack);
         }
     }
