@@ -7,7 +7,7 @@ mod remaining;
 #[cfg(test)]
 mod tests;
 
-pub use losses::losses;
+pub use losses::{affordable, losses};
 pub use milestones::{Milestone, Reached, RecoveryProgress};
 
 use crate::scenario::Scenario;

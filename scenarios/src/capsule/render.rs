@@ -175,9 +175,9 @@ fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration
     end.unwrap_or(Time(capsule.scenario.time.chaos_ns)).since(at)
 }
 
-/// Generates a test that replays the capsule. The test belongs in the capsule's directory.
+/// Generates a test that replays the capsule. `path` leads from the test's directory to the capsule.
 pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
-    let file = path.file_name().unwrap_or_default().display().to_string();
+    let file = path.display().to_string();
     let signature = capsule.signature().unwrap_or("pass");
     let is_plain = |c: char| c.is_ascii_alphanumeric();
     let name: String = signature

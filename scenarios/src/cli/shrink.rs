@@ -105,8 +105,8 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     if let Some(draft) = toml {
         draft.write(|out| out.write_all(to_scenario(&shrunk.capsule).as_bytes()))?;
     }
-    if let Some(draft) = rust_test {
-        let text = to_rust_test(&shrunk.capsule, &args.output);
+    if let (Some(draft), Some(test)) = (rust_test, &args.rust_test) {
+        let text = to_rust_test(&shrunk.capsule, &seen_from(test, &args.output));
         draft.write(|out| out.write_all(text.as_bytes()))?;
     }
     Ok(if result.interrupted {
@@ -114,6 +114,17 @@ pub fn shrink(args: &ShrinkArgs, global: &Global) -> Done {
     } else {
         exit::PASSED
     })
+}
+
+/// Returns the path of `file` relative to the directory of `viewer`.
+fn seen_from(viewer: &Path, file: &Path) -> PathBuf {
+    let directory = |path: &Path| std::path::absolute(path).ok()?.parent()?.canonicalize().ok();
+    let (Some(from), Some(to), Some(name)) = (directory(viewer), directory(file), file.file_name()) else {
+        return file.to_owned();
+    };
+    let shared = from.iter().zip(&to).take_while(|(one, other)| one == other).count();
+    let up = from.iter().skip(shared).map(|_| "..".as_ref());
+    up.chain(to.iter().skip(shared)).chain([name]).collect()
 }
 
 fn capsule(args: &ShrinkArgs) -> Result<Capsule, CliError> {
@@ -400,5 +411,24 @@ impl ShrinkObserver for ShrinkDisplay<'_> {
             self.last_line = *elapsed;
             notice(self.global, &format_args!("{} s: {}", elapsed.as_secs(), line()));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_finds_its_capsule_in_another_directory() {
+        let root = tempfile::tempdir().unwrap();
+        let at = |path: &str| root.path().join(path);
+        std::fs::create_dir_all(at("tests/deep")).unwrap();
+        std::fs::create_dir(at("capsules")).unwrap();
+        let capsule = at("capsules/a.json");
+        assert_eq!(seen_from(&at("capsules/a.rs"), &capsule), Path::new("a.json"));
+        assert_eq!(
+            seen_from(&at("tests/deep/a.rs"), &capsule),
+            Path::new("../../capsules/a.json")
+        );
     }
 }

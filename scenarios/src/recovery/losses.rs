@@ -55,6 +55,22 @@ pub fn losses<S: System>(
     losses
 }
 
+/// Returns those of the `given` losses that the cluster can do without. They were chosen for another run: a shrinker's
+/// edit or a change of the code may have left other members, and without a quorum no system has to recover.
+pub fn affordable<S: System>(system: &S, world: &WorldOf<S>, given: &[FaultAction]) -> Vec<FaultAction> {
+    let mut lost = Vec::new();
+    let mut is_affordable = |action: &FaultAction| {
+        let Some(Target::Node(node)) = action.target() else {
+            return true;
+        };
+        lost.push(node);
+        let can = can_go_on_without(system, world, &lost);
+        lost.pop_if(|_| !can);
+        can
+    };
+    given.iter().filter(|action| is_affordable(action)).cloned().collect()
+}
+
 /// The first ID for permanent cuts, high enough not to collide with other cuts.
 const FIRST_LASTING_CUT: u32 = 1 << 28;
 

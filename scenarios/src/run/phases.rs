@@ -136,7 +136,7 @@ impl<S: System> Run<'_, S> {
         }
         let losses = match self.run_plan {
             None => recovery::losses(self.system, &self.world, fallen, lasting, self.seed),
-            Some(run_plan) => run_plan.losses.clone(),
+            Some(run_plan) => recovery::affordable(self.system, &self.world, &run_plan.losses),
         };
         for action in losses {
             let node = match action.target() {

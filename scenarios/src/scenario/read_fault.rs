@@ -163,7 +163,8 @@ pub(super) fn target(section: &Section<'_>, cluster: &Cluster) -> Result<Target>
         };
         return Err(ReadError::new(mark, problem));
     };
-    let fewest = cluster.nodes.smallest();
+    let (nodes, spares) = (cluster.nodes.smallest(), cluster.spares.smallest());
+    let fewest = nodes + spares;
     number
         .parse()
         .ok()
@@ -171,7 +172,12 @@ pub(super) fn target(section: &Section<'_>, cluster: &Cluster) -> Result<Target>
         .map(Target::Node)
         .ok_or_else(|| {
             let word = shown(word);
-            let what = format!("`{path}` is \"{word}\", but `cluster.nodes` may be {fewest} and numbers start at 0");
+            let more = match spares {
+                0 => String::new(),
+                _ => format!(", `cluster.spares` {spares},"),
+            };
+            let what =
+                format!("`{path}` is \"{word}\", but `cluster.nodes` may be {nodes}{more} and numbers start at 0");
             ReadError::unfit(mark, what, format!("write one of \"n0\" to \"n{}\"", fewest - 1))
         })
 }

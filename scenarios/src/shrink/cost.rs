@@ -32,13 +32,7 @@ pub(super) fn limit(candidate: &Capsule, than: u64) -> SizeLimit {
     }
 }
 
-/// Like [`limit`], for a run that records nothing and so cannot count its faults. All are charged in advance, but the
-/// run may always be as long as the one that the candidate was made from.
+/// Like [`limit`], for a run that records nothing and so cannot count its faults. All are charged in advance.
 pub(super) fn limit_unrecorded(candidate: &Capsule, than: u64) -> SizeLimit {
-    let (SizeLimit { events, per_fault }, size) = (limit(candidate, than), candidate.size());
-    let left = events.saturating_sub(per_fault * size.faults as u64);
-    SizeLimit {
-        events: left.max(size.events.min(events)),
-        per_fault,
-    }
+    limit(candidate, than.saturating_sub(FAULT * candidate.size().faults as u64))
 }

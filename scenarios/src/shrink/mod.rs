@@ -60,7 +60,7 @@ impl ShrinkObserver for () {
 pub struct ShrinkProgress {
     /// The label of the current pass.
     pub pass: &'static str,
-    /// The size of the original run.
+    /// The size of the capsule that was given.
     pub before: Size,
     /// The size of the smallest run so far.
     pub now: Size,
@@ -75,7 +75,7 @@ pub struct ShrinkProgress {
 pub struct Shrunk {
     /// The smallest capsule that was found.
     pub capsule: Capsule,
-    /// The size of the original run.
+    /// The size of the capsule that was given.
     pub before: Size,
     /// The size of the shrunk run.
     pub after: Size,
@@ -140,11 +140,7 @@ pub fn shrink(
         watch,
         rejected: Default::default(),
     };
-    let before = if capsule.origin.size.events > 0 {
-        capsule.origin.size
-    } else {
-        capsule.size()
-    };
+    let before = capsule.size();
     let now = trim_fault_phase(now);
     let mut search = Shrinker {
         pool,
@@ -211,25 +207,28 @@ impl Shrinker<'_> {
     fn exhaust(&mut self) -> bool {
         loop {
             let before = self.cost();
-            self.run_round();
-            match self.effort.next(before, self.cost()) {
+            let next = match self.run_round() {
                 _ if self.is_over() => return false,
-                Some(effort) => self.effort = effort,
-                None => return true,
-            }
+                true => self.effort.next(before, self.cost()),
+                false => Some(Effort::Coarse),
+            };
+            let Some(effort) = next else { return true };
+            self.effort = effort;
         }
     }
 
-    fn run_round(&mut self) {
+    /// Runs the passes of the current effort. Returns whether it got to the last.
+    fn run_round(&mut self) -> bool {
         let effort = self.effort;
         for &(pass, _, cuts) in cuts::PASSES.iter().filter(|(_, least, _)| *least <= effort) {
             let before = self.cost();
             self.pass = pass;
             self.run_pass(cuts);
             if self.is_over() || effort.is_overtaken(before, self.cost()) {
-                return;
+                return false;
             }
         }
+        true
     }
 
     fn cost(&self) -> u64 {

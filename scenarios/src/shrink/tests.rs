@@ -129,6 +129,26 @@ fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
 }
 
 #[test]
+fn losses_that_would_leave_no_quorum_do_not_happen() {
+    use simulator::{FaultAction, NodeId, Target};
+    let crash = |node| FaultAction::Crash {
+        target: Target::Node(NodeId(node)),
+        restart_after: None,
+    };
+    let mut capsule = failing("calm", 0, "E4");
+    assert_eq!(capsule.size().nodes, 3);
+    capsule.bug = None;
+    capsule.scenario.end_faults_at(1_000_000_000);
+    capsule.run_plan.losses = [2, 0, 1].map(crash).into();
+    let report = capsule.run(crate::run::RunOptions {
+        run_plan: true,
+        ..Default::default()
+    });
+    assert_eq!(report.failure, None);
+    assert_eq!(report.run_plan.unwrap().losses, [crash(2)]);
+}
+
+#[test]
 fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_is_gone() {
     // The crash falls between the writes of a vote and its term. At a fixed time, any removal makes it miss them.
     let capsule = failing("transfer-cut", 0, "E2");

@@ -199,13 +199,13 @@ mine.toml, --set cluster.check_quorum=false: `cluster.lease` may be on while `ch
 "#,
     );
     says(
-        "[cluster]\nspares = 2\n[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\ntarget = \"n3\"\n",
+        "[cluster]\nspares = 2\n[[fault]]\nkind = \"crash\"\nevery = \"1s\"\nfor = \"1s\"\ntarget = \"n5\"\n",
         r#"
-mine.toml:9:10: `fault.0.target` is "n3", but `cluster.nodes` may be 3 and numbers start at 0
+mine.toml:9:10: `fault.0.target` is "n5", but `cluster.nodes` may be 3, `cluster.spares` 2, and numbers start at 0
   |
-9 | target = "n3"
+9 | target = "n5"
   |          ^^^^
-  = write one of "n0" to "n2"
+  = write one of "n0" to "n4"
 "#,
     );
     says(
