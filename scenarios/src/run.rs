@@ -7,7 +7,6 @@
 mod allowance;
 mod branch;
 mod fork;
-mod heap;
 mod judgement;
 mod node_report;
 mod phases;
@@ -227,7 +226,6 @@ fn execute<S: System>(
     options: RunOptions,
     mut steering: Steering<'_>,
 ) -> Result<RunReport, ConfigError> {
-    heap::keep_between_runs();
     let mut run = prepared(system, given, options, &mut steering)?;
     run.probe = steering.probe.take();
     let ended = panics::caught(|| run.drive(steering.branches)).unwrap_or_else(Err);
