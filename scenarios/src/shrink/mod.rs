@@ -1,4 +1,4 @@
-//! Shrinks a capsule to the smallest one that fails in the same way.
+//! Shrinks a capsule to a small one that fails in the same way.
 //!
 //! This module owns the search order. `cost` says what is smaller and `effort` how hard a round tries. `cuts`,
 //! `excerpt` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates candidates in parallel.
@@ -6,7 +6,7 @@
 //! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
 //! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
 //! are removed one by one, settings are reset to their defaults, and durations are halved. Any removal shifts the
-//! events that random decisions apply to, so each candidate is tried with fresh decisions as well as the capsule's own.
+//! events that random decisions apply to, so larger cuts are tried with fresh decisions as well as the capsule's own.
 //! Irrelevant decisions are removed later.
 //!
 //! A candidate is accepted if it is smaller and fails with the original signature. Each round takes the first such
