@@ -88,7 +88,7 @@ pgo: ## build target/pgo/squall with profile-guided optimisation, for long sweep
 bench-checker: ## CPU time and peak memory of linearizability checks, from 1,000 to 1,000,000 operations
 	cargo bench -p checker --bench linearizability
 
-bench-shrink: ## measure how far planted-bug failures shrink, for the table in squall/SHRINKING.md (about ten minutes)
+bench-shrink: ## measure how far planted-bug failures shrink, for the table in docs/measurements/shrinking.md (about ten minutes)
 	cargo run --release -p squall-cli --example shrink -- 60
 
 fuzz-checker: ## check 200,000 tiny random histories per model against brute force, longer ones with every method, 20,000 refusals per model, 100,000 histories per isolation level (hours)
@@ -102,7 +102,7 @@ pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) 
 	target/release/squall sweep pairwise --seeds $(or $(SEEDS),2000000+1000000) --max-fail 0 --out target/pairs
 	target/release/squall list pairs --from target/pairs --save squall/pairs.json
 
-bugs-table: ## measure how soon the planted bugs are found and write docs/bugs.md (about an hour on two cores)
+bugs-table: ## measure how soon the planted bugs are found and write docs/measurements/bugs.md (about an hour on two cores)
 	cargo build --release -p squall-cli
 	bash docs/measure-bugs
 

@@ -79,10 +79,9 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal
           cargo +stable install --locked mdbook
-          # Files outside the guide are no part of the book: there, links to them lead to the tree.
-          cp docs/page.png docs/guide
-          sed -i -e 's#](\.\./page\.png)#](page.png)#' -e "s#](\.\./\.\./#]($TREE/#g" -e "s#](\.\./#]($TREE/docs/#g" docs/guide/*.md
-          mdbook build docs/guide
+          # Files outside docs are no part of the book: there, links to them lead to the tree.
+          sed -i "s#](\.\./\.\./#]($TREE/#g" docs/*/*.md
+          mdbook build docs
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: guide

@@ -1,8 +1,8 @@
-//! Generates `squall/FAULTS.md`: what each fault class counts, what triggers it, which tests cover it when on and off,
+//! Generates `docs/reference/faults.md`: what each fault class counts, what triggers it, which tests cover it when on and off,
 //! and which scenarios fail if it never fires.
 //!
 //! ```sh
-//! cargo run -p squall-cli --example faults > squall/FAULTS.md
+//! cargo run -p squall-cli --example faults > docs/reference/faults.md
 //! ```
 
 use raft_kv::builtin;
@@ -78,10 +78,10 @@ pub fn file() -> String {
         .collect();
     let mut text = "# Faults\n\n\
         The faults that can be injected, by class. `squall list faults` says the same. Each class counts its effects, not its\n\
-        intentions. In brackets: the kind of value, and the default; every setting is described in full by `squall list settings`\n\
-        and `squall schema scenario`.\n\n\
+        intentions. In brackets: the kind of value, and the default; every setting is described in full by\n\
+        `squall list settings` and `squall schema scenario`.\n\n\
         A sweep of the scenarios in the last column fails when the class never fires in it (`[expect] fired`); `swarm` names all\n\
-        classes. This file is written by `cargo run -p squall-cli --example faults`, and a test compares the two.\n\n\
+        but `impaired-link`. This file is written by `cargo run -p squall-cli --example faults`, and a test compares the two.\n\n\
         | class | what is counted | what sets it off | shown by the test | must fire in |\n|---|---|---|---|---|\n"
         .to_owned();
     for class in FaultClass::ALL {
@@ -101,7 +101,8 @@ pub fn file() -> String {
     }
     let _ = write!(
         text,
-        "\nTests that disabled faults never occur: `{}`, `{}`, and for the service `none_of_them_happens_where_it_is_off`.\n\n\
+        "\nTests that disabled faults never occur:\n`{}`, `{}`,\n\
+         and for the service `none_of_them_happens_where_it_is_off`.\n\n\
          ## What a swarm draws from\n\n\
          Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\
          Opt-in classes are drawn only by a pairwise swarm, or where `[swarm] classes` names them.\n\n\

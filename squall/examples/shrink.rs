@@ -1,4 +1,4 @@
-//! Generates the table in `squall/SHRINKING.md`, which shows how far the failures of planted bugs shrink.
+//! Generates the table in `docs/measurements/shrinking.md`, which shows how far the failures of planted bugs shrink.
 //!
 //! For each bug, this sweeps all built-in scenarios from seed 0 and shrinks the first failure on two threads. A bug
 //! that is not found within [`SEEDS`] seeds per scenario is reported and gets no row.

@@ -6,7 +6,7 @@
 //! `warm_up` how many of them come first.
 //!
 //! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
-//! and run count does not depend on the threads. `docs/search.md` has the measurements.
+//! and run count does not depend on the threads. `docs/measurements/search.md` has the measurements.
 
 mod ambush;
 mod archive;

@@ -78,7 +78,7 @@ pub(crate) fn resolve_with<'a>(
 
 /// Returns whether members are removed without pre-vote. A node that missed its removal then raises terms forever.
 /// Check-quorum shields only nodes that hear a leader, and a node whose term is already higher hears none. See
-/// "Removals without pre-vote" in `docs/swarm.md`.
+/// "Removals without pre-vote" in `docs/reference/limits.md`.
 fn may_be_disrupted_forever(drawn: &Scenario) -> bool {
     let removes = |Operator { mix, .. }| mix.change + mix.replace + mix.single > 0;
     drawn.operator.is_some_and(removes) && !drawn.log_rules().pre_vote

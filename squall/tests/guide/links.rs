@@ -18,6 +18,13 @@ fn markdown(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
+/// Lists the Markdown files under a directory of the repository.
+pub(super) fn pages(folder: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    markdown(&super::root().join(folder), &mut found);
+    found
+}
+
 /// Returns a page's heading anchors as code hosts form them: lower case, no punctuation, hyphens for spaces.
 fn anchors(page: &str) -> BTreeSet<String> {
     let mut anchors = BTreeSet::new();
@@ -68,8 +75,7 @@ fn broken(page: &Path, text: &str, link: &str) -> Option<&'static str> {
 
 #[test]
 fn every_relative_link_leads_somewhere() {
-    let mut pages = Vec::new();
-    markdown(&super::root(), &mut pages);
+    let pages = pages("");
     let (mut links, mut wrong) = (0, Vec::new());
     for page in &pages {
         let text = fs::read_to_string(page).expect("a page is text");
@@ -90,10 +96,11 @@ fn every_relative_link_leads_somewhere() {
 
 /// mdBook omits pages that are missing from its table of contents.
 #[test]
-fn every_page_of_the_guide_is_in_its_summary() {
-    let summary = fs::read_to_string(super::root().join("docs/guide/SUMMARY.md")).expect("the guide has a summary");
-    for page in super::files("docs/guide", "md") {
-        let name = page.file_name().expect("a file has a name").to_string_lossy();
+fn every_page_of_the_book_is_in_its_summary() {
+    let book = super::root().join("docs");
+    let summary = fs::read_to_string(book.join("SUMMARY.md")).expect("the book has a summary");
+    for page in pages("docs") {
+        let name = page.strip_prefix(&book).expect("it was found there").to_string_lossy();
         assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name}");
     }
 }

@@ -196,13 +196,14 @@ fn hold(page: &str) {
 
 macro_rules! pages {
     ($($test:ident $page:literal;)+) => {
-        /// Every page has a test.
+        /// Every page that shows a command's output or quotes a file has a test.
         #[test]
         fn no_page_is_forgotten() {
-            let held = [$($page),+];
-            for page in files("docs/guide", "md") {
-                let name = page.file_name().expect("a file has a name").to_string_lossy();
-                assert!(held.contains(&format!("docs/guide/{name}").as_str()), "{name}");
+            let held = [$($page),+].map(|page| root().join(page));
+            for page in links::pages("docs") {
+                let text = fs::read_to_string(&page).expect("a page is text");
+                let needs_test = text.contains("\n```console\n") || text.contains("\n<!-- ");
+                assert!(!needs_test || held.contains(&page), "{}", page.display());
             }
         }
 
@@ -212,8 +213,6 @@ macro_rules! pages {
 
 pages! {
     readme "README.md";
-    guide "docs/guide/README.md";
-    summary "docs/guide/SUMMARY.md";
     first_failure "docs/guide/first-failure.md";
     first_scenario "docs/guide/first-scenario.md";
     your_own_system "docs/guide/your-own-system.md";
@@ -225,16 +224,14 @@ pages! {
     faults_processes "docs/guide/faults-processes.md";
     faults_disks "docs/guide/faults-disks.md";
     faults_clocks "docs/guide/faults-clocks.md";
-    properties "docs/guide/properties.md";
+    properties "docs/reference/properties.md";
     stories "docs/guide/stories.md";
     capsules "docs/guide/capsules.md";
     long_sweeps "docs/guide/long-sweeps.md";
     fleets "docs/guide/fleets.md";
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";
-    commands "docs/guide/commands.md";
-    settings "docs/guide/settings.md";
-    formats "docs/guide/formats.md";
+    settings "docs/reference/settings.md";
+    formats "docs/reference/formats.md";
     troubleshooting "docs/guide/troubleshooting.md";
-    glossary "docs/guide/glossary.md";
 }

@@ -15,8 +15,8 @@ mod example;
 fn the_table_of_faults_is_the_kept_one() {
     assert_eq!(
         example::file(),
-        include_str!("../../FAULTS.md"),
-        "regenerate it: cargo run -p squall-cli --example faults > squall/FAULTS.md"
+        include_str!("../../../docs/reference/faults.md"),
+        "regenerate it: cargo run -p squall-cli --example faults > docs/reference/faults.md"
     );
 }
 
