@@ -4,88 +4,51 @@
 //! This module turns a history into a [`Report`]. It partitions by key, tries the methods in turn, and then either
 //! replays the resulting order against the model or explains why no order exists.
 //!
-//! `portfolio` lists the methods and chooses among them, and `lowering` converts operations to their input form. The
-//! fast methods are `zones` (with `failed_cas` and `local_repair`), `just_in_time` (with `in_flight`, `paths`,
-//! `just_in_time_replay` and `supply`), `lists`, `sets` (with `set_sweep`), `ledgers` (with `ledger_sweep`,
-//! `combinations` and `ledger_core`), `dependencies`, and `elements` (with `queues`, `stacks` and `priorities`).
-//! `timeline`, `bits` and `search` find an order for any model, helped by `automaton` and `state_sweep` if it has few
-//! states; `erased` erases the model's types.
-//!
-//! `witness` verifies an order. `core` (with `excerpt`, `relevance` and `interference`) finds the operations that make
-//! a history impossible, and `refusal`, `sentence`, `prose`, `picture`, `page` and `report` present them. `online` and
-//! `in_order` check a history while it is being recorded.
+//! | module | owns |
+//! |---|---|
+//! | `partition` | the operations of each key |
+//! | `methods` | the fast methods, one for each data type, and the choice among them |
+//! | `search` | the search for an order in any model |
+//! | `witness` | the verification of an order |
+//! | `core` | the few operations that make a history impossible |
+//! | `report` | the verdict and its evidence, as data, prose, picture and page |
+//! | `online` | checks of a history while it is being recorded |
 //!
 //! A verdict is never a guess. *Linearizable* carries an order that was replayed. *Not linearizable* follows from an
 //! exhaustive search, either of a whole partition or of a core with all other operations free; if that exceeds the
 //! budget, it follows from a fast method's proof, and the refusal says so. An exhausted budget yields *unknown*.
 
-mod automaton;
-mod bits;
-mod combinations;
 mod core;
-mod dependencies;
-mod elements;
-mod erased;
-mod excerpt;
-mod failed_cas;
-mod in_flight;
-mod in_order;
-mod interference;
-mod just_in_time;
-mod just_in_time_replay;
-mod ledger_core;
-mod ledger_sweep;
-mod ledgers;
-mod lists;
-mod local_repair;
-mod lowering;
+mod methods;
 mod online;
-mod page;
 mod partition;
-mod paths;
-mod picture;
-mod portfolio;
-mod priorities;
-mod prose;
-mod queues;
-mod refusal;
-mod relevance;
 mod report;
 mod search;
-mod sentence;
-mod set_sweep;
-mod sets;
-mod stacks;
-mod state_sweep;
-mod supply;
-mod timeline;
 mod witness;
-mod zones;
 
 #[cfg(test)]
 mod tests;
 
-use crate::budget;
+use crate::budget::{Budget, SharedBudget};
 use crate::history::{History, OperationId, OwnedValue};
 use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
 
-pub use budget::Spent;
-pub use in_order::{InOrder, OutOfOrder};
+pub use crate::budget::Spent;
+pub use methods::portfolio::Method;
+pub use online::in_order::{InOrder, OutOfOrder};
 pub use online::{CallId, OnlineCheck, OnlineVerdict};
-pub use page::{PAGE_OPERATIONS_MAX, page};
-pub use picture::{PICTURE_OPERATIONS_MAX, picture};
-pub use portfolio::Method;
-pub use refusal::{Attempt, OperationLine, Refusal};
+pub use report::page::{PAGE_OPERATIONS_MAX, page};
+pub use report::picture::{PICTURE_OPERATIONS_MAX, picture};
+pub use report::refusal::{Attempt, OperationLine, Refusal};
 pub use report::{Report, Unfinished, Verdict, has_answers};
 pub use witness::{Witness, WitnessError};
 
-use budget::{Budget, SharedBudget};
-use erased::{AnyCompiled, AnyModel};
+use methods::portfolio::{self, Decided};
 use partition::Partitions;
-use portfolio::Decided;
-use refusal::Explained;
+use report::refusal::{self, Explained};
 use search::Outcome;
-use timeline::Item;
+use search::erased::{AnyCompiled, AnyModel};
+use search::timeline::Item;
 use witness::Replay;
 
 /// The limits and initial state of a check.

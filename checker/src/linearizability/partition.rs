@@ -1,7 +1,7 @@
 //! Partitions a history by key, so that each key is checked separately (Herlihy and Wing 1990, theorem 1:
 //! linearizability is local).
 
-use super::lowering::NONE;
+use super::methods::lowering::NONE;
 use crate::history::{History, OperationId};
 
 /// The operations of each key.

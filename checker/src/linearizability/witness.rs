@@ -1,7 +1,7 @@
 //! The proof of linearizability: an order of the operations, and a small verifier that is independent of the search.
 
-use super::bits::Bits;
-use super::erased::AnyModel;
+use super::search::bits::Bits;
+use super::search::erased::AnyModel;
 use crate::history::{Atom, History, OperationId};
 use crate::models::Model;
 

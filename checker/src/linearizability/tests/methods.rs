@@ -2,12 +2,13 @@
 
 use proptest::prelude::*;
 
-use super::super::budget::Budget;
-use super::super::lowering::Cells;
-use super::super::portfolio::Decision;
-use super::super::search::{Outcome, search};
-use super::super::{Method, Options, Witness, check, items, just_in_time, zones};
+use crate::budget::Budget;
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
+use crate::linearizability::methods::decision::Decision;
+use crate::linearizability::methods::register::cells::Cells;
+use crate::linearizability::methods::register::{just_in_time, zones};
+use crate::linearizability::search::{Outcome, search};
+use crate::linearizability::{Method, Options, Witness, check, items};
 use crate::models::{CasRegister, Kind, Model};
 
 /// A client's turn: the preceding pause, the duration, the kind of operation, its values, and its outcome.

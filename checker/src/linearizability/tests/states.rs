@@ -3,13 +3,13 @@
 
 use proptest::prelude::*;
 
-use super::super::automaton::Automaton;
-use super::super::budget::Budget;
-use super::super::search::{Outcome, run};
-use super::super::state_sweep::sweep;
-use super::super::timeline::Timeline;
-use super::super::{Witness, items};
+use crate::budget::Budget;
 use crate::history::{History, Op, OperationId, Output, OwnedValue};
+use crate::linearizability::search::automaton::Automaton;
+use crate::linearizability::search::state_sweep::sweep;
+use crate::linearizability::search::timeline::Timeline;
+use crate::linearizability::search::{Outcome, run};
+use crate::linearizability::{Witness, items};
 use crate::models::{Model, Transactions};
 
 /// One of two registers, and the value written or `None` for a read.

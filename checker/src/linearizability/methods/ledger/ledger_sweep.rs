@@ -1,0 +1,808 @@
+//! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
+//!
+//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the current state and the effects that
+//! in-flight operations still *owe*, and nothing is posted until a return requires it. The difference is that postings
+//! commute:
+//!
+//! 1. At a return, the sweep posts only the returning operation, or postings that lead to the result of an in-flight
+//!    read. Everything else can wait.
+//! 2. A combination of postings that leads to a read's result is followed only if no subset sums to zero, since such a
+//!    subset can also wait.
+//! 3. Among equal postings, the one that returns first is used first, and one of unknown outcome last.
+//! 4. A posting needs sufficient funds and a rejected one needs insufficient funds; other postings are applied one at a
+//!    time to bring that about.
+//!
+//! A first, *thrifty* pass uses few postings of unknown outcome. It finds most orders, but its failure is no proof.
+//! Impossibility is proven by a pass that allows overdrafts and follows every combination.
+//!
+//! This module also reconstructs an order of all operations from the sweep's postings.
+
+use std::collections::VecDeque;
+
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
+
+use super::combinations::{Combinations, Group};
+use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
+use crate::budget::Budget;
+use crate::linearizability::methods::lowering::{NEVER, NONE};
+use crate::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
+
+/// The maximum number of configurations at one time. A thrifty pass keeps only the cheapest once it exceeds
+/// `THRIFTY_MAX`.
+const CONFIGURATIONS_MAX: usize = 1024;
+const THRIFTY_MAX: usize = 64;
+const THRIFTY_KEPT: usize = 32;
+const GENEROUS_OPEN_MAX: usize = 256;
+
+/// The limits on postings of unknown outcome after the first, second and later backtracks: the maximum in one
+/// combination for the returning read, and for any other read.
+const GENEROUS: [(u32, u32); 3] = [(1, 0), (1, 1), (3, 1)];
+
+/// The number of returns between checkpoints, the maximum number of checkpoints, and the initial backtracking distance
+/// in returns.
+const MARK_EVERY: u32 = 8;
+const MARKS_MAX: usize = 256;
+const BACK_MIN: u32 = 8;
+
+/// The cost, in steps, of expanding a configuration.
+const EXPANDING_STEPS: u64 = 8;
+
+/// The fraction of the budget available for proving that no order exists after none was found.
+const SHOWING_SHARE: u64 = 16;
+
+/// The result of a sweep.
+pub(crate) enum LedgerOutcome {
+    Order(Vec<u32>),
+    /// The operation that cannot return, and an order of all operations that returned before it.
+    Stuck(u32, Option<Vec<u32>>),
+    GaveUp,
+}
+
+/// Sweeps over `ledger`.
+pub(crate) fn sweep(ledger: &Ledger, budget: &mut Budget<'_>) -> LedgerOutcome {
+    let (thrifty, is_exact) = LedgerSweep::new(ledger, true).run(budget);
+    match thrifty {
+        LedgerOutcome::Stuck(..) if !is_exact => {}
+        swept => return swept,
+    }
+    let most = budget.steps / SHOWING_SHARE;
+    let shown = budget.part(most, |part| LedgerSweep::new(ledger, false).run(part));
+    match shown {
+        // An order from this pass may overdraw accounts.
+        (LedgerOutcome::Stuck(due, _), true) => LedgerOutcome::Stuck(due, None),
+        _ => LedgerOutcome::GaveUp,
+    }
+}
+
+/// Returns whether `ledger` is proven impossible even with overdrafts allowed.
+pub(crate) fn is_impossible(ledger: &Ledger, budget: &mut Budget<'_>) -> bool {
+    matches!(
+        LedgerSweep::new(ledger, false).run(budget),
+        (LedgerOutcome::Stuck(..), true)
+    )
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct LedgerConfig {
+    balances: Vec<i64>,
+    owes: Slots,
+    /// The sorts of the used postings of unknown outcome, as a sorted multiset.
+    used: Vec<u32>,
+    path: u32,
+}
+
+/// A *sort*: a class of equal postings of unknown outcome.
+struct Sort {
+    posting: Posting,
+    count: u32,
+}
+
+struct LedgerSweep<'a> {
+    ledger: &'a Ledger,
+    /// If set, few postings of unknown outcome are tried first and withdrawals must be covered. Otherwise every
+    /// combination is followed and overdrafts are allowed.
+    is_thrifty: bool,
+    /// The current or former slot of each called operation.
+    slots: Vec<u8>,
+    sorts: Vec<Sort>,
+    sort_of: HashMap<Posting, u32, FxBuildHasher>,
+    now: LedgerCheckpoint,
+    paths: Paths,
+    /// The checkpoints for backtracking. Postings of unknown outcome are used generously up to return `generous_until`.
+    marks: Vec<LedgerCheckpoint>,
+    generous_until: u32,
+    /// An index into [`GENEROUS`].
+    generosity: usize,
+}
+
+/// The state of a sweep at one return.
+#[derive(Clone, Default)]
+struct LedgerCheckpoint {
+    /// How many operations had returned, and how many had been called.
+    event: u32,
+    called: usize,
+    /// For each slot its operation, or [`NONE`].
+    at: Vec<u32>,
+    vacant: Vec<u8>,
+    /// The slots of plain postings, and of postings that return the total.
+    postings: Slots,
+    totals: Slots,
+    configurations: Vec<LedgerConfig>,
+    /// Whether the search has been exhaustive so far.
+    is_exact: bool,
+    /// The value of `called` at the last time that nothing was in flight.
+    quiet: usize,
+}
+
+impl<'a> LedgerSweep<'a> {
+    fn new(ledger: &'a Ledger, is_thrifty: bool) -> Self {
+        LedgerSweep {
+            ledger,
+            is_thrifty,
+            slots: vec![0; ledger.ops.len()],
+            sorts: Vec::new(),
+            sort_of: HashMap::default(),
+            now: LedgerCheckpoint {
+                configurations: vec![LedgerConfig {
+                    balances: ledger.initial.clone(),
+                    owes: 0,
+                    used: Vec::new(),
+                    path: NONE,
+                }],
+                is_exact: true,
+                ..LedgerCheckpoint::default()
+            },
+            paths: Paths::default(),
+            marks: Vec::new(),
+            generous_until: 0,
+            generosity: 0,
+        }
+    }
+
+    /// Returns the result and whether the search was exhaustive.
+    fn run(mut self, budget: &mut Budget<'_>) -> (LedgerOutcome, bool) {
+        let ops = &self.ledger.ops;
+        let by_return = self.ledger.by_return();
+        // The return at which the sweep last got stuck, and how far it backtracked.
+        let (mut stuck, mut back) = (0, 0);
+        while let Some(&due) = by_return.get(self.now.event as usize) {
+            let event = self.now.event;
+            if self.is_thrifty && event.is_multiple_of(MARK_EVERY) && !self.sorts.is_empty() {
+                if self.marks.len() == MARKS_MAX {
+                    self.marks.drain(..MARKS_MAX / 2);
+                }
+                self.marks.push(self.now.clone());
+            }
+            let end = ops[due as usize].returned;
+            while ops.get(self.now.called).is_some_and(|op| op.call <= end) {
+                if !self.call(self.now.called as u32) {
+                    return (LedgerOutcome::GaveUp, false);
+                }
+                self.now.called += 1;
+            }
+            match self.settle(due, event, budget) {
+                None => return (LedgerOutcome::GaveUp, false),
+                Some(true) => {}
+                Some(false) if self.is_proof(due) => return self.stuck(due, &by_return, true),
+                Some(false) => {
+                    if event > stuck || back == 0 {
+                        (back, self.generosity) = (BACK_MIN, 0);
+                    } else {
+                        back = back.saturating_mul(2);
+                        self.generosity = (self.generosity + 1).min(GENEROUS.len() - 1);
+                    }
+                    stuck = stuck.max(event);
+                    if !self.go_back(stuck.saturating_sub(back)) {
+                        return self.stuck(due, &by_return, false);
+                    }
+                    self.generous_until = stuck + 1;
+                    continue;
+                }
+            }
+            let now = &mut self.now;
+            now.event += 1;
+            if now.at.len() == now.vacant.len() && self.sorts.is_empty() {
+                // With nothing in flight and no unknown outcomes, every order yields these balances.
+                (now.is_exact, now.quiet) = (true, now.called);
+            }
+            let marked = self.marks.iter_mut().flat_map(|mark| &mut mark.configurations);
+            let configurations = now.configurations.iter_mut().chain(marked);
+            self.paths.collect(configurations.map(|one| &mut one.path));
+        }
+        match self.order(&by_return) {
+            Some(order) => (LedgerOutcome::Order(order), self.now.is_exact),
+            None => (LedgerOutcome::GaveUp, false),
+        }
+    }
+
+    /// Returns whether the lack of a configuration for `due` proves that it cannot return.
+    fn is_proof(&self, due: u32) -> bool {
+        let now = &self.now;
+        match self.ledger.ops[due as usize].what {
+            LedgerOp::Show(read) | LedgerOp::Total(_, read) if self.ledger.reads[read as usize].is_none() => true,
+            _ if now.called - now.quiet == 1 && self.sorts.is_empty() => true,
+            LedgerOp::Refuse(_) => false,
+            _ => now.is_exact,
+        }
+    }
+
+    fn stuck(self, due: u32, by_return: &[u32], is_exact: bool) -> (LedgerOutcome, bool) {
+        let before = self.order(&by_return[..self.now.event as usize]);
+        (LedgerOutcome::Stuck(due, before), is_exact)
+    }
+
+    /// Backtracks to the last checkpoint at or before `event`. Returns `false` if no such checkpoint remains.
+    fn go_back(&mut self, event: u32) -> bool {
+        let place = self.marks.partition_point(|mark| mark.event <= event);
+        let Some(mark) = place.checked_sub(1).map(|place| self.marks[place].clone()) else {
+            return false;
+        };
+        self.marks.truncate(place - 1);
+        for op in &self.ledger.ops[mark.called..self.now.called] {
+            if let (NEVER, LedgerOp::Post(posting)) = (op.returned, op.what) {
+                self.sorts[self.sort_of[&posting] as usize].count -= 1;
+            }
+        }
+        self.now = mark;
+        true
+    }
+
+    /// Returns the order of a configuration that survives the returns `by_return`.
+    fn order(&self, by_return: &[u32]) -> Option<Vec<u32>> {
+        let best = self.now.configurations.iter().min_by_key(|one| one.used.len());
+        let path = self.paths.of(best.expect("a sweep goes on from configurations").path);
+        order(self.ledger, self.is_thrifty, by_return, &self.sort_of, &path)
+    }
+
+    /// Returns `false` if too many operations are in flight.
+    fn call(&mut self, index: u32) -> bool {
+        let op = self.ledger.ops[index as usize];
+        if op.returned == NEVER {
+            if let LedgerOp::Post(posting) = op.what {
+                let next = self.sorts.len() as u32;
+                let sort = *self.sort_of.entry(posting).or_insert(next);
+                if sort == next {
+                    self.sorts.push(Sort { posting, count: 0 });
+                }
+                self.sorts[sort as usize].count += 1;
+            }
+            return true;
+        }
+        let now = &mut self.now;
+        let place = match now.vacant.pop() {
+            Some(place) => place,
+            None if now.at.len() == Slots::BITS as usize => return false,
+            None => {
+                now.at.push(NONE);
+                now.at.len() as u8 - 1
+            }
+        };
+        now.at[usize::from(place)] = index;
+        self.slots[index as usize] = place;
+        let slot: Slots = 1 << place;
+        match op.what {
+            LedgerOp::Post(_) => now.postings |= slot,
+            LedgerOp::Total(..) => now.totals |= slot,
+            _ => {}
+        }
+        let mut configurations = std::mem::take(&mut now.configurations);
+        for one in &mut configurations {
+            if !self.is_seen(one, op.what) {
+                one.owes |= slot;
+            }
+        }
+        self.now.configurations = configurations;
+        true
+    }
+
+    /// Returns whether `entry` is read-only and its response is correct in `one`.
+    fn is_seen(&self, one: &LedgerConfig, entry: LedgerOp) -> bool {
+        match entry {
+            LedgerOp::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&one.balances),
+            LedgerOp::Refuse(posting) => {
+                !self.is_thrifty
+                    || match posting.saga {
+                        Saga::End(saga) => !self.has_begun(one, saga) || self.has_ended(one, saga),
+                        Saga::Begin(saga) => self.lacks_funds(one, posting) || self.has_begun(one, saga),
+                        Saga::None => self.lacks_funds(one, posting),
+                    }
+            }
+            LedgerOp::Afford(posting) => !self.is_thrifty || !self.lacks_funds(one, posting),
+            LedgerOp::Post(_) | LedgerOp::Total(..) => false,
+        }
+    }
+
+    /// Returns whether the account has insufficient funds for `posting`.
+    fn lacks_funds(&self, one: &LedgerConfig, posting: Posting) -> bool {
+        posting.from != NOWHERE && !self.ledger.may_overdraw && one.balances[posting.from as usize] < posting.amount
+    }
+
+    fn has_begun(&self, one: &LedgerConfig, saga: u32) -> bool {
+        self.has_taken_effect(one, self.ledger.sagas[saga as usize].0)
+    }
+
+    fn has_ended(&self, one: &LedgerConfig, saga: u32) -> bool {
+        self.has_taken_effect(one, self.ledger.sagas[saga as usize].1)
+    }
+
+    fn has_taken_effect(&self, one: &LedgerConfig, op: u32) -> bool {
+        if op == NONE || op as usize >= self.now.called {
+            return false;
+        }
+        let of = self.ledger.ops[op as usize];
+        if let (NEVER, LedgerOp::Post(posting)) = (of.returned, of.what) {
+            return one.used.binary_search(&self.sort_of[&posting]).is_ok();
+        }
+        let place = self.slots[op as usize];
+        self.now.at[usize::from(place)] != op || one.owes & 1 << place == 0
+    }
+
+    /// Applies `posting` to `from` on behalf of `by`, an in-flight operation or a supply. Returns `None` if it is not
+    /// allowed.
+    fn post(&mut self, from: &LedgerConfig, posting: Posting, by: u32, event: u32) -> Option<LedgerConfig> {
+        if self.is_thrifty && self.lacks_funds(from, posting) {
+            // Postings that sum to zero might still have covered it temporarily.
+            self.now.is_exact = false;
+            return None;
+        }
+        if matches!(posting.saga, Saga::End(saga) if !self.has_begun(from, saga)) {
+            return None;
+        }
+        let mut to = from.clone();
+        posting.apply(&mut to.balances);
+        match by.checked_sub(SUPPLY) {
+            None => to.owes &= !(1 << self.slots[by as usize]),
+            Some(sort) => {
+                let place = to.used.partition_point(|&other| other <= sort);
+                to.used.insert(place, sort);
+            }
+        }
+        let mut observers = to.owes & !self.now.postings;
+        while observers != 0 {
+            let place = observers.trailing_zeros() as usize;
+            observers &= observers - 1;
+            if self.is_seen(&to, self.ledger.ops[self.now.at[place] as usize].what) {
+                to.owes &= !(1 << place);
+            }
+        }
+        to.path = self.paths.push(from.path, by, event);
+        Some(to)
+    }
+
+    /// Advances every configuration until `due` owes nothing. Returns `Some(false)`, leaving them unchanged, if none
+    /// gets there, and `None` if the budget runs out.
+    fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
+        let place = self.slots[due as usize];
+        let slot: Slots = 1 << place;
+        budget.step(self.now.configurations.len() as u64)?;
+        if self.now.configurations.iter().any(|one| one.owes & slot != 0) {
+            let mut settled: Vec<LedgerConfig> = Vec::new();
+            let mut open: Vec<LedgerConfig> = Vec::new();
+            for one in &self.now.configurations {
+                let into = if one.owes & slot == 0 { &mut settled } else { &mut open };
+                into.push(one.clone());
+            }
+            let mut next = 0;
+            while next < open.len() {
+                let from = open[next].clone();
+                next += 1;
+                budget.step(EXPANDING_STEPS + open.len() as u64 / 8)?;
+                for to in self.expand(&from, due, event, budget)? {
+                    if to.owes & slot == 0 {
+                        self.insert(&mut settled, to);
+                    } else if !open.iter().any(|other| self.dominates(other, &to)) {
+                        open.push(to);
+                    }
+                }
+                let is_generous = event < self.generous_until;
+                let most = if is_generous {
+                    GENEROUS_OPEN_MAX
+                } else {
+                    CONFIGURATIONS_MAX
+                };
+                if open.len().max(settled.len()) > most {
+                    if !self.is_thrifty {
+                        return None;
+                    }
+                    self.now.is_exact = false;
+                    if settled.is_empty() {
+                        return None;
+                    }
+                    break;
+                }
+            }
+            if settled.is_empty() {
+                return Some(false);
+            }
+            if self.is_thrifty && settled.len() > THRIFTY_MAX {
+                settled.sort_by_key(|one| one.used.len());
+                settled.truncate(THRIFTY_KEPT);
+                self.now.is_exact = false;
+            }
+            self.now.configurations = settled;
+        }
+        let now = &mut self.now;
+        now.at[usize::from(place)] = NONE;
+        now.vacant.push(place);
+        now.postings &= !slot;
+        now.totals &= !slot;
+        Some(true)
+    }
+
+    /// Whether `one` can do all that `other` can.
+    fn dominates(&self, one: &LedgerConfig, other: &LedgerConfig) -> bool {
+        (one.owes ^ other.owes) & (self.now.postings | self.now.totals) == 0
+            && one.owes & !other.owes == 0
+            && one.balances == other.balances
+            && is_part(&one.used, &other.used)
+            && (self.ledger.sagas.is_empty() || self.sagas_used(one).eq(self.sagas_used(other)))
+    }
+
+    /// Returns the used postings of unknown outcome that belong to sagas; these enable other postings.
+    fn sagas_used<'o>(&'o self, one: &'o LedgerConfig) -> impl Iterator<Item = u32> + 'o {
+        let is_of_saga = |sort: &u32| self.sorts[*sort as usize].posting.saga != Saga::None;
+        one.used.iter().copied().filter(is_of_saga)
+    }
+
+    /// Adds `one` unless another dominates it, and drops those that it dominates.
+    fn insert(&self, kept: &mut Vec<LedgerConfig>, one: LedgerConfig) {
+        if !kept.iter().any(|other| self.dominates(other, &one)) {
+            kept.retain(|other| !self.dominates(&one, other));
+            kept.push(one);
+        }
+    }
+
+    /// Returns the successors of `from` on the way to the return of `due`, which is still owed.
+    fn expand(
+        &mut self,
+        from: &LedgerConfig,
+        due: u32,
+        event: u32,
+        budget: &mut Budget<'_>,
+    ) -> Option<Vec<LedgerConfig>> {
+        let mut found = Vec::new();
+        if let LedgerOp::Post(posting) = self.ledger.ops[due as usize].what {
+            match self.post(from, posting, due, event) {
+                Some(to) => {
+                    self.post_before(from, &to, posting, event, &mut found);
+                    found.push(to);
+                }
+                None => self.help(from, posting, true, event, &mut found),
+            }
+        }
+        let groups = self.groups(from);
+        let mut observers = from.owes & !self.now.postings;
+        while observers != 0 {
+            let op = self.now.at[observers.trailing_zeros() as usize];
+            observers &= observers - 1;
+            match self.ledger.ops[op as usize].what {
+                LedgerOp::Show(read) => self.lead_to(from, read, op == due, &groups, event, budget, &mut found)?,
+                LedgerOp::Total(posting, read) => {
+                    let mut ready = Vec::new();
+                    if self.ledger.reads[read as usize].as_ref() == Some(&from.balances) {
+                        ready.push(from.clone());
+                    } else {
+                        self.lead_to(from, read, op == due, &groups, event, budget, &mut ready)?;
+                    }
+                    for one in ready {
+                        found.extend(self.post(&one, posting, op, event));
+                    }
+                }
+                LedgerOp::Refuse(posting) => self.help(from, posting, false, event, &mut found),
+                LedgerOp::Afford(posting) => self.help(from, posting, true, event, &mut found),
+                LedgerOp::Post(_) => unreachable!("a posting observes nothing"),
+            }
+        }
+        Some(found)
+    }
+
+    /// Applies to `from` each required in-flight posting that would lack funds after `posting`, which leads from `from`
+    /// to `to`.
+    fn post_before(
+        &mut self,
+        from: &LedgerConfig,
+        to: &LedgerConfig,
+        posting: Posting,
+        event: u32,
+        found: &mut Vec<LedgerConfig>,
+    ) {
+        if posting.from == NOWHERE || self.ledger.may_overdraw || !self.is_thrifty {
+            return;
+        }
+        for (op, other) in self.in_flight(to) {
+            if other.from == posting.from && self.lacks_funds(to, other) {
+                found.extend(self.post(from, other, op, event));
+            }
+        }
+    }
+
+    /// The postings in flight that `one` owes.
+    fn in_flight(&self, one: &LedgerConfig) -> Vec<(u32, Posting)> {
+        let mut slots = one.owes & self.now.postings;
+        let mut found = Vec::with_capacity(slots.count_ones() as usize);
+        while slots != 0 {
+            let op = self.now.at[slots.trailing_zeros() as usize];
+            slots &= slots - 1;
+            if let LedgerOp::Post(posting) = self.ledger.ops[op as usize].what {
+                found.push((op, posting));
+            }
+        }
+        found
+    }
+
+    /// Adds successors of `from` that help `posting` succeed (if `can`) or fail: single postings to or from its
+    /// account, and the postings that those depend on.
+    fn help(&mut self, from: &LedgerConfig, posting: Posting, can: bool, event: u32, found: &mut Vec<LedgerConfig>) {
+        // Several postings together may help where no single one does.
+        self.now.is_exact &= !self.is_thrifty;
+        let lost = self.sorts.iter().enumerate().filter(|&(sort, of)| {
+            let used = from.used.iter().filter(|&&other| other as usize == sort).count();
+            of.count as usize > used
+        });
+        let lost = lost.map(|(sort, of)| (SUPPLY + sort as u32, of.posting));
+        let mut helpers = self.in_flight(from);
+        helpers.extend(lost);
+        let mut accounts = vec![posting.from];
+        let mut next = 0;
+        while let Some(&account) = accounts.get(next) {
+            next += 1;
+            for &(by, other) in &helpers {
+                let is_of_saga = match (posting.saga, other.saga) {
+                    (Saga::End(one), Saga::Begin(other)) => can && one == other,
+                    (Saga::End(one), Saga::End(other)) | (Saga::Begin(one), Saga::Begin(other)) => !can && one == other,
+                    _ => false,
+                };
+                let moves = if can { other.to } else { other.from };
+                if !is_of_saga && (account == NOWHERE || moves != account) {
+                    continue;
+                }
+                match self.post(from, other, by, event) {
+                    Some(to) if !found.contains(&to) => found.push(to),
+                    Some(_) => {}
+                    None => {
+                        let begins = |&&(_, begin): &&(u32, Posting)| match (begin.saga, other.saga) {
+                            (Saga::Begin(one), Saga::End(other)) => one == other,
+                            _ => false,
+                        };
+                        if let Some(&(by, begin)) = helpers.iter().find(begins) {
+                            found.extend(self.post(from, begin, by, event));
+                        } else if can && other.from != NOWHERE && !accounts.contains(&other.from) {
+                            accounts.push(other.from);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the postings available in `from`, with equal ones grouped.
+    fn groups(&self, from: &LedgerConfig) -> Vec<Group> {
+        let mut groups: Vec<Group> = Vec::new();
+        for (op, posting) in self.in_flight(from) {
+            match groups.iter_mut().find(|group| group.posting == posting) {
+                Some(group) => group.ops.push(op),
+                None => groups.push(Group {
+                    posting,
+                    ops: vec![op],
+                    lost: 0,
+                    sort: NONE,
+                }),
+            }
+        }
+        for group in &mut groups {
+            group
+                .ops
+                .sort_unstable_by_key(|&op| self.ledger.ops[op as usize].moment());
+        }
+        if self.is_thrifty && self.now.event >= self.generous_until {
+            return groups;
+        }
+        for (sort, of) in (0..).zip(&self.sorts) {
+            let used = from.used.iter().filter(|&&other| other == sort).count() as u32;
+            if of.count == used {
+                continue;
+            }
+            let lost = of.count - used;
+            match groups.iter_mut().find(|group| group.posting == of.posting) {
+                Some(group) => (group.lost, group.sort) = (lost, sort),
+                None => groups.push(Group {
+                    posting: of.posting,
+                    ops: Vec::new(),
+                    lost,
+                    sort,
+                }),
+            }
+        }
+        groups
+    }
+
+    /// Follows every combination of postings that leads from `from` to the result of `read`.
+    #[expect(clippy::too_many_arguments, reason = "what is found is collected over several reads")]
+    fn lead_to(
+        &mut self,
+        from: &LedgerConfig,
+        read: u32,
+        is_due: bool,
+        groups: &[Group],
+        event: u32,
+        budget: &mut Budget<'_>,
+        found: &mut Vec<LedgerConfig>,
+    ) -> Option<()> {
+        let Some(read) = &self.ledger.reads[read as usize] else {
+            return Some(());
+        };
+        let has_begun: Vec<bool> = groups
+            .iter()
+            .map(|group| match group.posting.saga {
+                Saga::End(saga) => self.has_begun(from, saga),
+                _ => true,
+            })
+            .collect();
+        let far: Vec<i64> = read.iter().zip(&from.balances).map(|(to, from)| to - from).collect();
+        let mut ways = Combinations::new(groups, has_begun, far);
+        let lost = if self.sorts.is_empty() {
+            0
+        } else if !self.is_thrifty {
+            u32::MAX
+        } else if event >= self.generous_until {
+            self.now.is_exact = false;
+            0
+        } else {
+            let (due, open) = GENEROUS[self.generosity];
+            if is_due { due } else { open }
+        };
+        if self.is_thrifty {
+            // Allow one more than the minimum that suffices.
+            for most in 0..=lost {
+                ways.find(most, budget)?;
+                if !ways.found.is_empty() {
+                    if most < lost {
+                        ways.find(most + 1, budget)?;
+                    }
+                    break;
+                }
+            }
+            self.now.is_exact &= self.sorts.is_empty();
+        } else {
+            ways.find(lost, budget)?;
+        }
+        self.now.is_exact &= !ways.is_cut;
+        for way in ways.found {
+            let mut left: Vec<(u32, Posting)> = way;
+            match self.post_all(from, &mut left, event) {
+                Some(to) => found.push(to),
+                // Other postings might have covered the shortfall temporarily.
+                None => self.now.is_exact = false,
+            }
+        }
+        Some(())
+    }
+
+    /// Applies all postings in `left` to `from` in some valid order. Returns `None` if there is no such order.
+    fn post_all(&mut self, from: &LedgerConfig, left: &mut Vec<(u32, Posting)>, event: u32) -> Option<LedgerConfig> {
+        if left.is_empty() {
+            return Some(from.clone());
+        }
+        for place in 0..left.len() {
+            let (by, posting) = left[place];
+            if let Some(to) = self.post(from, posting, by, event) {
+                left.remove(place);
+                if let Some(all) = self.post_all(&to, left, event) {
+                    return Some(all);
+                }
+                left.insert(place, (by, posting));
+            }
+        }
+        None
+    }
+}
+
+/// Returns whether the sorted multiset `part` is contained in `whole`.
+fn is_part(part: &[u32], whole: &[u32]) -> bool {
+    let mut rest = whole.iter();
+    part.len() <= whole.len() && part.iter().all(|one| rest.any(|other| other == one))
+}
+
+/// Builds an order from `placements`, placing each read-only operation as soon as its response is correct. Returns
+/// `None` if one is never placed.
+fn order(
+    ledger: &Ledger,
+    needs_money: bool,
+    by_return: &[u32],
+    sorts: &HashMap<Posting, u32, FxBuildHasher>,
+    placements: &[Placement],
+) -> Option<Vec<u32>> {
+    let mut supplies: Vec<VecDeque<u32>> = vec![VecDeque::new(); sorts.len()];
+    let mut book = LedgerReplay {
+        ledger,
+        needs_money,
+        balances: ledger.initial.clone(),
+        is_posted: vec![false; ledger.ops.len()],
+        waiting: Vec::new(),
+        order: Vec::with_capacity(ledger.ops.len()),
+    };
+    let (mut called, mut next) = (0, 0);
+    for (event, &due) in (0..).zip(by_return) {
+        let end = ledger.ops[due as usize].returned;
+        while let Some(op) = ledger.ops.get(called).filter(|op| op.call <= end) {
+            let index = called as u32;
+            called += 1;
+            match op.what {
+                LedgerOp::Post(posting) if op.returned == NEVER => supplies[sorts[&posting] as usize].push_back(index),
+                LedgerOp::Show(_) | LedgerOp::Refuse(_) | LedgerOp::Afford(_) => book.wait(index),
+                LedgerOp::Post(_) | LedgerOp::Total(..) => {}
+            }
+        }
+        while let Some(placement) = placements.get(next).filter(|placement| placement.event == event) {
+            next += 1;
+            let by = match placement.by.checked_sub(SUPPLY) {
+                None => placement.by,
+                Some(sort) => supplies[sort as usize].pop_front()?,
+            };
+            book.post(by);
+        }
+    }
+    let is_late = |&&op: &&u32| by_return.contains(&op);
+    book.waiting.iter().find(is_late).is_none().then_some(book.order)
+}
+
+/// The state of the ledger while an order is being built.
+struct LedgerReplay<'a> {
+    ledger: &'a Ledger,
+    needs_money: bool,
+    balances: Vec<i64>,
+    is_posted: Vec<bool>,
+    waiting: Vec<u32>,
+    order: Vec<u32>,
+}
+
+impl LedgerReplay<'_> {
+    fn is_seen(&self, index: u32) -> bool {
+        let has = |op: u32| self.is_posted.get(op as usize).is_some_and(|&is_posted| is_posted);
+        match self.ledger.ops[index as usize].what {
+            LedgerOp::Show(read) => self.ledger.reads[read as usize].as_ref() == Some(&self.balances),
+            LedgerOp::Afford(posting) => !self.needs_money || !self.lacks_funds(posting),
+            LedgerOp::Refuse(posting) => {
+                let lacks_funds = self.lacks_funds(posting);
+                let of = |saga: u32| self.ledger.sagas[saga as usize];
+                !self.needs_money
+                    || match posting.saga {
+                        Saga::None => lacks_funds,
+                        Saga::Begin(saga) => lacks_funds || has(of(saga).0),
+                        Saga::End(saga) => !has(of(saga).0) || has(of(saga).1),
+                    }
+            }
+            LedgerOp::Post(_) | LedgerOp::Total(..) => false,
+        }
+    }
+
+    fn lacks_funds(&self, posting: Posting) -> bool {
+        posting.from != NOWHERE && !self.ledger.may_overdraw && self.balances[posting.from as usize] < posting.amount
+    }
+
+    fn wait(&mut self, index: u32) {
+        if self.is_seen(index) {
+            self.order.push(index);
+        } else {
+            self.waiting.push(index);
+        }
+    }
+
+    fn post(&mut self, by: u32) {
+        if let LedgerOp::Post(posting) | LedgerOp::Total(posting, _) = self.ledger.ops[by as usize].what {
+            posting.apply(&mut self.balances);
+        }
+        self.order.push(by);
+        self.is_posted[by as usize] = true;
+        let mut place = 0;
+        while let Some(&waiting) = self.waiting.get(place) {
+            if self.is_seen(waiting) {
+                self.order.push(waiting);
+                self.waiting.remove(place);
+            } else {
+                place += 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! The result of a check: the verdict, its proof, and search statistics.
+//!
+//! `refusal` gathers the evidence for a "no", `sentence` names its cause, and `prose`, `picture` and `page` present it.
+
+pub(super) mod page;
+pub(super) mod picture;
+mod prose;
+pub(super) mod refusal;
+pub(super) mod sentence;
+
+use std::fmt;
+
+use super::{Method, Refusal, Spent, Witness, WitnessError};
+use crate::history::{History, Import, Op, OperationId, Output, Value};
+
+/// Whether a history is linearizable, with the evidence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// A valid order exists and was verified by replay.
+    Linearizable(Witness),
+    /// No valid order exists.
+    NotLinearizable(Box<Refusal>),
+    /// The budget ran out before a decision.
+    Unknown(Unfinished),
+}
+
+/// The progress of a search that gave up.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unfinished {
+    /// The key as text; empty for a history without keys.
+    pub key: String,
+    /// The number of the key's completed operations, in return order, that can be explained.
+    pub explained: usize,
+    /// The total number of the key's completed operations.
+    pub completed: usize,
+    /// The step limit across all keys: [`Options::steps_max`](super::Options::steps_max).
+    pub steps_max: u64,
+    /// The resource that ran out.
+    pub spent: Spent,
+}
+
+impl Unfinished {
+    pub(crate) fn new(history: &History, ids: &[OperationId], returns: u32, steps_max: u64, spent: Spent) -> Self {
+        let key = match ids.first().map(|&id| history.value(history.operation(id).op.key())) {
+            None | Some(Value::Null) => String::new(),
+            Some(key) => key.to_string(),
+        };
+        let completed = ids.iter().filter(|&&id| history.returned(id).is_some()).count();
+        Unfinished {
+            key,
+            explained: returns as usize,
+            completed,
+            steps_max,
+            spent,
+        }
+    }
+}
+
+impl fmt::Display for Unfinished {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.spent {
+            Spent::Steps => write!(f, "the budget of {} steps was spent", self.steps_max)?,
+            spent => write!(f, "the budget was spent ({spent})")?,
+        }
+        if !self.key.is_empty() {
+            write!(f, " at key {}", self.key)?;
+        }
+        write!(
+            f,
+            ": the first {} of {} completed operations can be explained, and the rest are undecided",
+            self.explained, self.completed
+        )?;
+        f.write_str("; a larger budget, fewer operations of unknown outcome or more keys would help")
+    }
+}
+
+/// Returns whether any operation in `history` got a response. A rejection counts, but an aborted transaction does not,
+/// since it carries no information.
+pub fn has_answers(history: &History) -> bool {
+    let is_answer = |op, output| !matches!((op, output), (_, None) | (Op::Txn { .. }, Some(Output::Done(false))));
+    history
+        .operations()
+        .any(|operation| is_answer(operation.op, operation.output))
+}
+
+/// The result of [`check`](super::check).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    /// The name of the model.
+    pub model: &'static str,
+    /// Operations in the history.
+    pub operations: usize,
+    /// Operations without an outcome.
+    pub unknown_outcomes: usize,
+    /// Operations that took effect as requested or returned a value.
+    pub succeeded: usize,
+    /// Whether [anything was answered](has_answers).
+    pub has_answers: bool,
+    /// The number of keys, each of which is checked separately.
+    pub keys: usize,
+    /// A summary of what was omitted when the history was imported.
+    pub import: Import,
+    /// The number of search steps, each of which tries one operation in one configuration. This is a
+    /// machine-independent measure of cost when no fast method decides.
+    pub steps: u64,
+    /// The number of keys that each method decided. Methods that decided none are omitted.
+    pub methods: Vec<(Method, usize)>,
+    /// Whether the caller's order explains the history, or `None` if none was given. A wrong order refutes nothing; the
+    /// other methods then decide the verdict.
+    pub order: Option<Result<(), WitnessError>>,
+    /// Whether the history is linearizable.
+    pub verdict: Verdict,
+}
+
+impl Report {
+    /// Returns the reason if a *linearizable* verdict is vacuous: no operation got a response, or none was left.
+    pub fn vacuous_reason(&self) -> Option<&'static str> {
+        if self.has_answers || !self.is_linearizable() {
+            None
+        } else if self.operations == 0 {
+            Some("nothing was left to check")
+        } else {
+            Some("nothing succeeded, so nothing was checked")
+        }
+    }
+
+    /// Returns whether the history was proven linearizable.
+    pub fn is_linearizable(&self) -> bool {
+        matches!(self.verdict, Verdict::Linearizable(_))
+    }
+
+    /// Returns the refusal if the history is not linearizable.
+    pub fn refusal(&self) -> Option<&Refusal> {
+        match &self.verdict {
+            Verdict::NotLinearizable(refusal) => Some(refusal),
+            Verdict::Linearizable(_) | Verdict::Unknown(_) => None,
+        }
+    }
+}
+
+/// The verdict on the first line, its reason below.
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let verdict = match &self.verdict {
+            Verdict::Linearizable(_) => "linearizable",
+            Verdict::NotLinearizable(_) => "not linearizable",
+            Verdict::Unknown(_) => "unknown",
+        };
+        let plural = if self.operations == 1 { "" } else { "s" };
+        write!(f, "{verdict}: {} operation{plural}", self.operations)?;
+        if self.unknown_outcomes > 0 {
+            write!(f, " ({} of unknown outcome)", self.unknown_outcomes)?;
+        }
+        write!(
+            f,
+            ", {} key{}, model {}",
+            self.keys,
+            if self.keys == 1 { "" } else { "s" },
+            self.model
+        )?;
+        if self.import.leaves_out() {
+            write!(f, "\nleft out: {}", self.import)?;
+        }
+        match &self.verdict {
+            Verdict::Linearizable(_) => Ok(()),
+            Verdict::NotLinearizable(refusal) => write!(f, "\n{refusal}"),
+            Verdict::Unknown(unfinished) => write!(f, "\n{unfinished}"),
+        }
+    }
+}
