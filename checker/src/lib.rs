@@ -36,6 +36,18 @@
 //! # Ok::<(), checker::models::ModelMismatch>(())
 //! ```
 //!
+//! # Features
+//!
+//! All are on by default. Without them the crate checks a history in memory against a model that is given as a type,
+//! which is what a simulation needs.
+//!
+//! | feature | adds |
+//! |---|---|
+//! | `formats` | history files: [`History::read`](history::History::read), `history::{jsonl, edn, jepsen}`, and parsing of values |
+//! | `pictures` | a refusal or an anomaly as SVG, and a history as a web page |
+//! | `by-name` | [`check_history`](linearizability::check_history) and its kin, which take a model's name, and [`guess`](models::guess) |
+//! | `consistency` | the module [`consistency`] |
+//!
 //! # The models
 //!
 //! | model | operations | initial state | responses |
@@ -63,6 +75,7 @@
 
 pub mod brute;
 mod budget;
+#[cfg(feature = "consistency")]
 pub mod consistency;
 pub mod history;
 pub mod linearizability;

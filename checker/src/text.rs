@@ -22,6 +22,7 @@ pub(crate) fn wrapped(text: &str, width: usize, indent: &str) -> String {
 }
 
 /// Escapes `text` for XML, replacing control characters with U+FFFD.
+#[cfg(feature = "pictures")]
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {

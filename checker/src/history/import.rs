@@ -7,9 +7,6 @@ use std::fmt;
 
 use super::Operation;
 
-/// The maximum number of distinct ignored field names to record.
-const PASSED_NAMES_MAX: usize = 16;
-
 /// The register version that a read observed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReadVersion {
@@ -51,16 +48,6 @@ pub struct Import {
 }
 
 impl Import {
-    /// Counts an ignored field.
-    pub(super) fn pass(&mut self, name: &str) {
-        self.passed_fields += 1;
-        if let Some(count) = self.passed_names.get_mut(name) {
-            *count += 1;
-        } else if self.passed_names.len() < PASSED_NAMES_MAX {
-            self.passed_names.insert(name.to_owned(), 1);
-        }
-    }
-
     /// Returns whether the import dropped anything from the file.
     pub fn leaves_out(&self) -> bool {
         self.nil_reads + self.versions + self.other_requests + self.nemesis_events + self.failed.len() > 0

@@ -1,25 +1,18 @@
 //! Histories: the invocations and responses that a system's clients observed, with their times.
 //!
-//! A history stores operations and their values, and is independent of the model it is checked against. [`jsonl`],
-//! [`edn`] and [`jepsen`] implement the file formats, and [`History::read`] detects which one to use.
+//! A history stores operations and their values, and is independent of the model it is checked against. With the
+//! feature `formats`, [`jsonl`], [`edn`] and [`jepsen`] implement the file formats, and [`History::read`] detects which
+//! one to use.
 
 mod clock;
 mod disturbance;
-pub mod edn;
-mod error;
-mod format;
+#[cfg(feature = "formats")]
+mod formats;
 mod import;
-mod independent;
 mod interned;
-pub mod jepsen;
-pub mod jsonl;
-mod nearest;
-mod objects;
 mod op;
 mod operation;
-mod porcupine;
 mod record;
-mod stream;
 mod value;
 
 #[cfg(test)]
@@ -27,14 +20,13 @@ mod tests;
 
 pub use clock::Clock;
 pub use disturbance::{DISTURBANCES_MAX, Disturbance};
-pub use error::{HistoryError, Place};
-pub use format::Format;
+#[cfg(feature = "formats")]
+pub use formats::{Format, HistoryError, Keys, NotAValue, Place, edn, jepsen, jsonl};
 pub use import::Import;
-pub use independent::Keys;
 pub use interned::{ListId, TextId};
 pub use op::{OPERATIONS, Op, OpInfo, Output};
 pub use operation::{Operation, OperationId};
-pub use value::{Atom, LIST_DEPTH_MAX, List, NotAValue, OwnedValue, SHOWN_CHARS_MAX, SHOWN_ITEMS_MAX, Value};
+pub use value::{Atom, LIST_DEPTH_MAX, List, OwnedValue, SHOWN_CHARS_MAX, SHOWN_ITEMS_MAX, Value};
 
 use interned::Interned;
 pub(crate) use record::PackedAtom;
@@ -128,13 +120,6 @@ impl History {
         Some(id)
     }
 
-    /// Replaces the request of the pending operation `id`. Returns `None` if the history is full.
-    fn try_replace_op(&mut self, id: OperationId, op: Op<Value<'_>>) -> Option<()> {
-        let Record { client, call, .. } = self.records[id.index()];
-        self.records[id.index()] = self.record(client, call, op)?;
-        Some(())
-    }
-
     /// Interns the values of `op` and builds a pending record. Returns `None` if the history is full.
     fn record(&mut self, client: u32, time: u64, op: Op<Value<'_>>) -> Option<Record> {
         let op = self.intern_op(op)?;
@@ -183,6 +168,7 @@ impl History {
 
     /// Moves the invocation of `id` earlier by up to `by`, measured in event timestamps if known and in history time
     /// otherwise.
+    #[cfg(feature = "consistency")]
     pub(crate) fn call_earlier(&mut self, id: OperationId, by: u64, has_event_times: bool) {
         let call = &mut self.records[id.index()].call;
         let times = &self.import.times;
@@ -195,14 +181,6 @@ impl History {
             }
             None => call.saturating_sub(by),
         };
-    }
-
-    /// Keeps the operations whose flag in `keep` is set. This changes their IDs.
-    fn retain(&mut self, keep: &[bool]) {
-        assert_eq!(keep.len(), self.records.len(), "one flag for each operation");
-        let mut flags = keep.iter();
-        self.records
-            .retain(|_| *flags.next().expect("as many flags as operations"));
     }
 
     /// Returns a copy in which register reads return `[version, value]` wherever the source file recorded a version.

@@ -13,11 +13,14 @@
 //! | `core` | the few operations that make a history impossible |
 //! | `report` | the verdict and its evidence, as data, prose, picture and page |
 //! | `online` | checks of a history while it is being recorded |
+//! | `by_name` | checks against a built-in model that is given by its name |
 //!
 //! A verdict is never a guess. *Linearizable* carries an order that was replayed. *Not linearizable* follows from an
 //! exhaustive search, either of a whole partition or of a core with all other operations free; if that exceeds the
 //! budget, it follows from a fast method's proof, and the refusal says so. An exhausted budget yields *unknown*.
 
+#[cfg(feature = "by-name")]
+mod by_name;
 mod core;
 mod methods;
 mod online;
@@ -31,13 +34,17 @@ mod tests;
 
 use crate::budget::{Budget, SharedBudget};
 use crate::history::{History, OperationId, OwnedValue};
-use crate::models::{self, Model, ModelError, ModelMismatch, Visitor};
+use crate::models::{Model, ModelMismatch};
 
 pub use crate::budget::Spent;
+#[cfg(feature = "by-name")]
+pub use by_name::{CheckError, check_history, check_history_guided, verify_history};
 pub use methods::portfolio::Method;
 pub use online::in_order::{InOrder, OutOfOrder};
 pub use online::{CallId, OnlineCheck, OnlineVerdict};
+#[cfg(feature = "pictures")]
 pub use report::page::{PAGE_OPERATIONS_MAX, page};
+#[cfg(feature = "pictures")]
 pub use report::picture::{PICTURE_OPERATIONS_MAX, picture};
 pub use report::refusal::{Attempt, OperationLine, Refusal};
 pub use report::{Report, Unfinished, Verdict, has_answers};
@@ -85,74 +92,6 @@ impl Options {
     pub fn steps_for(history: &History) -> u64 {
         Self::default().steps_max.max(50 * history.len() as u64)
     }
-}
-
-/// Why a check did not start.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CheckError {
-    /// The model does not exist, or the initial state is invalid for it.
-    #[error(transparent)]
-    Model(#[from] ModelError),
-    /// An operation has no meaning in the model.
-    #[error(transparent)]
-    Mismatch(#[from] ModelMismatch),
-}
-
-/// Checks `history` against the model called `model`, one of [`MODELS`](crate::models::MODELS).
-///
-/// # Errors
-///
-/// Fails if the model does not exist, the initial state in `options` is invalid for it, or an operation does not fit
-/// it.
-pub fn check_history(history: &History, model: &str, options: &Options) -> Result<Report, CheckError> {
-    check_history_guided(history, model, options, Guide::default())
-}
-
-/// Like [`check_history`], with a [`Guide`] from the caller.
-///
-/// # Errors
-///
-/// See [`check_history`].
-pub fn check_history_guided(
-    history: &History,
-    model: &str,
-    options: &Options,
-    guide: Guide<'_>,
-) -> Result<Report, CheckError> {
-    struct Check<'a>(&'a History, &'a Options, Guide<'a>);
-    impl Visitor for Check<'_> {
-        type Output = Result<Report, ModelMismatch>;
-        fn visit<M: Model>(self, model: &M) -> Self::Output {
-            check_guided(self.0, model, self.1, self.2)
-        }
-    }
-    Ok(models::visit(
-        model,
-        options.initial.as_ref(),
-        Check(history, options, guide),
-    )??)
-}
-
-/// Verifies `witness` against `history` and the model named `model`, starting from `initial`. Performs no search.
-///
-/// # Errors
-///
-/// The outer result fails if the model does not exist or the initial state is invalid for it. The inner result fails if
-/// the witness is wrong.
-pub fn verify_history(
-    history: &History,
-    model: &str,
-    initial: Option<&OwnedValue>,
-    witness: &Witness,
-) -> Result<Result<(), WitnessError>, ModelError> {
-    struct Verify<'a>(&'a History, &'a Witness);
-    impl Visitor for Verify<'_> {
-        type Output = Result<(), WitnessError>;
-        fn visit<M: Model>(self, model: &M) -> Self::Output {
-            self.1.verify(self.0, model)
-        }
-    }
-    models::visit(model, initial, Verify(history, witness))
 }
 
 /// Optional inputs to a check besides its [`Options`].

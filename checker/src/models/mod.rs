@@ -17,6 +17,8 @@ mod collections;
 mod counter;
 mod entry;
 mod event_log;
+#[cfg(feature = "by-name")]
+mod guess;
 mod kv;
 mod lock;
 mod mutex;
@@ -46,12 +48,14 @@ pub use collections::Collection;
 pub use counter::Counter;
 pub use entry::{Accounts, Entry};
 pub use event_log::EventLog;
+#[cfg(feature = "by-name")]
+pub use guess::{guess, guess_with_initial, nearest_mismatch};
 pub use kv::KeyValue;
 pub use lock::{Lock, LockState};
 pub use mutex::Mutex;
 pub use orders::Orders;
 pub use register::{CasRegister, Register};
-pub use registry::{MODELS, ModelError, ModelInfo, Visitor, find, guess, guess_with_initial, nearest_mismatch, visit};
+pub use registry::{MODELS, ModelError, ModelInfo, Visitor, find, visit};
 pub use semaphore::Semaphore;
 pub use sequential::{Direct, Sequential};
 pub use set::Set;

@@ -36,6 +36,7 @@ mod hints;
 mod infer;
 mod level;
 mod lists;
+#[cfg(feature = "pictures")]
 mod picture;
 mod polygraph;
 mod repair;
@@ -47,6 +48,7 @@ use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{ModelMismatch, Sequential, Transactions};
 
 pub use level::{Level, UnknownLevel};
+#[cfg(feature = "pictures")]
 pub use picture::picture;
 pub use report::{Anomaly, Link};
 

@@ -2,7 +2,9 @@
 //!
 //! `refusal` gathers the evidence for a "no", `sentence` names its cause, and `prose`, `picture` and `page` present it.
 
+#[cfg(feature = "pictures")]
 pub(super) mod page;
+#[cfg(feature = "pictures")]
 pub(super) mod picture;
 mod prose;
 pub(super) mod refusal;

@@ -4,9 +4,9 @@
 
 use std::io::{BufRead, Read};
 
+use super::detect::place_after;
 use super::edn::Reader;
-use super::format::place_after;
-use super::{HistoryError, Place};
+use crate::history::{HistoryError, Place};
 
 /// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;

@@ -9,11 +9,12 @@ use std::io::{BufRead, Read};
 use serde::Deserialize;
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
+use super::detect::place_after;
 use super::edn::{DEPTH_MAX, Form, number_or_symbol};
-use super::format::place_after;
 use super::jsonl::is_exact;
 use super::stream::FORM_BYTES_MAX;
-use super::{HistoryError, Place, value};
+use super::value;
+use crate::history::{HistoryError, Place};
 
 /// The minimum size of a read, in bytes.
 const PIECE_BYTES: usize = 1 << 18;

@@ -7,10 +7,10 @@ use serde::Deserialize;
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
 
 use super::quick;
-use crate::history::format::place_after;
-use crate::history::nearest::nearest;
+use crate::history::formats::detect::place_after;
+use crate::history::formats::nearest::nearest;
+use crate::history::formats::value::integer;
 use crate::history::op::ARGUMENTS_MAX;
-use crate::history::value::integer;
 use crate::history::{History, HistoryError, LIST_DEPTH_MAX, OPERATIONS, Op, OpInfo, Output, OwnedValue, Place, Value};
 
 /// The position of a line or array element, for error messages.

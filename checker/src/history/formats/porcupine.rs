@@ -12,10 +12,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 
+use super::detect::place_after;
 use super::edn::Form;
-use super::format::place_after;
 use super::objects::{self, Objects};
-use super::{History, HistoryError, Op, Output, OwnedValue, Place, Value};
+use crate::history::{History, HistoryError, Op, Output, OwnedValue, Place, Value};
 
 /// Reads a history of Porcupine operations.
 pub(super) fn read(source: &mut impl BufRead) -> Result<History, HistoryError> {

@@ -19,22 +19,23 @@
 //! (`:time`, `:index`, `:error`) do not affect the operations.
 //!
 //! This module finds the events in a file. `event` parses each one, `importer` pairs them up, `values` interprets their
-//! values, and `clients` numbers the clients. [`edn`](super::edn) handles the syntax, and [`jsonl`] reads events
-//! written as JSON.
+//! values, `clients` numbers the clients, and `nemesis` records the faults. [`edn`](super::edn) handles the syntax, and
+//! [`jsonl`] reads events written as JSON.
 
 mod clients;
 mod event;
 mod importer;
+mod nemesis;
 mod values;
 
 use std::io::{BufRead, Read};
 
+use super::detect::place_after;
 use super::edn::{Form, Reader};
-use super::format::place_after;
 use super::independent::{Shape, ShapeDetector};
 use super::jsonl::{self, LINE_BYTES_MAX};
 use super::stream::Stream;
-use super::{Format, History, HistoryError, Keys, OwnedValue, Place};
+use crate::history::{Format, History, HistoryError, Keys, OwnedValue, Place};
 
 use event::{ParsedEvent, event_of, process_of};
 pub(super) use importer::Importer;

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
 use super::line::is_exact;
-use crate::history::value::integer;
+use crate::history::formats::value::integer;
 use crate::history::{History, Operation, Output, Value};
 
 /// Writes `history` in order, one operation per line. The output round-trips through [`read`](super::read).

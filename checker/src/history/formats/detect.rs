@@ -3,7 +3,8 @@
 use std::io::{BufRead, Cursor, Read};
 
 use super::independent::KEYS_LOOK_BYTES_MAX;
-use super::{History, HistoryError, Keys, Place, jepsen, jsonl, porcupine};
+use super::{jepsen, jsonl, porcupine};
+use crate::history::{History, HistoryError, Keys, Place};
 
 /// The maximum number of bytes examined to detect the format. More leading whitespace than this is an error.
 const LOOK_BYTES_MAX: usize = 1 << 16;

@@ -8,7 +8,7 @@
 //! {"client":0,"op":"append","key":"0","value":"x","call":2,"return":3}
 //! ```
 //!
-//! [`OPERATIONS`](super::OPERATIONS) lists every operation, its arguments (`value`, or `from` and `to`) and its
+//! [`OPERATIONS`](crate::history::OPERATIONS) lists every operation, its arguments (`value`, or `from` and `to`) and its
 //! possible responses: a value (`output`), a boolean (`ok`), or neither.
 //!
 //! `return: null` marks an unknown outcome, in which case `output` and `ok` are omitted. Keys and values may be any
@@ -29,12 +29,12 @@ use std::io::{BufRead, Read};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
+use super::detect::place_after;
 use super::edn::Form;
-use super::format::place_after;
 use super::independent::{Shape, ShapeDetector};
 use super::jepsen::{Importer, look_at};
 use super::objects::{self, Objects};
-use super::{History, HistoryError, OperationId, Place};
+use crate::history::{History, HistoryError, OperationId, Place};
 
 pub(super) use line::is_exact;
 pub(crate) use line::value;

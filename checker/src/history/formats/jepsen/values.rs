@@ -1,7 +1,7 @@
 //! Converts the `:value` of an event to a plain value, a transaction or a transfer.
 
 use super::event::{Problem, word};
-use crate::history::edn::Form;
+use crate::history::formats::edn::Form;
 use crate::history::{LIST_DEPTH_MAX, OwnedValue, Value};
 
 /// Returns the items of a two-element vector.

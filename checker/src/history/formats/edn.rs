@@ -7,8 +7,8 @@
 
 use std::borrow::Cow;
 
-use super::format::place_after;
-use super::{HistoryError, Place};
+use super::detect::place_after;
+use crate::history::{HistoryError, Place};
 
 pub use super::stream::FORM_BYTES_MAX;
 

@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use super::clients::{Clients, Process};
 use super::event::{Event, ParsedEvent, Problem, event_of, ignored_fields, process_of, word};
+use super::nemesis;
 use super::values::{
     accesses, filled_in, has_null, is_transaction, items, pair, registers, transfer, value_of, with_hints,
 };
-use crate::history::edn::Form;
+use crate::history::formats::edn::Form;
+use crate::history::formats::independent::Shape;
+use crate::history::formats::nearest::nearest;
 use crate::history::import::ReadVersion;
-use crate::history::independent::Shape;
-use crate::history::nearest::nearest;
 use crate::history::op::ARGUMENTS_MAX;
 use crate::history::{
-    Atom, History, HistoryError, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, OwnedValue, Value, disturbance,
+    Atom, History, HistoryError, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, OwnedValue, Value,
 };
 
 /// Builds a history from a stream of events.
@@ -118,7 +119,7 @@ impl Importer {
     fn disturb(&mut self, name: Option<&str>) {
         self.history.import.nemesis_events += 1;
         if let Some(name) = name {
-            disturbance::add(&mut self.history.disturbances, name, self.time);
+            nemesis::add(&mut self.history.disturbances, name, self.time);
         }
     }
 

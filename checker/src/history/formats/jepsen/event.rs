@@ -1,8 +1,8 @@
 //! Parses a single Jepsen event, and locates errors within it.
 
 use super::clients::Process;
-use crate::history::edn::{Form, Reader};
-use crate::history::format::place_after;
+use crate::history::formats::detect::place_after;
+use crate::history::formats::edn::{Form, Reader};
 use crate::history::{HistoryError, Place};
 
 /// A client's invocation or completion.
