@@ -13,8 +13,14 @@
 // A benchmark measures elapsed time and computes rates.
 #![allow(clippy::float_arithmetic, missing_docs)]
 
-#[path = "../tests/support/mod.rs"]
-mod support;
+#[path = "../tests/suite/support"]
+#[expect(dead_code, reason = "the tests use the rest")]
+mod support {
+    pub mod appends;
+    pub mod draws;
+    pub mod long;
+    pub mod oracle;
+}
 
 use std::process::Command;
 

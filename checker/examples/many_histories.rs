@@ -3,8 +3,13 @@
 //! Each history has five clients and five keys of a string map, and one operation in fifty has an unknown outcome. All
 //! histories are linearizable by construction; every other one writes only distinct values.
 
-#[path = "../tests/support/mod.rs"]
-mod support;
+#[path = "../tests/suite/support"]
+#[expect(dead_code, reason = "the tests use the rest")]
+mod support {
+    pub mod draws;
+    pub mod long;
+    pub mod oracle;
+}
 
 use checker::linearizability::{Options, check};
 use checker::models::KeyValue;

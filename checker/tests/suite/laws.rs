@@ -3,19 +3,17 @@
 //! The suite checks a sample; `make fuzz-checker` checks 10,000 small and 10,000 large refusals per model against the
 //! laws in `support/laws.rs`.
 
-mod support;
-
 use std::collections::BTreeMap;
 
+use crate::support::claims::KINDS;
+use crate::support::draws::Draws;
+use crate::support::laws::{LawReport, Laws};
+use crate::support::long::{self, Shape};
+use crate::support::oracle::{self, Values};
+use crate::support::small;
 use checker::history::History;
 use checker::linearizability::{Options, Verdict, check_history};
 use checker::models::{Model, Visitor, visit};
-use support::claims::KINDS;
-use support::draws::Draws;
-use support::laws::{LawReport, Laws};
-use support::long::{self, Shape};
-use support::oracle::{self, Values};
-use support::small;
 
 /// Refusals of each model in the test suite.
 const SLICE: u64 = 60;

@@ -1,14 +1,12 @@
 //! Tests the fast methods against the general search, through the public API, on histories that are too long for brute
 //! force.
 
-mod support;
-
+use crate::support::long::{self, Shape};
+use crate::support::oracle::{self, Values};
+use crate::support::same::Opaque;
 use checker::history::History;
 use checker::linearizability::{Method, Options, Report, Verdict, check, check_history};
 use checker::models::{Model, Visitor, visit};
-use support::long::{self, Shape};
-use support::oracle::{self, Values};
-use support::same::Opaque;
 
 /// Histories of each model and shape in the test suite.
 const SLICE: u64 = 6;

@@ -1,12 +1,10 @@
 //! Tests sequential consistency and bounded staleness against a search of all orders.
 
-mod support;
-
+use crate::support::{oracle, small};
 use checker::consistency::{SequentialVerdict, check_sequential, check_sequential_until, with_stale_reads};
 use checker::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue};
 use checker::linearizability::{Options, Spent, check};
 use checker::models::{Model, Visitor, visit};
-use support::{oracle, small};
 
 const SLICE: u64 = 600;
 

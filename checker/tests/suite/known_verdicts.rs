@@ -1,8 +1,8 @@
 //! Real histories, recorded from etcd, RethinkDB, MongoDB and a key-value lab, with the verdicts of their own test
 //! suites.
 //!
-//! They are not part of the repository: the test looks for them beside the workspace, and says so when they are not
-//! there.
+//! They are not part of the repository. `SQUALL_PUBLIC` names a folder whose `histories/verdicts.tsv` has a header and,
+//! for each history, its file, model, initial value and verdict.
 
 use std::fs;
 use std::io::BufReader;
@@ -12,12 +12,12 @@ use checker::history::History;
 use checker::linearizability::{Options, Verdict, check_history};
 
 #[test]
-fn every_known_verdict_is_reached() {
-    let folder = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/histories"));
-    let Ok(table) = fs::read_to_string(folder.join("verdicts.tsv")) else {
-        eprintln!("skipped: no recorded histories in {}", folder.display());
-        return;
-    };
+#[ignore = "it needs recorded histories that are not ours to copy: set SQUALL_PUBLIC to their folder"]
+fn public_histories_get_their_known_verdicts() {
+    let public = std::env::var_os("SQUALL_PUBLIC").expect("set SQUALL_PUBLIC to the folder that holds `histories`");
+    let folder = PathBuf::from(public).join("histories");
+    let table = folder.join("verdicts.tsv");
+    let table = fs::read_to_string(&table).unwrap_or_else(|error| panic!("{}: {error}", table.display()));
     let (mut wrong, mut steps_total, mut count) = (Vec::new(), 0, 0);
     for row in table.lines().skip(1) {
         let fields: Vec<&str> = row.split('\t').collect();
@@ -54,6 +54,7 @@ fn every_known_verdict_is_reached() {
         count += 1;
     }
     println!("{count} histories, {steps_total} steps");
+    assert!(count > 0, "{} lists no history", folder.display());
     assert!(
         wrong.is_empty(),
         "{} wrong verdicts:\n{}",

@@ -6,9 +6,6 @@
 //! wraps a model so that only the general search can check it. `laws` checks a refusal against every order (`orders`)
 //! and its sentence word for word (`claims`).
 
-// Each test and benchmark uses only part of this module.
-#![allow(dead_code)]
-
 pub mod appends;
 pub mod claims;
 pub mod draws;

@@ -1,11 +1,9 @@
 //! Anomalies planted in correct histories are found at exactly the levels that forbid them, each with its name and
 //! shortest cycle.
 
-mod support;
-
+use crate::support::appends;
 use checker::history::{History, Op, Output, OwnedValue};
 use checker::transactions::{Anomaly, IsolationVerdict, Level, check, picture};
-use support::appends;
 
 /// A transaction: its client, its accesses and its answers, as JSON with single quotes. The answer `null` aborts it.
 type Txn = (u32, String, String);

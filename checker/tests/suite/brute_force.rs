@@ -2,13 +2,11 @@
 //!
 //! The suite checks a slice; `make fuzz-checker` checks 200,000 histories of each model.
 
-mod support;
-
+use crate::support::{oracle, small};
 use checker::brute;
 use checker::history::History;
 use checker::linearizability::{Options, Report, Verdict, check_history};
 use checker::models::{MODELS, Model, Visitor, visit};
-use support::{oracle, small};
 
 /// Histories of each model in the test suite.
 const SLICE: u64 = 1_500;

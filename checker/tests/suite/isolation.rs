@@ -1,13 +1,11 @@
 //! Tests isolation levels against brute force, which checks every order of a tiny history's transactions against the
 //! level's definition.
 
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::support::draws::Draws;
 use checker::history::{History, Op, Output, OwnedValue};
 use checker::transactions::{IsolationVerdict, Level, check};
-use support::draws::Draws;
 
 /// A step of a transaction: a key, and the value read, written or appended.
 #[derive(Clone, Debug)]

@@ -1,16 +1,14 @@
 //! Feeds histories to the online checker event by event. It must refuse each at the first event at which an offline
 //! check of the prefix does, or not at all.
 
-mod support;
-
+use crate::support::draws::Draws;
+use crate::support::long::{self, Shape};
+use crate::support::oracle::{self, Values};
+use crate::support::same::Opaque;
+use crate::support::small;
 use checker::history::{History, Op, Operation, OperationId, Output, OwnedValue};
 use checker::linearizability::{InOrder, OnlineCheck, OnlineVerdict, Options, OutOfOrder, Verdict, check};
 use checker::models::{KeyValue, Model, Visitor, visit};
-use support::draws::Draws;
-use support::long::{self, Shape};
-use support::oracle::{self, Values};
-use support::same::Opaque;
-use support::small;
 
 const SLICE: u64 = 1_000;
 

@@ -1,0 +1,14 @@
+//! The checker's tests through its public interface. They are one program, so that `support` and the checks for each
+//! model are compiled once.
+
+mod anomalies;
+mod brute_force;
+mod consistency;
+mod isolation;
+mod known_verdicts;
+mod laws;
+mod methods;
+mod online;
+mod refusals;
+mod shapes;
+mod support;
