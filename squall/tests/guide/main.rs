@@ -1,7 +1,8 @@
 //! Checks that the guide and README are accurate: quoted files match the repository, and commands print the output
 //! shown. This runs the binary and does not link the engine.
 //!
-//! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide` updates the pages with the current files and output.
+//! `SNAPSHOTS=overwrite cargo test -p squall-cli --test guide -- --include-ignored` updates the pages with the current
+//! files and output.
 
 mod links;
 
@@ -19,7 +20,7 @@ fn squall() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// The program that `make outside` builds. Its page is skipped if the program is missing.
+/// The program that `make outside` builds.
 fn outside() -> PathBuf {
     squall().with_file_name("../apart/debug/outside")
 }
@@ -176,18 +177,12 @@ fn the_recorder_in_rust_compiles() {
 fn hold(page: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect("a page is text");
-    let has_python = || Command::new("python3").arg("--version").output().is_ok();
-    for (command, is_there, remedy) in [
-        (
-            "$ cargo run",
-            outside().exists(),
-            "`make outside` builds the program that it runs",
-        ),
-        ("$ python3", has_python(), "it needs python3"),
-    ] {
-        if text.contains(command) && !is_there {
-            return eprintln!("{page} is not looked at: {remedy}");
-        }
+    if text.contains("$ cargo run") {
+        assert!(outside().exists(), "{page} runs a program that `make outside` builds");
+    }
+    if text.contains("$ python3") {
+        let python = Command::new("python3").arg("--version").output();
+        assert!(python.is_ok(), "{page} needs python3");
     }
     let shown = Data::read_from(&path, None).raw();
     let assert = Assert::new().action_env("SNAPSHOTS");
@@ -195,7 +190,7 @@ fn hold(page: &str) {
 }
 
 macro_rules! pages {
-    ($($test:ident $page:literal;)+) => {
+    ($($(#[$attribute:meta])* $test:ident $page:literal;)+) => {
         /// Every page that shows a command's output or quotes a file has a test.
         #[test]
         fn no_page_is_forgotten() {
@@ -207,7 +202,7 @@ macro_rules! pages {
             }
         }
 
-        $(#[test] fn $test() { hold($page); })+
+        $(#[test] $(#[$attribute])* fn $test() { hold($page); })+
     };
 }
 
@@ -215,8 +210,10 @@ pages! {
     readme "README.md";
     first_failure "docs/guide/first-failure.md";
     first_scenario "docs/guide/first-scenario.md";
+    #[ignore = "needs the program that `make outside` builds"]
     your_own_system "docs/guide/your-own-system.md";
     somebody_elses_crate "docs/guide/somebody-elses-crate.md";
+    #[ignore = "needs python3"]
     histories "docs/guide/histories.md";
     transactions "docs/guide/transactions.md";
     faults "docs/guide/faults.md";
