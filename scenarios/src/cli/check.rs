@@ -353,18 +353,19 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
         Ok(path) => notice(global, &format_args!("{what}: {}", path.display())),
         Err(error) => output::warn(&error),
     };
-    // Both files would claim something about the history that holds only with its reads moved earlier.
+    // The page would claim something about the history that holds only with its reads moved earlier.
     let is_stale = matches!(args.consistency, Consistency::Stale(_));
-    if is_stale && (args.witness.is_some() || args.html.is_some()) {
-        notice(
-            global,
-            &"--witness and --html are for linearizability; neither is written",
-        );
+    if is_stale && args.html.is_some() {
+        notice(global, &"--html is for linearizability; no page is written");
     }
     match (&args.witness, &report.verdict) {
-        _ if is_stale => {}
         (Some(path), Verdict::Linearizable(witness)) => {
-            tell("witness", catch_panic(|| Draft::create(path)?.write_witness(witness)));
+            let what = if is_stale {
+                "witness, in which reads may be stale"
+            } else {
+                "witness"
+            };
+            tell(what, catch_panic(|| Draft::create(path)?.write_witness(witness)));
         }
         (Some(_), _) => notice(global, &"no witness is written: no order was found"),
         (None, _) => {}

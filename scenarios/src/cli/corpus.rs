@@ -11,8 +11,11 @@ use crate::atomic_file;
 use crate::capsule::{Capsule, Expectation, Outcome, compare};
 use crate::program;
 use crate::run::RunOptions;
-use clap::{Args, Subcommand};
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{Arg, Args, Command, Subcommand, ValueHint};
 use serde::Serialize;
+use std::ffi::OsStr;
 use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -42,8 +45,8 @@ enum CorpusCommand {
         #[arg(value_name = "CAPSULE", required = true)]
         capsules: Vec<PathBuf>,
         /// The corpus directory
-        #[arg(long, value_name = "DIR", default_value = DEFAULT)]
-        dir: PathBuf,
+        #[arg(long, value_name = "DIR", default_value = DEFAULT, value_parser = DirParser, value_hint = ValueHint::AnyPath)]
+        dir: CorpusDir,
         /// Expect the run to pass because the bug is fixed
         #[arg(long)]
         expect_pass: bool,
@@ -51,14 +54,14 @@ enum CorpusCommand {
     /// List the capsules in the corpus
     List {
         /// The corpus directory
-        #[arg(value_name = "DIR", default_value = DEFAULT)]
-        dir: PathBuf,
+        #[arg(value_name = "DIR", default_value = DEFAULT, value_parser = DirParser, value_hint = ValueHint::AnyPath)]
+        dir: CorpusDir,
     },
     /// Replay each capsule and check that it ends as expected
     Verify {
         /// The corpus directory
-        #[arg(value_name = "DIR", default_value = DEFAULT)]
-        dir: PathBuf,
+        #[arg(value_name = "DIR", default_value = DEFAULT, value_parser = DirParser, value_hint = ValueHint::AnyPath)]
+        dir: CorpusDir,
         /// Also fail if a capsule is stale: it ends as expected, but its events have changed
         #[arg(long)]
         same: bool,
@@ -68,8 +71,8 @@ enum CorpusCommand {
     /// Remove capsules that no longer reproduce their failure or are not the smallest for it
     Prune {
         /// The corpus directory
-        #[arg(value_name = "DIR", default_value = DEFAULT)]
-        dir: PathBuf,
+        #[arg(value_name = "DIR", default_value = DEFAULT, value_parser = DirParser, value_hint = ValueHint::AnyPath)]
+        dir: CorpusDir,
     },
 }
 
@@ -82,6 +85,58 @@ impl CorpusArgs {
 
 /// The default corpus directory.
 const DEFAULT: &str = "corpus";
+/// The default directory of the first release. A project that has only this one goes on using it.
+const FORMER_DEFAULT: &str = "scenarios/corpus";
+
+/// The corpus directory on the command line.
+#[derive(Clone, Debug)]
+struct CorpusDir {
+    path: PathBuf,
+    /// Whether the user named it.
+    is_named: bool,
+}
+
+impl CorpusDir {
+    /// Returns the directory to use.
+    fn locate(&self, global: &Global) -> &Path {
+        let former = Path::new(FORMER_DEFAULT);
+        if self.is_named || !former.is_dir() {
+            return &self.path;
+        }
+        if self.path.exists() {
+            let text = format_args!("corpus: {DEFAULT}; {FORMER_DEFAULT} is left out unless you name it");
+            output::notice(global, &text);
+            return &self.path;
+        }
+        output::notice(global, &format_args!("corpus: {FORMER_DEFAULT}"));
+        former
+    }
+}
+
+/// Parses a [`CorpusDir`], which needs to know where its value came from.
+#[derive(Clone)]
+struct DirParser;
+
+impl TypedValueParser for DirParser {
+    type Value = CorpusDir;
+
+    fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<CorpusDir, clap::Error> {
+        self.parse_ref_(command, arg, value, ValueSource::CommandLine)
+    }
+
+    fn parse_ref_(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+        source: ValueSource,
+    ) -> Result<CorpusDir, clap::Error> {
+        Ok(CorpusDir {
+            path: PathBufValueParser::new().parse_ref(command, arg, value)?,
+            is_named: source != ValueSource::DefaultValue,
+        })
+    }
+}
 
 /// Runs `squall corpus`.
 pub fn corpus(args: &CorpusArgs, global: &Global) -> Done {
@@ -90,10 +145,10 @@ pub fn corpus(args: &CorpusArgs, global: &Global) -> Done {
             capsules,
             dir,
             expect_pass,
-        } => add(capsules, dir, *expect_pass, global),
-        CorpusCommand::List { dir } => list(dir, global),
-        CorpusCommand::Verify { dir, same, reports } => verify(dir, *same, reports, global),
-        CorpusCommand::Prune { dir } => prune(dir, global),
+        } => add(capsules, dir.locate(global), *expect_pass, global),
+        CorpusCommand::List { dir } => list(dir.locate(global), global),
+        CorpusCommand::Verify { dir, same, reports } => verify(dir.locate(global), *same, reports, global),
+        CorpusCommand::Prune { dir } => prune(dir.locate(global), global),
     }
 }
 

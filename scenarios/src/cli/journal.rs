@@ -1,8 +1,8 @@
 //! The journal of a sweep, `journal.jsonl`, from which `squall sweep --resume DIR` continues.
 //!
 //! The first line describes the sweep, and each later line is a [`Record`]. Each line is written in one piece, and a
-//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. A journal from
-//! a different sweep or build is rejected, because its counts would be added to unrelated runs.
+//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. Any build reads a
+//! journal, but only the one that wrote it resumes it, because its counts would be added to unrelated runs.
 
 use super::error::CliError;
 use super::output::{self, notice};
@@ -10,6 +10,7 @@ use super::subject::{Subject, quoted};
 use super::{Global, artifacts, isolate};
 use crate::TOOL;
 use crate::atomic_file::{self, AppendFile};
+use crate::plain;
 use crate::program;
 use crate::scenario;
 use crate::sweep::isolate::Limits;
@@ -205,7 +206,20 @@ impl Header {
             seeds: self.seeds.clone(),
             ..other.clone()
         };
-        self.difference(&same_seeds)
+        self.difference(&same_seeds).or_else(|| {
+            let (ours, theirs) = (self.writer(), other.writer());
+            (ours != theirs).then(|| format!("by {theirs}, not {ours}, and the runs of two builds may differ"))
+        })
+    }
+
+    /// Names the binary that ran the sweep.
+    fn writer(&self) -> String {
+        plain::line(&format!("{} (build {})", self.tool, self.build)).to_string()
+    }
+
+    /// Names the binary that ran the sweep, unless it is this one. Only that binary can run the sweep's seeds again.
+    pub fn other_writer(&self) -> Option<String> {
+        (self.tool != TOOL || self.build != build()).then(|| self.writer())
     }
 
     /// Returns the planned number of runs, or `None` if only time limits the sweep.
@@ -320,18 +334,18 @@ impl Journal {
         file.file().try_lock().map_err(|error| busy(&path, error))?;
         let JournalContents {
             header, begun, length, ..
-        } = read(&path)?;
+        } = read(&path, header)?;
         // Drop a torn last line before appending.
         file.file().set_len(length).map_err(unreadable)?;
         let file = Some(file);
         Ok((Self { path, file }, header, begun))
     }
 
-    /// Reads the journal of a finished or killed sweep. Returns `None` if the sweep was killed before it wrote its
-    /// header.
+    /// Reads the journal of a finished or killed sweep of any build. Returns `None` if the sweep was killed before it
+    /// wrote its header.
     ///
     /// # Errors
-    /// Fails if the directory does not exist, or if the journal is unreadable or from a different build.
+    /// Fails if the directory does not exist, or if the journal is unreadable.
     pub fn contents(folder: &Path) -> Result<Option<JournalContents>, CliError> {
         let path = folder.join(NAME);
         if !path.exists() {
@@ -344,7 +358,7 @@ impl Journal {
         if first_line_is_torn(&path)? {
             return Ok(None);
         }
-        read(&path).map(Some)
+        read(&path, header_of_any_build).map(Some)
     }
 
     /// Checks that the journal belongs to the `wanted` sweep.
@@ -433,7 +447,7 @@ fn none_in(folder: &Path) -> CliError {
     }
 }
 
-fn read(path: &Path) -> Result<JournalContents, CliError> {
+fn read(path: &Path, parse_header: fn(&[u8]) -> Result<Header, String>) -> Result<JournalContents, CliError> {
     let bad = |number: u64, what: String| CliError::BadFile {
         path: path.to_owned(),
         what: format!("line {number}: {what}"),
@@ -461,7 +475,7 @@ fn read(path: &Path) -> Result<JournalContents, CliError> {
         length += read as u64;
         match &mut head {
             None => {
-                let header = header(&line).map_err(|what| bad(number, what))?;
+                let header = parse_header(&line).map_err(|what| bad(number, what))?;
                 let begun = SweepState::new(header.scenarios.len());
                 head = Some((header, begun));
             }
@@ -490,6 +504,19 @@ fn read(path: &Path) -> Result<JournalContents, CliError> {
 
 /// Parses the first line and checks that this build wrote it.
 pub fn header(line: &[u8]) -> Result<Header, String> {
+    let header = header_of_any_build(line)?;
+    if header.other_writer().is_some() {
+        return Err(
+            "it was written by a different build of squall, whose runs may differ: use that binary, or sweep these \
+             seeds again"
+                .to_owned(),
+        );
+    }
+    Ok(header)
+}
+
+/// Parses the first line for a command that adds no runs to the sweep.
+pub fn header_of_any_build(line: &[u8]) -> Result<Header, String> {
     #[derive(Deserialize)]
     struct Writer {
         schema: String,
@@ -497,19 +524,15 @@ pub fn header(line: &[u8]) -> Result<Header, String> {
     }
     let no_journal = |error| format!("this is not a sweep journal: {error}");
     let writer: Writer = serde_json::from_slice(line).map_err(no_journal)?;
-    if writer.schema != SCHEMA || writer.tool != TOOL {
+    if writer.schema != SCHEMA {
         return Err(format!(
-            "it was written by {} as {}, but this is {TOOL} with {SCHEMA}: resume it with that version",
+            "it was written by {} as {}, but this is {TOOL} with {SCHEMA}: use that version",
             writer.tool, writer.schema
         ));
     }
     let header: Header = serde_json::from_slice(line).map_err(no_journal)?;
-    if header.build != build() {
-        return Err(
-            "it was written by a different build of squall, whose runs may differ: use that binary, or sweep these \
-             seeds again"
-                .to_owned(),
-        );
+    if header.scenarios.is_empty() {
+        return Err("it names no scenario".to_owned());
     }
     if header
         .scenarios

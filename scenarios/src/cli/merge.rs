@@ -1,4 +1,7 @@
 //! `squall merge`: combines the sweeps of several machines, complete or not, into one report.
+//!
+//! The sweeps must be of one build, which need not be this one. The results of another build are only read: none of its
+//! seeds is run again, since this build may run it differently.
 
 use super::ci::{self, Reports};
 use super::error::CliError;
@@ -156,9 +159,16 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
     let report = merged.report(&scenarios);
     let interrupted = interruption();
     let shrinking = args.shrink.options(shards[0].kept.header.shrinks, sweep::processors());
+    let run_by = shards[0].kept.header.other_writer();
+    if let Some(writer) = &run_by {
+        notice_other_build(global, writer);
+    }
     let keep = |subject: &Subject, group: &Group, of: u64| {
         kept(&shards, group, of, &args.out).unwrap_or_else(|| {
             sweep::announce(global, &subjects, std::slice::from_ref(group));
+            if run_by.is_some() {
+                return (None, None);
+            }
             isolate::save_failure(
                 global,
                 subject,
@@ -169,11 +179,23 @@ pub fn merge(args: &MergeArgs, global: &Global) -> Done {
         })
     };
     let failures = sweep::failures(&subjects, &report, keep);
-    let result = sweep::SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing);
+    let mut result = sweep::SweepResult::of_parts(&subjects, &report, failures, shards.len(), missing);
+    result.run_by = run_by;
     let suite = result.suite(&subjects);
     ci::result(global, drafts, &result, &suite, || result.text(global.verbose));
     sweep::write(global, &args.out, &result);
     Ok(result.exit_code)
+}
+
+/// Says that the results are those of `writer`, a build other than this one.
+pub fn notice_other_build(global: &Global, writer: &str) {
+    output::notice(
+        global,
+        &format_args!(
+            "these runs were made by another build, {writer}: none is run again here, and only that binary can add \
+             missing seeds or a failure's missing files"
+        ),
+    );
 }
 
 /// Adds and reports each failure in `found` that the merged parts do not contain.

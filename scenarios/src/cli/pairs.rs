@@ -120,7 +120,7 @@ fn read(path: &Path) -> Result<Pairs, CliError> {
     })?;
     let saved: Saved = serde_json::from_reader(std::io::BufReader::new(file)).map_err(|error| CliError::BadFile {
         path,
-        what: format!("it has no counts of pairs ({error}): give the --out directory of a sweep"),
+        what: format!("it has no counts of pairs ({error}): give the --out directory of a sweep, and run one again that is older than these counts"),
     })?;
     Ok(saved.pairs)
 }

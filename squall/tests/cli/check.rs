@@ -462,7 +462,8 @@ fn the_cases_beside_the_checkout_have_their_right_answers() {
     assert_eq!(heap.code, Some(100), "{heap:?}");
 }
 
-/// A history that passes only with stale reads is not reported as linearizable, nor its order as a witness.
+/// A history that passes only with stale reads is not reported as linearizable. Its witness has the stale read
+/// before the write that it missed.
 #[test]
 fn stale_reads_have_a_verdict_of_their_own() {
     let lines = [
@@ -474,7 +475,8 @@ fn stale_reads_have_a_verdict_of_their_own() {
     let path = witness.to_str().unwrap();
     let found = check("stale", &lines, &["--consistency", "stale:6", "--witness", path]);
     assert_eq!(verdict(&found), (Some(0), "bounded staleness".to_owned()), "{found:?}");
-    assert!(!witness.exists(), "{found:?}");
+    let written: serde_json::Value = serde_json::from_slice(&std::fs::read(&witness).unwrap()).unwrap();
+    assert_eq!(written["orders"], serde_json::json!([[0, 2, 1]]), "{written}");
     let found = check("stale-too-much", &lines, &["--consistency", "stale:1"]);
     assert_eq!(
         verdict(&found),

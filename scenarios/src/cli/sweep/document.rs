@@ -33,6 +33,10 @@ pub struct SweepResult {
     schema: &'static str,
     /// The name and version of the tool that wrote this.
     pub(super) tool: &'static str,
+    /// In a merged sweep, the build that made the runs, if it is not the one that wrote this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub run_by: Option<String>,
     /// `pass`, `fail`, `interrupted`, or `incomplete` where parts are missing.
     pub(super) verdict: &'static str,
     /// The process exit code.
@@ -189,6 +193,7 @@ impl SweepResult {
         Self {
             schema: "squall-sweep/1",
             tool: TOOL,
+            run_by: None,
             missing: Vec::new(),
             verdict: match (report.interrupted, failures.is_empty()) {
                 (true, _) => "interrupted",

@@ -38,6 +38,33 @@ impl ReplaySpec {
 }
 
 impl ReplaySpec {
+    /// Reads `squall run SCENARIO --seed SEED [--set KEY=VALUE]… [--bug ID]`, the only form in which the first release
+    /// recorded a run.
+    fn parse(line: &str) -> Option<Self> {
+        let words = split_quoted(line)?;
+        let [_, command, scenario, options @ ..] = words.as_slice() else {
+            return None;
+        };
+        let mut spec = Self {
+            scenario: scenario.clone(),
+            set: Vec::new(),
+            bug: None,
+        };
+        for option in options.chunks(2) {
+            let [flag, value] = option else { return None };
+            match flag.as_str() {
+                "--seed" => {}
+                "--bug" => spec.bug = Some(value.clone()),
+                "--set" => {
+                    let (key, value) = value.split_once('=')?;
+                    spec.set.push((key.to_owned(), value.to_owned()));
+                }
+                _ => return None,
+            }
+        }
+        (command == "run").then_some(spec)
+    }
+
     /// Converts a run from a campaign's ledger.
     pub(super) fn known(run: &campaign::RunSpec) -> Self {
         Self {
@@ -46,6 +73,23 @@ impl ReplaySpec {
             bug: run.bug.clone(),
         }
     }
+}
+
+/// Splits a line into the words that [`quoted`](crate::cli::subject::quoted) was given. Returns `None` if a quote is
+/// left open.
+fn split_quoted(line: &str) -> Option<Vec<String>> {
+    let (mut words, mut word, mut is_quoted) = (Vec::new(), String::new(), false);
+    let mut characters = line.chars();
+    while let Some(character) = characters.next() {
+        match character {
+            '\'' => is_quoted = !is_quoted,
+            '\\' if !is_quoted => word.push(characters.next()?),
+            ' ' if !is_quoted => words.push(std::mem::take(&mut word)),
+            _ => word.push(character),
+        }
+    }
+    words.push(word);
+    (!is_quoted).then_some(words)
 }
 
 /// The part of `results.json` that this module reads.
@@ -57,7 +101,9 @@ struct Results {
 #[derive(Deserialize)]
 struct FailureEntry {
     signature: String,
-    run: ReplaySpec,
+    /// The first release wrote only `replay`.
+    run: Option<ReplaySpec>,
+    replay: Option<String>,
     seed: Option<String>,
 }
 
@@ -92,9 +138,18 @@ pub(super) fn of_last(folder: &Path) -> Result<LastFailures, CliError> {
         let Some(of) = kept.seed.and_then(|text| seed::parse(&text).ok()) else {
             continue;
         };
-        match runs.iter_mut().find(|(run, _)| *run == kept.run) {
+        let Some(spec) = kept.run.or_else(|| ReplaySpec::parse(kept.replay.as_deref()?)) else {
+            return Err(CliError::BadFile {
+                path,
+                what: format!(
+                    "the failure {} has no `run`, and its `replay` is no `run` command: sweep its seed again",
+                    crate::plain::line(&kept.signature)
+                ),
+            });
+        };
+        match runs.iter_mut().find(|(run, _)| *run == spec) {
             Some((_, seeds)) => seeds.push(of),
-            None => runs.push((kept.run, vec![of])),
+            None => runs.push((spec, vec![of])),
         }
     }
     if runs.is_empty() {

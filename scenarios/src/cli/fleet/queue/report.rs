@@ -1,18 +1,18 @@
 //! `squall fleet report`: merges the results of a sweep in the queue.
 //!
 //! Workers store counts and seeds only. Traces, stories and capsules are made here, once for each signature, by running
-//! the seed again.
+//! the seed again. A sweep of another build is reported without them.
 
 use super::{Database, SweepSelection, stored};
 use crate::cli::ci::{self, Reports};
 use crate::cli::error::CliError;
 use crate::cli::fleet::counted;
-use crate::cli::journal::{Header, build};
+use crate::cli::journal::Header;
 use crate::cli::output::grouped;
 use crate::cli::shard::Shard;
 use crate::cli::signals::interruption;
 use crate::cli::sweep::{self, AutoShrinkArgs, SweepResult};
-use crate::cli::{Done, Global, commit, isolate, merge, output};
+use crate::cli::{Done, Global, isolate, merge, output};
 use crate::sweep::merge::MergedSweep;
 use clap::Args;
 use squall_queue::{State, Sweep};
@@ -36,15 +36,7 @@ pub struct ReportArgs {
 pub fn report(args: &ReportArgs, global: &Global) -> Done {
     let (database, queued) = args.selection.open()?;
     let id = &queued.id;
-    if queued.build != build() {
-        return Err(CliError::Usage(format!(
-            "sweep {id} was submitted by a different build (commit {}), and only that binary can run its seeds \
-             again; `{}` shows its failures with any build",
-            commit::short(&queued.revision),
-            database.line(&format!("status {id}"))
-        )));
-    }
-    let header = stored::header(&database, id, &database.call(|queue| queue.plan(id))?)?;
+    let header = stored::header_of_any_build(&database, id, &database.call(|queue| queue.plan(id))?)?;
     let subjects = header.subjects()?;
     output::notice(global, &format_args!("sweep {id}  {}", queued.title));
     let findings = database.call(|queue| queue.findings(id))?;
@@ -65,7 +57,14 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
     let (drafts, interrupted) = (args.reports.drafts(), interruption());
     sweep::announce(global, &subjects, &report.groups);
     let shrinking = args.shrink.options(true, sweep::processors());
+    let run_by = header.other_writer();
+    if let Some(writer) = &run_by {
+        merge::notice_other_build(global, writer);
+    }
     let failures = sweep::failures(&subjects, &report, |subject, group, seed| {
+        if run_by.is_some() {
+            return (None, None);
+        }
         isolate::save_failure(
             global,
             subject,
@@ -74,7 +73,8 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
             (shrinking.as_ref(), &interrupted),
         )
     });
-    let result = SweepResult::of_parts(&subjects, &report, failures, parts, missing);
+    let mut result = SweepResult::of_parts(&subjects, &report, failures, parts, missing);
+    result.run_by = run_by;
     ci::result(global, drafts, &result, &result.suite(&subjects), || {
         result.text(global.verbose)
     });

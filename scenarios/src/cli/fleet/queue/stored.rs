@@ -12,10 +12,18 @@ use std::io::{self, Read};
 /// The maximum decompressed size of one shard's records, in bytes.
 const UNPACKED_MAX: u64 = 1 << 30;
 
-/// Reads the plan of the sweep `id`.
+/// Reads the plan of the sweep `id` in order to run it, which only the build that submitted it may do.
 pub fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
-    let damaged = |what| CliError::BadDatabase(format!("{}: the plan of sweep {id}: {what}", database.address));
-    journal::header(plan.as_bytes()).map_err(damaged)
+    journal::header(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
+}
+
+/// Reads the plan of the sweep `id` in order to report on it.
+pub fn header_of_any_build(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+    journal::header_of_any_build(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
+}
+
+fn refuse_plan(database: &Database, id: &str, what: &str) -> CliError {
+    CliError::BadDatabase(format!("{}: the plan of sweep {id}: {what}", database.address))
 }
 
 /// Writes records as a JSON array, compressed and checksummed.
