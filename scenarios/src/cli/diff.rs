@@ -136,6 +136,9 @@ struct TraceExcerpt {
 
 /// Reads both traces in lockstep, keeping only the events to display.
 fn traces(context: usize, mut a: TraceReader, mut b: TraceReader) -> Result<(DiffResult, String), CliError> {
+    if a.header().schema != b.header().schema {
+        return traces_of_two_schemas(context, a, b);
+    }
     let (mut equal, mut before) = (0, VecDeque::new());
     let mut first = loop {
         let (one, other) = (a.next_line()?, b.next_line()?);
@@ -160,6 +163,51 @@ fn traces(context: usize, mut a: TraceReader, mut b: TraceReader) -> Result<(Dif
     let a = shown(first.0.take(), context, a)?;
     let b = shown(first.1.take(), context, b)?;
     Ok(render_diff(equal, &before, &a, &b))
+}
+
+/// Compares traces of two schemas. They number and describe the same run differently, so only the steps of the world
+/// count, each by its time, place, kind and peer. Equal steps may still carry different data, which the digests show.
+fn traces_of_two_schemas(
+    context: usize,
+    mut a: TraceReader,
+    mut b: TraceReader,
+) -> Result<(DiffResult, String), CliError> {
+    const STEPS: [&str; 10] = [
+        "boot", "crash", "restart", "timer", "send", "deliver", "request", "response", "drop", "sync",
+    ];
+    let next_step = |trace: &mut TraceReader| loop {
+        match trace.next_event()? {
+            Some(event) if !STEPS.contains(&&*event.kind) => {}
+            step => return Ok::<_, CliError>(step),
+        }
+    };
+    let outline = |event: &TraceEvent| {
+        let peers = ["from", "to", "type"].map(|name| event.fields.value(name));
+        (event.t, place(event), event.kind.clone(), peers)
+    };
+    let (mut equal, mut before) = (0, VecDeque::new());
+    let (one, other) = loop {
+        match (next_step(&mut a)?, next_step(&mut b)?) {
+            (Some(one), Some(other)) if outline(&one) == outline(&other) => before.push_back(one),
+            parted => break parted,
+        }
+        equal += 1;
+        if before.len() > context {
+            before.pop_front();
+        }
+    };
+    let (a, b) = (shown(one, context, a)?, shown(other, context, b)?);
+    let (mut result, mut text) = render_diff(equal, before.make_contiguous(), &a, &b);
+    let algorithm = |trace: &TraceExcerpt| DigestAlgorithm::of_recorded(&trace.footer.digest);
+    if result.same == Some(true) && algorithm(&a) != algorithm(&b) {
+        result.same = None;
+        text = format!(
+            "{BAD}INCONCLUSIVE{BAD:#} the {equal} steps are equal, but the digests have different hash functions: \
+             compare with a replay of the older trace\n"
+        );
+    }
+    let note = "the schemas differ: only starts, crashes, timers, syncs and messages are compared, without their data";
+    Ok((result, format!("{note}\n{text}")))
 }
 
 /// Parses a line that the reader has already validated.

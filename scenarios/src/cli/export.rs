@@ -77,6 +77,9 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
     }
     let trace = run::trace_of(&args.trace)?;
     report_truncation(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
+    if trace.header.is_first_schema() {
+        output::notice(global, &timeline::first_schema::CAVEAT);
+    }
     // Render in memory first, so that missing trace data is reported before any file is touched.
     let mut text = Vec::new();
     export::write(&trace, format, args.key.as_deref(), &mut text).map_err(|error| match error {

@@ -237,6 +237,12 @@ pub fn capsule_of(path: &Path, header: &TraceHeader) -> Result<Option<Capsule>, 
 /// Repeats a traced run and describes where it diverges from the trace.
 fn difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<String>, CliError> {
     let mut recorded = TraceReader::open(trace)?;
+    if recorded.header().is_first_schema() {
+        // Line by line, even the same run would differ from its second event on.
+        let remedy = "the trace has the schema squall-trace/1: write this run with --trace, and `squall diff` finds \
+                      the first step that differs";
+        return Ok(Some(program::named(remedy).into_owned()));
+    }
     let next = move || recorded.next_line().ok().flatten().map(str::to_owned);
     let options = RunOptions {
         bug: subject.bug,

@@ -12,7 +12,7 @@ use super::{Row, Scene};
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
 use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
-use crate::timeline::{Timeline, place};
+use crate::timeline::{Timeline, first_schema, place};
 use simulator::trace::events::TracedRole;
 use simulator::trace::events::Violated;
 use simulator::{Endpoint, NodeId, TraceEvent};
@@ -349,7 +349,9 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<Strin
         (1, Some(word)) => remarks.push(format!("{word} is {}", leaders[0])),
         (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
     }
-    if leaders.is_empty() && super::is_liveness(&timeline.trace.footer.verdict) {
+    let is_first_schema = timeline.trace.header.is_first_schema();
+    // The account of the elections rests on who votes and on the recovered logs, and the first schema records neither.
+    if leaders.is_empty() && super::is_liveness(&timeline.trace.footer.verdict) && !is_first_schema {
         remarks.extend(elections(scene, focus));
     }
     let now = timeline.events[focus].t;
@@ -371,6 +373,9 @@ pub fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<Strin
     remarks.extend(differing(scene, focus, &name));
     if let Some(answer) = served(timeline, &scene.units, focus).filter(|_| told.has_cause) {
         remarks.push(answer);
+    }
+    if is_first_schema {
+        remarks.extend(first_schema::caveats(timeline, focus));
     }
     remarks
 }

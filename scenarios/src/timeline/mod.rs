@@ -5,6 +5,8 @@
 //! may be absurd, causes may be missing, and strings may contain anything.
 
 pub mod faults;
+#[doc(hidden)]
+pub mod first_schema;
 pub mod operations;
 pub mod state;
 
@@ -81,7 +83,12 @@ impl<'a> Timeline<'a> {
             let cause = event.cause.and_then(row_of);
             cause.filter(|cause| *cause < row)
         };
-        let causes = events.iter().enumerate().map(cause).collect();
+        let mut causes: Vec<Option<Row>> = events.iter().enumerate().map(cause).collect();
+        if trace.header.is_first_schema()
+            && let Some(violation) = events.iter().rposition(|event| event.kind == "violation")
+        {
+            causes[violation] = first_schema::find_judged(&events, &causes, violation);
+        }
         Self {
             trace,
             causes,
@@ -139,6 +146,9 @@ impl<'a> Timeline<'a> {
 
     /// Returns the violation that the run recorded.
     pub fn violated(&self) -> Option<Violated> {
+        if self.trace.header.is_first_schema() {
+            return first_schema::read_violation(self);
+        }
         self.events.iter().rev().find_map(|event| Violated::read(event))
     }
 

@@ -4,7 +4,7 @@
 //! This takes one pass over the events. [`Node::take`] uses only the node's own reports and the faults applied to it.
 //! Unreported state stays unknown, and a message's arrival is never taken to mean that it was accepted.
 
-use super::{Row, Timeline};
+use super::{Row, Timeline, first_schema};
 use serde::Serialize;
 use simulator::TraceEvent;
 use simulator::trace::events::{
@@ -328,7 +328,7 @@ pub struct NodeLife {
 }
 
 impl NodeLife {
-    fn note(&mut self, row: Row, node: &Node) {
+    pub(super) fn note(&mut self, row: Row, node: &Node) {
         note(&mut self.states, row, &node.state);
         note(&mut self.logs, row, &node.log);
         note(&mut self.members, row, &node.members);
@@ -373,7 +373,7 @@ pub fn term_at(log: &RetainedLog, index: u64) -> Option<u64> {
 }
 
 /// Appends entries with these terms after index `was`.
-fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
+pub(super) fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
     truncate(log, was);
     for (term, last) in terms {
         if last <= log.last() {
@@ -388,7 +388,7 @@ fn append(log: &mut RetainedLog, was: u64, terms: TermSpans) {
 }
 
 /// Keeps the entries up to `last`.
-fn truncate(log: &mut RetainedLog, last: u64) {
+pub(super) fn truncate(log: &mut RetainedLog, last: u64) {
     if last >= log.last() {
         return;
     }
@@ -428,6 +428,9 @@ fn bounded(told: RetainedLog) -> RetainedLog {
 
 /// Returns the state changes of all nodes, indexed by lane.
 pub fn lives(timeline: &Timeline<'_>) -> Vec<NodeLife> {
+    if timeline.trace.header.is_first_schema() {
+        return first_schema::lives(timeline);
+    }
     let mut lives = vec![NodeLife::default(); timeline.nodes()];
     let mut nodes = vec![Node::default(); lives.len()];
     for (row, event) in timeline.events.iter().enumerate() {

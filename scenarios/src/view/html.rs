@@ -203,7 +203,12 @@ impl Contents<'_> {
             .filter(|event| matches!(&*event.kind, "violation" | "verdict"))
             .find_map(|event| Some(event.fields.get("message")?.as_str()?.to_owned()));
         let refusal = self.operations.refusal.as_ref().map(|(sentence, _)| sentence.clone());
-        refusal.or(noted)
+        let message = refusal.or(noted);
+        if !self.timeline.trace.header.is_first_schema() {
+            return message;
+        }
+        let before = message.map_or_else(String::new, |message| message + " ");
+        Some(format!("{before}({})", crate::timeline::first_schema::CAVEAT))
     }
 
     /// Returns the command that reproduces the run, if the header has enough information.

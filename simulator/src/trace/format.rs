@@ -1,8 +1,9 @@
 //! The trace file format: JSON Lines, with a header, one line per event, and a footer.
 //!
-//! Read errors give a position and a remedy. A file with a different schema version is rejected, naming that version,
-//! before anything else is parsed.
+//! Read errors give a position and a remedy. A file of `squall-trace/1` is read through a migration. One with an unknown
+//! schema version is rejected, naming that version, before anything else is parsed.
 
+use super::migration::Migration;
 use super::{Outline, TraceEvent};
 use crate::random::RNG;
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,13 @@ use std::io::{self, BufRead, Read, Write};
 /// The schema that this version reads and writes.
 pub const SCHEMA: &str = "squall-trace/2";
 
+/// The schema of the first release, which this version only reads.
+const FIRST_SCHEMA: &str = "squall-trace/1";
+
+/// The kind that the migration gives to a `vote` of `squall-trace/1` that only says that a new term has no vote yet.
+#[doc(hidden)]
+pub const NO_VOTE: &str = "no-vote-yet";
+
 /// The maximum line length in bytes that a reader accepts. When a line would be longer, the writer truncates the long
 /// strings and lists in its message.
 pub const LINE_LIMIT: usize = 16 << 20;
@@ -20,7 +28,7 @@ pub const LINE_LIMIT: usize = 16 << 20;
 /// The first line: what was run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TraceHeader {
-    /// Always [`SCHEMA`].
+    /// [`SCHEMA`], unless the trace was read from a file of [the first schema](Self::is_first_schema).
     pub schema: String,
     /// The name and version of the tool that wrote the trace.
     pub tool: String,
@@ -55,6 +63,13 @@ impl TraceHeader {
             rng: RNG.to_owned(),
             run: None,
         }
+    }
+
+    /// Returns whether the trace was recorded as `squall-trace/1`. The same run then has fewer events, numbered
+    /// differently: there is no `recovered`, `configuration`, `compact`, `lease` or `history`. An `append` of several
+    /// entries has no terms, and `snapshot`, `install` and `violation` lack fields.
+    pub fn is_first_schema(&self) -> bool {
+        self.schema == FIRST_SCHEMA
     }
 
     /// Parses the seed, or returns `None` if it is malformed.
@@ -140,7 +155,7 @@ pub enum TraceError {
     },
     /// The trace has a different schema version.
     #[error(
-        "line 1: the trace has the schema `{found}`, and this version reads `{SCHEMA}` only; record it again from its seed"
+        "line 1: the trace has the schema `{found}`, and this version reads `{FIRST_SCHEMA}` and `{SCHEMA}`; use the version that wrote it, or record it again from its seed"
     )]
     Version {
         /// The schema named in the file.
@@ -253,6 +268,8 @@ pub struct Reader<R> {
     is_lenient: bool,
     /// Number and time of the last event.
     last: Option<(u64, u64)>,
+    /// Present if the trace has the first schema.
+    migration: Option<Migration>,
 }
 
 impl<R: BufRead> Reader<R> {
@@ -271,6 +288,7 @@ impl<R: BufRead> Reader<R> {
         let header = parse_header(lines.next()?.ok_or(TraceError::Empty)?)?;
         Ok(Self {
             lines,
+            migration: header.is_first_schema().then(Migration::default),
             header,
             events: 0,
             footer: None,
@@ -329,6 +347,9 @@ impl<R: BufRead> Reader<R> {
         match TraceEvent::of_line(self.text()) {
             Ok(mut event) => {
                 self.last = Some((event.seq, event.t));
+                if let Some(migration) = &mut self.migration {
+                    migration.migrate(&mut event);
+                }
                 if self.abbreviates {
                     event.abbreviate_long();
                 }
@@ -338,7 +359,7 @@ impl<R: BufRead> Reader<R> {
         }
     }
 
-    /// Returns the raw line of the next event after validating it, or `None` after the last.
+    /// Returns the raw line of the next event after validating it, or `None` after the last. It is not migrated.
     ///
     /// # Errors
     ///
@@ -478,7 +499,7 @@ fn parse_header(text: &str) -> Result<TraceHeader, TraceError> {
             column: 1,
             what: "`schema` is missing or not a string".to_owned(),
         }),
-        Some(SCHEMA) => serde_json::from_value(value).map_err(refuse),
+        Some(SCHEMA | FIRST_SCHEMA) => serde_json::from_value(value).map_err(refuse),
         Some(found) => Err(TraceError::Version {
             found: found.chars().take(40).collect(),
         }),
@@ -559,8 +580,8 @@ mod tests {
         );
         assert_eq!(
             error(&sample.replace("trace/2", "trace/3")),
-            "line 1: the trace has the schema `squall-trace/3`, and this version reads `squall-trace/2` only; record it \
-             again from its seed"
+            "line 1: the trace has the schema `squall-trace/3`, and this version reads `squall-trace/1` and \
+             `squall-trace/2`; use the version that wrote it, or record it again from its seed"
         );
         assert!(error("[]").contains("`schema` is missing"));
         assert!(error("{").starts_with("line 1, column 1: this is not a trace header: EOF while parsing an object"));
