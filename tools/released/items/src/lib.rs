@@ -1,0 +1,11 @@
+//! Compiles only while every public item of the releases is usable as it was. Nothing here is ever run.
+
+#![allow(
+    warnings,
+    reason = "the lists use nothing that they declare, and a deprecation is no break"
+)]
+#![deny(ambiguous_glob_imports, reason = "`same!` relies on it")]
+
+#[macro_use]
+mod demands;
+mod v1ba2e8a;

@@ -1,0 +1,31 @@
+//! The lists of release 1ba2e8a. They share one set of short names, so each sees the types of the others.
+
+use crate::demands::*;
+// Unless a library is asked for by name, its list is checked against what `squall` re-exports of it.
+#[cfg(all(feature = "squall", not(feature = "checker")))]
+use squall::checker;
+#[cfg(all(feature = "squall", not(feature = "simulator")))]
+use squall::simulator;
+
+macro_rules! lists {
+    ($($module:ident $file:literal if $($feature:literal)|+;)*) => {$(
+        #[cfg(any($(feature = $feature),+))]
+        #[path = $file]
+        mod $module;
+        #[cfg(any($(feature = $feature),+))]
+        use $module::*;
+    )*};
+}
+
+lists! {
+    abd_register_items "abd_register.rs" if "systems";
+    checker_items "checker.rs" if "checker" | "squall";
+    exhaust_items "exhaust.rs" if "exhaust";
+    paxos_items "paxos.rs" if "systems";
+    primary_backup_items "primary_backup.rs" if "systems";
+    raft_core_items "raft_core.rs" if "raft-core";
+    raft_kv_items "raft_kv.rs" if "raft-kv";
+    simulator_items "simulator.rs" if "simulator" | "squall";
+    squall_items "squall.rs" if "squall";
+    squall_queue_items "squall_queue.rs" if "squall-queue";
+}
