@@ -16,8 +16,8 @@ test: ## all tests of all crates
 
 outside: ## test a crate outside the workspace, the digests of a build without planted bugs, and the mutation tool
 	cargo test --manifest-path examples/outside/Cargo.toml --target-dir target/apart
-	cargo test --manifest-path squall/without-bugs/Cargo.toml --target-dir target/apart
-	cargo test --manifest-path squall/mutants/Cargo.toml --target-dir target/apart
+	cargo test --manifest-path tools/without-bugs/Cargo.toml --target-dir target/apart
+	cargo test --manifest-path tools/mutants/Cargo.toml --target-dir target/apart
 
 foreign: ## run the tests and a short sweep of the third-party consensus crates (needs protoc: Debian's protobuf-compiler)
 	@command -v protoc >/dev/null || { echo "no protoc: apt-get install protobuf-compiler"; exit 1; }
@@ -74,28 +74,28 @@ drills: ## check that no finding is lost to kills, signals, full disks or a fail
 	cargo test -p squall-cli --test cli -- --ignored --nocapture --test-threads 1 drills:: faults::
 
 bench: ## throughput per CPU-second, in turns with raft-rs (needs protoc) and with AGAINST=another/squall-bench; the codec; the checker
-	cargo build --release --manifest-path squall/bench/peer/Cargo.toml --target-dir target/apart
+	cargo build --release --manifest-path tools/bench/peer/Cargo.toml --target-dir target/apart
 	cargo run --release -p squall-bench -- time --against target/apart/release/raft-rs-peer $(addprefix --against ,$(AGAINST))
 	cargo bench -p raft-core --bench wire --features serde,wire-lz4,wire-zstd
 	cargo bench -p checker --bench linearizability -- smoke
 
-instructions: ## compare the instructions of six workloads with squall/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
-	cargo run --release -p squall-bench -- instructions squall/bench/instructions.json $(if $(UPDATE),--update)
+instructions: ## compare the instructions of six workloads with tools/bench/instructions.json, or write it with UPDATE=1 (needs valgrind)
+	cargo run --release -p squall-bench -- instructions tools/bench/instructions.json $(if $(UPDATE),--update)
 
 pgo: ## build target/pgo/squall with profile-guided optimisation, for long sweeps (needs `rustup component add llvm-tools`)
-	bash squall/bench/pgo
+	bash tools/bench/pgo
 
 bench-checker: ## CPU time and peak memory of linearizability checks, from 1,000 to 1,000,000 operations
 	cargo bench -p checker --bench linearizability
 
 bench-shrink: ## measure how far planted-bug failures shrink, for the table in docs/measurements/shrinking.md (about ten minutes)
-	cargo run --release -p squall-cli --example shrink -- 60
+	cargo run --release -p squall-generators -- shrink 60
 
 fuzz-checker: ## check 200,000 tiny random histories per model against brute force, longer ones with every method, 20,000 refusals per model, 100,000 histories per isolation level (hours)
 	cargo test --release -p checker --test brute_force --test methods --test laws --test isolation -- --ignored --nocapture
 
 feasible: ## check for false alarms on 200 random settings and 500 random fault scenarios, ten seeds each (an hour or more)
-	cargo run --release -p squall-cli --example feasible -- 200 500
+	cargo run --release -p squall-generators -- feasible 200 500
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
 	cargo build --release -p squall-cli
@@ -106,7 +106,7 @@ bugs-table: ## measure how soon the planted bugs are found and write docs/measur
 	cargo build --release -p squall-cli
 	bash docs/measure-bugs
 
-MUTANTS = cargo run --manifest-path squall/mutants/Cargo.toml --target-dir target/apart --
+MUTANTS = cargo run --manifest-path tools/mutants/Cargo.toml --target-dir target/apart --
 
 mutants: ## test all automatic mutants of the core and the service, and rewrite docs/mutants.md (ARGS=--help for options)
 	$(MUTANTS) $(ARGS)

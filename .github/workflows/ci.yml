@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - name: Instructions, with the compiler of the baseline
         run: |
-          version=$(jq -r '.toolchain | split(" ")[1]' squall/bench/instructions.json)
+          version=$(jq -r '.toolchain | split(" ")[1]' tools/bench/instructions.json)
           rustup toolchain install "$version" --profile minimal
           sudo apt-get update
           sudo apt-get install --yes valgrind

@@ -1,8 +1,6 @@
 //! Checks that seeds still produce the same runs, by comparing a few digests per built-in scenario with a stored list.
 
-#[path = "../examples/digests.rs"]
-#[expect(dead_code, reason = "the example's `main` writes the list")]
-mod digests;
+use squall_generators::digests;
 
 #[test]
 fn the_seeds_are_the_runs_that_they_were() {
@@ -16,7 +14,7 @@ fn the_seeds_are_the_runs_that_they_were() {
     assert!(
         now == kept,
         "{} of {} runs have changed, for example\n  {}\nIf that is intended, regenerate the list:\n  \
-         cargo run -p squall-cli --example digests > squall/tests/digests.txt",
+         cargo run -p squall-generators -- digests > squall/tests/digests.txt",
         changed.len(),
         now.lines().count(),
         changed.first().unwrap_or(&"(lines were added or removed)"),

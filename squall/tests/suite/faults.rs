@@ -5,18 +5,15 @@ use raft_kv::{builtin, find};
 use simulator::FaultClass;
 use squall::scenario::{Scenario, When, parse};
 use squall::swarm::{CLASSES, resolve};
+use squall_generators::faults as table;
 use std::collections::BTreeSet;
-
-#[path = "../../examples/faults.rs"]
-#[expect(dead_code, reason = "the example's `main` writes the table")]
-mod example;
 
 #[test]
 fn the_table_of_faults_is_the_kept_one() {
     assert_eq!(
-        example::file(),
+        table::file(),
         include_str!("../../../docs/reference/faults.md"),
-        "regenerate it: cargo run -p squall-cli --example faults > docs/reference/faults.md"
+        "regenerate it: cargo run -p squall-generators -- faults > docs/reference/faults.md"
     );
 }
 
@@ -32,7 +29,7 @@ fn every_class_is_shown_by_a_test_that_exists() {
         include_str!("../../../simulator/src/world/tests/timing.rs"),
     ];
     let is_there = |name: &str| sources.iter().any(|source| source.contains(&format!("fn {name}()")));
-    let named = FaultClass::ALL.into_iter().map(example::shown_by).chain(example::OFF);
+    let named = FaultClass::ALL.into_iter().map(table::shown_by).chain(table::OFF);
     let missing: Vec<&str> = named.filter(|name| !is_there(name)).collect();
     assert!(missing.is_empty(), "no such tests: {missing:?}");
 }

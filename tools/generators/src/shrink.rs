@@ -4,8 +4,8 @@
 //! that is not found within [`SEEDS`] seeds per scenario is reported and gets no row.
 //!
 //! ```sh
-//! cargo run --release -p squall-cli --example shrink -- 60          # all rows, at most 60 s each
-//! cargo run --release -p squall-cli --example shrink -- 60 E2 D8    # two of them
+//! cargo run --release -p squall-generators -- shrink 60          # all rows, at most 60 s each
+//! cargo run --release -p squall-generators -- shrink 60 E2 D8    # two of them
 //! ```
 
 use raft_kv::builtin;
@@ -33,10 +33,18 @@ impl SweepObserver for Silent {
     fn found(&mut self, _: &Group) {}
 }
 
-fn main() {
-    let mut args = std::env::args().skip(1);
-    let seconds = args.next().and_then(|text| text.parse().ok()).unwrap_or(60);
-    let named: Vec<String> = args.collect();
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Time limit for shrinking one failure
+    #[arg(default_value_t = 60)]
+    seconds: u64,
+    /// The bugs to measure; defaults to all of the table
+    #[arg(value_parser = BUGS)]
+    bugs: Vec<String>,
+}
+
+/// Prints a row for each bug.
+pub fn print_table(Arguments { seconds, bugs: named }: &Arguments) {
     let read = |builtin: &squall::scenario::Builtin| parse(builtin.name, builtin.text, &[], &raft_kv::known());
     let scenarios: Vec<Scenario> = builtin()
         .iter()
@@ -54,7 +62,7 @@ fn main() {
         };
         let options = Options {
             jobs: 2,
-            time: Some(Duration::from_secs(seconds)),
+            time: Some(Duration::from_secs(*seconds)),
             attempts: u64::MAX,
         };
         match shrink(&capsule, &options, &AtomicBool::new(false), &mut ()) {

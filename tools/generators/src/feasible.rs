@@ -3,7 +3,7 @@
 //! times the time, and counts as a false alarm if it then passes.
 //!
 //! ```sh
-//! cargo run --release -p squall-cli --example feasible -- SETTINGS FAULTS [FIRST]
+//! cargo run --release -p squall-generators -- feasible SETTINGS FAULTS [FIRST]
 //! ```
 //!
 //! The arguments determine all cases. Exits with 1 on a false alarm, a panic, any other failure, or a run longer than a
@@ -319,13 +319,25 @@ impl Counts {
     }
 }
 
-fn main() -> std::process::ExitCode {
-    let mut numbers = std::env::args().skip(1).filter_map(|word| word.parse::<u64>().ok());
-    let (of_settings, of_faults) = (numbers.next().unwrap_or(200), numbers.next().unwrap_or(500));
-    let first = numbers.next().unwrap_or(0);
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Number of random settings
+    #[arg(default_value_t = 200)]
+    settings: u64,
+    /// Number of random fault scenarios
+    #[arg(default_value_t = 500)]
+    faults: u64,
+    /// The number of the first case of each kind
+    #[arg(default_value_t = 0)]
+    first: u64,
+}
+
+/// Runs the cases, and prints each suspect run and a summary.
+pub fn check(arguments: &Arguments) -> std::process::ExitCode {
+    let first = arguments.first;
     let mut counts = Counts::default();
-    let cases = (first..first + of_settings).map(settings);
-    for case in cases.chain((first..first + of_faults).map(faults)) {
+    let cases = (first..first + arguments.settings).map(settings);
+    for case in cases.chain((first..first + arguments.faults).map(faults)) {
         counts.case(&case);
     }
     let Counts {

@@ -2,7 +2,7 @@
 //! and which scenarios fail if it never fires.
 //!
 //! ```sh
-//! cargo run -p squall-cli --example faults > docs/reference/faults.md
+//! cargo run -p squall-generators -- faults > docs/reference/faults.md
 //! ```
 
 use raft_kv::builtin;
@@ -81,7 +81,7 @@ pub fn file() -> String {
         intentions. In brackets: the kind of value, and the default; every setting is described in full by\n\
         `squall list settings` and `squall schema scenario`.\n\n\
         A sweep of the scenarios in the last column fails when the class never fires in it (`[expect] fired`); `swarm` names all\n\
-        but `impaired-link`. This file is written by `cargo run -p squall-cli --example faults`, and a test compares the two.\n\n\
+        but `impaired-link`. This file is written by `cargo run -p squall-generators -- faults`, and a test compares the two.\n\n\
         | class | what is counted | what sets it off | shown by the test | must fire in |\n|---|---|---|---|---|\n"
         .to_owned();
     for class in FaultClass::ALL {
@@ -114,8 +114,4 @@ pub fn file() -> String {
         let _ = writeln!(text, "| `{}` | {}{opt_in} |", class.name, class.about);
     }
     text
-}
-
-fn main() {
-    print!("{}", file());
 }

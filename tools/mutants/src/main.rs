@@ -31,8 +31,8 @@ use pass::Pass;
 use protocol::View;
 use trials::SEEDS;
 
-const KILLS: &str = "squall/mutants/kills.tsv";
-const SURVIVORS: &str = "squall/mutants/survivors.toml";
+const KILLS: &str = "tools/mutants/kills.tsv";
+const SURVIVORS: &str = "tools/mutants/survivors.toml";
 const DOCUMENT: &str = "docs/mutants.md";
 /// The heading in [`DOCUMENT`] after which everything is generated.
 const GENERATED: &str = "## The last pass\n";

@@ -7,7 +7,7 @@ use squall::scenario::parse;
 #[test]
 fn runs_are_the_same_without_the_planted_bugs() {
     let mut runs = 0;
-    for line in include_str!("../../tests/digests.txt").lines() {
+    for line in include_str!("../../../squall/tests/digests.txt").lines() {
         let fields: Vec<&str> = line.split(' ').collect();
         let [name, "0x0000000000000000", digest] = fields[..] else {
             continue;

@@ -4,7 +4,7 @@
 //! frequencies. The first half of each campaign makes the forecast, and the second half is checked against it.
 //!
 //! ```sh
-//! cargo run --release -p squall-cli --example risk -- CAMPAIGNS RUNS    # RUNS in each half
+//! cargo run --release -p squall-generators -- risk CAMPAIGNS RUNS    # RUNS in each half
 //! ```
 
 use simulator::Stream;
@@ -12,7 +12,6 @@ use squall::campaign::risk::Frequencies;
 use squall::run::{RunOptions, guarded};
 use squall::scenario::{Scenario, parse};
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 
 /// How many runs showed each failure.
 type Counts = BTreeMap<String, u64>;
@@ -33,12 +32,16 @@ fn half(draws: &mut Stream, scenarios: &[Scenario], runs: u64) -> Counts {
     counts
 }
 
-fn main() -> ExitCode {
-    let numbers: Vec<u64> = std::env::args().skip(1).filter_map(|text| text.parse().ok()).collect();
-    let &[campaigns, runs] = numbers.as_slice() else {
-        eprintln!("usage: risk CAMPAIGNS RUNS");
-        return ExitCode::from(2);
-    };
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Number of campaigns
+    campaigns: u64,
+    /// Number of runs in each half of a campaign
+    runs: u64,
+}
+
+/// Prints a row for each campaign.
+pub fn print_table(&Arguments { campaigns, runs }: &Arguments) {
     let known = raft_kv::known();
     let scenario = |name: &str, text| parse(name, text, &[], &known).expect("a built-in scenario is valid");
     let builtin = raft_kv::builtin().iter();
@@ -72,5 +75,4 @@ fn main() -> ExitCode {
         );
     }
     println!("\nThe interval held in {held} of {campaigns} campaigns.");
-    ExitCode::SUCCESS
 }

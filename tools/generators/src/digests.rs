@@ -3,7 +3,7 @@
 //! Run this after an intentional change in behaviour:
 //!
 //! ```sh
-//! cargo run -p squall-cli --example digests > squall/tests/digests.txt
+//! cargo run -p squall-generators -- digests > squall/tests/digests.txt
 //! ```
 
 use raft_kv::{builtin, find};
@@ -74,8 +74,4 @@ impl SweepObserver for Silent {
     fn found(&mut self, group: &Group) {
         eprintln!("seed {:?}: {}", group.seed, group.failure);
     }
-}
-
-fn main() {
-    print!("{}", lines());
 }

@@ -1,0 +1,35 @@
+//! `squall-generators`: one subcommand for each generated file or table. Each prints to standard output.
+
+mod feasible;
+mod risk;
+mod shrink;
+
+use clap::Parser;
+use squall_generators::{digests, faults};
+use std::process::ExitCode;
+
+/// Print a generated file of the project, or the table of a measurement
+#[derive(Parser)]
+enum Generator {
+    /// Print squall/tests/digests.txt
+    Digests,
+    /// Print docs/reference/faults.md
+    Faults,
+    /// Look for false alarms in random settings and random fault scenarios
+    Feasible(feasible::Arguments),
+    /// Compare the forecasts of campaigns with what further runs find
+    Risk(risk::Arguments),
+    /// Measure how far the failures of planted bugs shrink
+    Shrink(shrink::Arguments),
+}
+
+fn main() -> ExitCode {
+    match Generator::parse() {
+        Generator::Digests => print!("{}", digests::lines()),
+        Generator::Faults => print!("{}", faults::file()),
+        Generator::Feasible(arguments) => return feasible::check(&arguments),
+        Generator::Risk(arguments) => risk::print_table(&arguments),
+        Generator::Shrink(arguments) => shrink::print_table(&arguments),
+    }
+    ExitCode::SUCCESS
+}
