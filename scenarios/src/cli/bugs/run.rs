@@ -71,7 +71,7 @@ pub fn run(args: &BugsRunArgs, global: &Global) -> Done {
     };
     let (mut trials, known) = match (&args.out, &args.resume) {
         (_, Some(path)) => {
-            let (trials, known) = Trials::resume(path, &plan)?;
+            let (trials, known) = Trials::resume(path, &plan, global)?;
             output::notice(
                 global,
                 &format_args!("resumed after {} trials", output::grouped(known.len() as u64)),

@@ -1,11 +1,12 @@
 //! The trial log of a measurement. Each trial is appended as one line when it ends, and `--resume` continues from
 //! there.
 //!
-//! The first line describes the measurement. A file from a different measurement or build is rejected because its times
-//! would not be comparable. A last line torn by a kill or a full disk is dropped.
+//! The first line describes the measurement. A file from a different measurement is rejected. One from a different
+//! build is reported if it is complete, but never added to, because the times would not be comparable. A last line torn
+//! by a kill or a full disk is dropped.
 
 use super::super::error::CliError;
-use super::super::{journal, output};
+use super::super::{Global, journal, output};
 use crate::TOOL;
 use crate::atomic_file::{self, AppendFile};
 use crate::bugs::{FinishedTrial, Plan};
@@ -67,10 +68,6 @@ impl TrialsHeader {
     fn difference(&self, other: &Self) -> Option<&'static str> {
         let differs = [
             (self.schema != other.schema, "in a different format version"),
-            (
-                self.tool != other.tool || self.build != other.build,
-                "by a different build of squall, whose runs may differ",
-            ),
             (self.bugs != other.bugs, "of different bugs"),
             (self.scenarios != other.scenarios, "of different scenarios"),
             (self.strategy != other.strategy, "with a different --strategy"),
@@ -85,6 +82,18 @@ impl TrialsHeader {
         ];
         differs.into_iter().find(|(differs, _)| *differs).map(|(_, what)| what)
     }
+}
+
+/// Returns whether `known` has every trial of the plan.
+fn is_complete(plan: &Plan<'_>, known: &[FinishedTrial]) -> bool {
+    let has = |bug: &str, range: u64, blind: bool| {
+        let is_it = |ended: &FinishedTrial| ended.bug == bug && ended.range == range && ended.blind == blind;
+        known.iter().any(is_it)
+    };
+    (plan.first_range..plan.first_range + plan.ranges).all(|range| {
+        let mut ids = plan.bugs.iter().map(|bug| bug.id);
+        ids.all(|id| has(id, range, false) && (!plan.blind || has(id, range, true)))
+    })
 }
 
 /// A file that trials are written to.
@@ -116,7 +125,7 @@ impl Trials {
     ///
     /// # Errors
     /// Fails if the file cannot be read or belongs to a different measurement.
-    pub fn resume(path: &Path, plan: &Plan<'_>) -> Result<(Self, Vec<FinishedTrial>), CliError> {
+    pub fn resume(path: &Path, plan: &Plan<'_>, global: &Global) -> Result<(Self, Vec<FinishedTrial>), CliError> {
         let bad = |number: usize, what: String| CliError::BadFile {
             path: path.to_owned(),
             what: format!("line {number}: {what}"),
@@ -129,6 +138,7 @@ impl Trials {
         // Lock the file first, so that no other process appends after it was read.
         let trials = Self::open(path)?;
         let (mut known, mut length) = (Vec::new(), 0);
+        let mut is_of_other_build = false;
         for number in 1.. {
             let mut line = Vec::new();
             (&mut reader)
@@ -152,6 +162,7 @@ impl Trials {
                         format!("this is not a trial log of `{} bugs run`: {error}", program::name()),
                     )
                 })?;
+                is_of_other_build = header.tool != TOOL || header.build != journal::build();
                 if let Some(difference) = TrialsHeader::new(plan).difference(&header) {
                     return Err(bad(
                         1,
@@ -165,6 +176,17 @@ impl Trials {
                     serde_json::from_slice(&line).map_err(|error| bad(number, format!("invalid trial: {error}")))?;
                 known.push(ended);
             }
+        }
+        if is_of_other_build {
+            if !is_complete(plan, &known) {
+                let what = "it is an unfinished measurement by a different build of squall, whose runs may differ: \
+                            use that binary, or start over with --out and another file";
+                return Err(bad(1, what.to_owned()));
+            }
+            output::notice(
+                global,
+                &"these trials were made by another build: none is run again here",
+            );
         }
         if let Some(file) = &trials.file {
             // Drop a torn last line before appending.
