@@ -86,91 +86,45 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#![cfg_attr(
-    not(feature = "cli"),
-    allow(dead_code, unused_imports, reason = "only the command line uses some helpers")
-)]
-
-pub mod atomic_file;
-pub mod budget;
-pub mod bugs;
-pub mod campaign;
-pub mod capsule;
-pub mod check;
-#[cfg(feature = "cli")]
-mod cli;
-pub mod clock;
-pub mod decided;
-pub mod expectation;
-pub mod explain;
-pub mod explore;
-pub mod export;
-pub mod features;
-pub mod knobs;
-pub mod logbook;
-pub mod nemesis;
-pub mod operation;
-pub mod pairs;
-pub mod panics;
-pub mod parameters;
-pub mod plain;
-pub mod prelude;
-pub mod program;
-pub mod records;
-pub mod recovery;
-pub mod run;
-pub mod run_plan;
-pub mod scenario;
-pub mod setup;
-pub mod shrink;
-pub mod situations;
-pub mod swarm;
-pub mod sweep;
-pub mod system;
-pub mod tally;
-pub mod timeline;
-pub mod timers;
-pub mod verdict;
-pub mod view;
-pub mod workloads;
-
-#[cfg(test)]
-extern crate self as squall;
-
-/// The engine's unit tests need a system to run. They include `systems/raft-kv` by path, because a crate's unit tests
-/// cannot use a crate that depends on it.
-#[cfg(test)]
-#[allow(dead_code, unused_imports, reason = "the tests use a part of it")]
-#[path = "../../systems/raft-kv/src/lib.rs"]
-mod raft_kv;
-
 pub use checker;
 #[cfg(feature = "cli")]
 pub use clap;
-#[cfg(feature = "cli")]
-pub use cli::command;
 pub use simulator;
+#[doc(inline)]
+pub use squall_base::TOOL;
+#[cfg(feature = "cli")]
+#[doc(inline)]
+pub use squall_commands::command;
+#[doc(inline)]
+pub use squall_engine::{
+    Registered, check, check_seeds, decided, logbook, operation, planted_bugs, prelude, records, register, run,
+    scenario, situations, system, timers,
+};
 
-/// The tool's name and version, as written to traces.
-pub const TOOL: &str = concat!("squall ", env!("CARGO_PKG_VERSION"));
+// No system needs these, so the documentation leaves them out. They are as stable as the rest.
+#[doc(hidden)]
+pub use {
+    squall_base::{atomic_file, plain},
+    squall_engine::{
+        budget, capsule, expectation, features, knobs, nemesis, pairs, panics, parameters, recovery, run_plan, setup,
+        shrink, swarm, tally, verdict, workloads,
+    },
+    squall_search::{bugs, campaign, explore, sweep},
+    squall_story::{explain, export, timeline, view},
+};
 
-pub use run::register;
-
-/// A handle to a registered system, for passing to [`main`].
-#[derive(Clone, Copy, Debug)]
-pub struct Registered(&'static system::Info);
-
-impl<S: system::System> From<S> for Registered {
-    fn from(system: S) -> Self {
-        Self(register(system))
-    }
+/// Real time on the host.
+#[doc(hidden)]
+pub mod clock {
+    pub use squall_base::clock::*;
+    pub use squall_search::host::{fresh_seed, now, until};
 }
 
-impl Registered {
-    /// Returns the system's metadata.
-    pub fn info(self) -> &'static system::Info {
-        self.0
-    }
+/// The program's name and its host's.
+#[doc(hidden)]
+pub mod program {
+    pub use squall_base::program::name;
+    pub use squall_search::host::name as host;
 }
 
 /// Runs the complete command line for these systems. The first one is the default. Call this from your program's
@@ -195,5 +149,5 @@ pub fn main_with(
     let first = systems.into_iter().fold(None, |first, system| first.or(Some(system)));
     assert!(first.is_some(), "a program has at least one system");
     command::register(commands.into_iter().collect());
-    cli::main()
+    squall_commands::main()
 }

@@ -1,0 +1,117 @@
+//! Real time on the host: elapsed time and CPU time.
+//!
+//! No decision in a run may depend on these measurements: they are displayed, or end a search that has a time limit.
+
+// The lints keep real time out of runs. These measurements never reach a run.
+#![expect(
+    clippy::disallowed_types,
+    clippy::disallowed_methods,
+    reason = "the command line measures itself"
+)]
+
+use std::time::{Duration, Instant};
+
+/// Ticks per second of the CPU times in `/proc`. Linux fixes this at 100 for user space.
+const TICKS_PER_SECOND: u64 = 100;
+
+/// Measures wall time and process CPU time since its creation.
+#[derive(Clone, Copy, Debug)]
+pub struct Stopwatch {
+    started: Instant,
+    cpu_at_start: Option<Duration>,
+}
+
+impl Stopwatch {
+    /// Starts measuring.
+    pub fn start() -> Self {
+        Self {
+            started: Instant::now(),
+            cpu_at_start: cpu_time(),
+        }
+    }
+
+    /// Wall time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    /// Returns the CPU time used by all threads since the start, with 10 ms resolution, or `None` if the OS does not
+    /// report it.
+    pub fn cpu(&self) -> Option<Duration> {
+        cpu_time()?.checked_sub(self.cpu_at_start?)
+    }
+}
+
+/// Measures the CPU time of one thread. Falls back to wall time if the OS does not report CPU time.
+#[derive(Clone, Copy, Debug)]
+pub struct ThreadStopwatch {
+    started: Instant,
+    cpu_at_start: Option<Duration>,
+}
+
+impl ThreadStopwatch {
+    /// Starts measuring the calling thread.
+    pub fn start() -> Self {
+        Self {
+            started: Instant::now(),
+            cpu_at_start: thread_cpu_time(),
+        }
+    }
+
+    /// Returns the thread's CPU time since the start. Must be called on the thread that started the stopwatch.
+    pub fn cpu(&self) -> Duration {
+        let measured = || thread_cpu_time()?.checked_sub(self.cpu_at_start?);
+        measured().unwrap_or_else(|| self.started.elapsed())
+    }
+}
+
+/// Returns this thread's CPU time: the first field of `/proc/thread-self/schedstat`, in nanoseconds.
+fn thread_cpu_time() -> Option<Duration> {
+    let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    let nanoseconds: u64 = text.split(' ').next()?.parse().ok()?;
+    Some(Duration::from_nanos(nanoseconds))
+}
+
+/// Returns the user and system CPU time of this process and its exited children, from `/proc/self/stat`.
+fn cpu_time() -> Option<Duration> {
+    ticks(&std::fs::read_to_string("/proc/self/stat").ok()?, 4)
+}
+
+/// Returns the CPU time used by the process with this ID, or `None` if the OS does not report it.
+pub fn cpu_time_of(process: u32) -> Option<Duration> {
+    ticks(&std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?, 2)
+}
+
+/// Sums `fields` fields of `stat` (proc(5)), starting at the 14th: user time, system time, and the same for reaped
+/// children. Fields are counted from the end of the command name, which may contain spaces and parentheses.
+fn ticks(stat: &str, fields: usize) -> Option<Duration> {
+    let after_name = stat.rsplit_once(") ")?.1;
+    let counted = after_name.split(' ').skip(11).take(fields).map(str::parse);
+    let counted: Vec<u64> = counted.collect::<Result<_, _>>().ok()?;
+    let all = counted.iter().sum::<u64>();
+    (counted.len() == fields).then_some(Duration::from_millis(all * (1000 / TICKS_PER_SECOND)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn processor_time_is_read_past_a_name_with_spaces_and_parentheses() {
+        let stat = "7 (a ) b) R 1 7 7 0 -1 4194304 100 0 0 0 250 50 100 20 20 0 1 0 100";
+        assert_eq!(ticks(stat, 2), Some(Duration::from_secs(3)));
+        assert_eq!(ticks(stat, 4), Some(Duration::from_millis(4200)));
+        assert_eq!(ticks("7 (a) R 1", 2), None);
+        assert_eq!(ticks("", 2), None);
+    }
+
+    #[test]
+    fn a_threads_time_passes_while_it_works_and_not_while_it_waits() {
+        let watch = ThreadStopwatch::start();
+        let mut number = 1_u64;
+        for step in 0..5_000_000_u64 {
+            number = std::hint::black_box(number.wrapping_mul(step | 1));
+        }
+        assert!(watch.cpu() > Duration::ZERO, "{number}");
+    }
+}

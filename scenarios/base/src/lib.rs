@@ -1,0 +1,16 @@
+//! How Squall handles files, text, threads and the host's clock.
+//!
+//! This crate depends on no other part of Squall, and nothing in it decides anything in a run. Programs use it through
+//! the package `squall`.
+
+#![warn(unreachable_pub)]
+
+pub mod atomic_file;
+pub mod clock;
+pub mod names;
+pub mod plain;
+pub mod program;
+pub mod threads;
+
+/// The tool's name and version, as written to traces.
+pub const TOOL: &str = concat!("squall ", env!("CARGO_PKG_VERSION"));

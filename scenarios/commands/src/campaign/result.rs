@@ -1,0 +1,181 @@
+//! A night's output: the opening lines, and the result as JSON and as text.
+
+use super::outlook::Outlook;
+use crate::commit;
+use crate::output::{BAD, GOOD, labelled};
+use crate::subject::Subject;
+use crate::sweep::SweepResult;
+use serde::Serialize;
+use squall_search::campaign::choice::{self, Reason};
+use squall_search::campaign::{FailureStatus, Ledger, Night};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+/// The maximum number of scenarios of equal weight that are listed by name.
+const FEW: usize = 4;
+
+/// The JSON output of `squall campaign run`.
+#[derive(Debug, Serialize)]
+pub struct NightResult<'a> {
+    /// `squall-night/1`.
+    pub schema: &'static str,
+    /// The night's number in the campaign, starting at 1.
+    pub night: usize,
+    /// The code under test.
+    pub code: &'a Night,
+    pub exit_code: u8,
+    /// The number of scenarios that did not get to run.
+    pub waiting: usize,
+    /// The weight of each scenario, with reasons.
+    pub weights: Vec<Weight>,
+    /// The results of retrying the failures of earlier nights.
+    pub retried: Vec<RetryResult>,
+    /// The signatures first found in this night.
+    pub new: Vec<String>,
+    /// The signatures of fixed failures that new seeds hit again.
+    pub back: Vec<String>,
+    /// Failures that are new to the campaign but already in the corpus, as a map from signature to capsule path.
+    pub in_corpus: &'a BTreeMap<String, String>,
+    /// Estimates of undiscovered failures and situations.
+    #[serde(flatten)]
+    pub outlook: Outlook,
+    /// The combined result of the night's runs.
+    pub sweep: &'a SweepResult,
+}
+
+/// A scenario's share of the night.
+#[derive(Clone, Debug, Serialize)]
+pub struct Weight {
+    pub scenario: String,
+    /// The weight relative to the other scenarios.
+    pub weight: u64,
+    /// The reasons for a raised weight.
+    pub because: Vec<&'static str>,
+}
+
+/// The result of retrying a failure.
+#[derive(Debug, Serialize)]
+pub struct RetryResult {
+    pub signature: String,
+    /// The current status; null if the failure could not be retried.
+    pub now: Option<FailureStatus>,
+    /// The command line that replays the failure.
+    pub replay: String,
+    /// The reason the failure could not be retried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<String>,
+}
+
+/// Computes a scenario's share of the night. `own` holds the user's `--weight` arguments.
+pub fn weight(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weight {
+    let own = own
+        .iter()
+        .rev()
+        .find(|(name, _)| *name == subject.name)
+        .map_or(1, |(_, weight)| *weight);
+    // On the first night every scenario is new, so none gets a boost.
+    let reasons = if ledger.nights.is_empty() {
+        Vec::new()
+    } else {
+        choice::reasons(ledger, &subject.name)
+    };
+    Weight {
+        scenario: subject.name.clone(),
+        weight: reasons.iter().map(|reason| reason.factor()).product::<u64>() * own,
+        because: reasons.into_iter().map(Reason::about).collect(),
+    }
+}
+
+/// Returns the lines that are printed before anything runs.
+pub fn head(number: usize, code: &Night, weights: &[Weight]) -> String {
+    let on = code
+        .commit
+        .as_deref()
+        .map_or_else(String::new, |commit| format!(" on {}", commit::short(commit)));
+    let mut alike: BTreeMap<(Reverse<u64>, String), Vec<&str>> = BTreeMap::new();
+    for weight in weights {
+        let because = (Reverse(weight.weight), weight.because.join(", "));
+        alike.entry(because).or_default().push(&weight.scenario);
+    }
+    let mut text = format!("night {number}{on}");
+    if alike.len() > 1 {
+        let words = alike.into_iter().map(|((Reverse(weight), because), names)| {
+            let names = match names.len() {
+                0..=FEW => names.join(", "),
+                many => format!("{many} scenarios"),
+            };
+            let because = if because.is_empty() {
+                because
+            } else {
+                format!(" ({because})")
+            };
+            format!("{weight} × {names}{because}")
+        });
+        let words: Vec<String> = words.collect();
+        let _ = write!(text, "\n{}", labelled("weights", &words).trim_end());
+    }
+    text
+}
+
+/// Describes a failure's current status.
+pub fn said(now: FailureStatus) -> &'static str {
+    match now {
+        FailureStatus::Fails => "still fails",
+        FailureStatus::Passes => "passes now",
+        FailureStatus::Otherwise => "fails differently now",
+        FailureStatus::Flaky => "ended differently with the same build: not deterministic",
+    }
+}
+
+impl NightResult<'_> {
+    /// Renders the result for the terminal. With `all`, includes the coverage of each scenario.
+    pub fn text(&self, all: bool) -> String {
+        let mut text = match self.sweep.has_run() {
+            true => self.sweep.text(all),
+            false => "no new seed was run: the time was up\n".to_owned(),
+        };
+        if self.waiting > 0 {
+            let were = if self.waiting == 1 {
+                "1 scenario"
+            } else {
+                &format!("{} scenarios", self.waiting)
+            };
+            text += &labelled(
+                "not run",
+                &[format!("{were}: the next nights start with the least-run scenarios")],
+            );
+        }
+        if !self.retried.is_empty() {
+            let tried = |now: Option<FailureStatus>| self.retried.iter().filter(|tried| tried.now == now).count();
+            let all = [
+                Some(FailureStatus::Fails),
+                Some(FailureStatus::Otherwise),
+                Some(FailureStatus::Flaky),
+                None,
+                Some(FailureStatus::Passes),
+            ];
+            let counts = all
+                .map(|now| (tried(now), now))
+                .into_iter()
+                .filter(|(count, _)| *count > 0);
+            let words: Vec<String> = counts
+                .map(|(count, now)| {
+                    let style = if now == Some(FailureStatus::Passes) { GOOD } else { BAD };
+                    format!("{style}{count}{style:#} {}", now.map_or("could not be tried", said))
+                })
+                .collect();
+            text += &labelled("known", &words);
+        }
+        if !self.new.is_empty() {
+            text += &labelled("new", &self.new);
+        }
+        if !self.back.is_empty() {
+            text += &labelled("regressed", &self.back);
+        }
+        for (signature, capsule) in self.in_corpus {
+            text += &labelled("in corpus", &[signature.clone(), capsule.clone()]);
+        }
+        text + &self.outlook.text()
+    }
+}

@@ -1,0 +1,332 @@
+//! `squall explore`: searches for deep bugs by branching from rare moments.
+
+use super::error::CliError;
+use super::output::{self, BAD, GOOD, counted, grouped, span};
+use super::signals::{self, interruption};
+use super::subject::{Changes, Subject, quoted};
+use super::sweep::processors;
+use super::{Done, Global, ProgressMode, artifacts, exit, seed};
+use clap::Args;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use serde::Serialize;
+use squall_base::TOOL;
+use squall_base::program;
+use squall_engine::capsule::Capsule;
+use squall_engine::run::RunOptions;
+use squall_engine::scenario::Scenario;
+use squall_engine::verdict::Failure;
+use squall_search::explore::{
+    Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy,
+};
+use std::fmt::Write as _;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The time limit if neither `--runs` nor `--time` is given.
+const TIME_DEFAULT: Duration = Duration::from_secs(60);
+/// The default directory for capsules. It is created only if there are any.
+const OUT_DEFAULT: &str = "target/squall";
+
+/// The time between lines of progress where no bar is drawn.
+const LINE_EVERY: Duration = Duration::from_secs(10);
+
+const EXAMPLES: &str = "\
+A sweep finds shallow bugs and checks coverage goals. This finds bugs that need several rare things in one run.
+It counts abstract states: situations, orders of two situations, and shapes of the cluster.
+
+Examples:
+  squall explore                                   a minute, over all built-in scenarios
+  squall explore storm --runs 2000 --seed 7        the same each time, on any number of threads
+  squall explore --bug G29 --time 10m              a planted bug that plain seeds seldom find
+  squall explore --time 10m --max-fail 0           every failure found in ten minutes";
+
+/// Arguments of `squall explore`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct ExploreArgs {
+    /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
+    #[arg(value_name = "SCENARIO")]
+    scenarios: Vec<String>,
+    /// How runs are chosen: branch or random
+    #[arg(long, value_name = "STRATEGY", default_value = "branch", value_parser = parse_strategy)]
+    strategy: Strategy,
+    /// The first seed, for both the runs and the search's choices
+    #[arg(long, value_name = "SEED", default_value = "0", value_parser = seed::parse, allow_negative_numbers = true)]
+    seed: u64,
+    /// Number of plain seeds before the search steers (default: as long as they reach new states)
+    #[arg(long, value_name = "N")]
+    plain: Option<u64>,
+    /// Number of runs
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    runs: Option<u64>,
+    /// Stop starting runs after this long (default: 60s, unless --runs is given)
+    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
+    time: Option<Duration>,
+    /// Number of threads (default: one per CPU)
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
+    jobs: Option<u16>,
+    /// Stop starting runs after this many distinct failure signatures; 0 for no limit
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    max_fail: usize,
+    /// Directory for failure capsules (default: target/squall, created only if something fails)
+    #[arg(long, value_name = "DIR", env = "SQUALL_OUT")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    changes: Changes,
+}
+
+/// Parses the name of a strategy.
+pub fn parse_strategy(text: &str) -> Result<Strategy, String> {
+    // Scripts written for the first release name the searches that `branch` replaced.
+    if matches!(text, "coverage" | "pct") {
+        let replaced = format!("--strategy {text} was replaced by branch, which is used instead");
+        output::warn(&CliError::Usage(replaced));
+        return Ok(Strategy::Branch);
+    }
+    let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
+    named.ok_or_else(|| "write branch or random".to_owned())
+}
+
+/// Runs `squall explore`.
+pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
+    let subjects = Subject::load_all(&args.scenarios, &args.changes)?;
+    let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let exploration = Exploration {
+        scenarios: &scenarios,
+        strategy: args.strategy,
+        seed: args.seed,
+        plain: args.plain,
+        bug: args.changes.bug()?,
+        jobs: args.jobs.map_or_else(processors, usize::from),
+        runs: args.runs,
+        time: args.time.or(args.runs.is_none().then_some(TIME_DEFAULT)),
+        max_fail: args.max_fail,
+    };
+    let interrupted = interruption();
+    let bar = bar(global, &exploration);
+    let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
+    let mut failures = Vec::new();
+    let mut next_line = LINE_EVERY;
+    let report = squall_search::explore::explore(&exploration, &interrupted, |progress, found| {
+        // Save each failure right away, so that the file in its replay command cannot be lost.
+        for found in &found[failures.len()..] {
+            let failed = ExploreFailure::new(found, &subjects, out);
+            let tell = || {
+                output::found_in(
+                    global,
+                    &format!("in run {}", grouped(found.run)),
+                    &failed.scenario,
+                    &failed.failure,
+                    &failed.replay,
+                );
+            };
+            match &bar {
+                Some(bar) => bar.suspend(tell),
+                None => tell(),
+            }
+            failures.push(failed);
+        }
+        shown(bar.as_ref(), &exploration, progress);
+        if bar.is_none() && global.progress != ProgressMode::None && progress.elapsed >= next_line {
+            next_line = progress.elapsed + LINE_EVERY;
+            output::notice(
+                global,
+                &format_args!("{} s: {}", progress.elapsed.as_secs(), counts(progress)),
+            );
+        }
+    });
+    if let Some(bar) = bar {
+        bar.finish_and_clear();
+    }
+    if report.runs == 0 && !report.interrupted {
+        let why = "--time was up before the first run began: nothing was tested";
+        return Err(CliError::Nothing(why.to_owned()));
+    }
+    for (failed, found) in failures.iter_mut().zip(&report.found) {
+        failed.count = found.count;
+    }
+    let result = ExploreResult::new(&exploration, &report, failures);
+    output::verdict(global, &result, &result.verdict_line(), || result.text());
+    Ok(result.exit_code)
+}
+
+fn bar(global: &Global, exploration: &Exploration<'_>) -> Option<ProgressBar> {
+    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
+    draws.then(|| {
+        let target = ProgressDrawTarget::stderr_with_hz(5);
+        let bar = ProgressBar::with_draw_target(None, target);
+        let style = ProgressStyle::with_template("{wide_bar} {msg}  ETA {eta}");
+        bar.set_style(style.expect("the template is a constant"));
+        bar.set_length(match (exploration.runs, exploration.time) {
+            (Some(runs), _) => runs,
+            (None, Some(time)) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX),
+            (None, None) => 1,
+        });
+        bar
+    })
+}
+
+fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: ExplorationProgress) {
+    let Some(bar) = bar else { return };
+    let elapsed = u64::try_from(progress.elapsed.as_millis()).unwrap_or(u64::MAX);
+    bar.set_position(if exploration.runs.is_some() {
+        progress.runs
+    } else {
+        elapsed
+    });
+    bar.set_message(counts(progress));
+}
+
+fn counts(progress: ExplorationProgress) -> String {
+    format!(
+        "{} runs  {} states  {} found",
+        grouped(progress.runs),
+        grouped(progress.states as u64),
+        progress.found
+    )
+}
+
+/// The JSON output of `squall explore`.
+#[derive(Debug, Serialize)]
+struct ExploreResult {
+    /// `squall-explore/2`.
+    schema: &'static str,
+    tool: &'static str,
+    exit_code: u8,
+    interrupted: bool,
+    strategy: Strategy,
+    seed: String,
+    runs: u64,
+    /// The number of runs that a seed alone does not reproduce.
+    steered: u64,
+    /// The number of distinct situations, orders of two situations, and shapes of the cluster.
+    states: usize,
+    events: u64,
+    failed: u64,
+    wall_ns: u128,
+    cpu_ns: Option<u128>,
+    failures: Vec<ExploreFailure>,
+}
+
+/// All failures of one signature.
+#[derive(Debug, Serialize)]
+struct ExploreFailure {
+    failure: Failure,
+    count: u64,
+    /// The number of the first run that failed so, from 1.
+    run: u64,
+    scenario: String,
+    seed: String,
+    /// The capsule of the run, unless it could not be written.
+    capsule: Option<PathBuf>,
+    replay: String,
+}
+
+impl ExploreFailure {
+    fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path) -> Self {
+        let Candidate { scenario, seed: of, .. } = found.candidate;
+        let subject = &subjects[scenario];
+        let (mut failure, is_plain) = (found.failure.clone(), found.candidate.is_plain());
+        let write = || -> Result<PathBuf, CliError> {
+            let capsule = Capsule::of_candidate(&subject.name, &subject.scenario, &found.candidate, subject.bug);
+            let capsule = capsule.map_err(|error| CliError::NoCapsule {
+                seed: seed::shown(of),
+                error: Box::new(error),
+            })?;
+            // The capsule leaves out faults that had no effect, so it numbers its events differently.
+            if !is_plain && let Some(replayed) = capsule.run(RunOptions::default()).failure {
+                failure = replayed;
+            }
+            artifacts::write_capsule(out, &found.failure.signature, &capsule)
+        };
+        let capsule = output::catch_panic(write).inspect_err(output::warn).ok();
+        let replay = match &capsule {
+            _ if is_plain => subject.replay_line(of),
+            Some(path) => format!("{} --expect fail", command("replay", path)),
+            None => "none: its capsule could not be written; the same exploration finds it again".to_owned(),
+        };
+        Self {
+            failure,
+            count: found.count,
+            run: found.run,
+            scenario: subject.scenario.name.clone(),
+            seed: seed::shown(of),
+            capsule,
+            replay,
+        }
+    }
+}
+
+/// Returns the command line that applies `verb` to a capsule.
+fn command(verb: &str, capsule: &Path) -> String {
+    format!("{} {verb} {}", program::name(), quoted(&capsule.to_string_lossy()))
+}
+
+impl ExploreResult {
+    fn new(exploration: &Exploration<'_>, report: &ExplorationReport, failures: Vec<ExploreFailure>) -> Self {
+        let gravest = failures.iter().map(|failed| failed.failure.kind).max();
+        Self {
+            schema: "squall-explore/2",
+            tool: TOOL,
+            exit_code: match gravest {
+                _ if report.interrupted => signals::exit_code(),
+                Some(kind) => kind.exit_code(),
+                None => exit::PASSED,
+            },
+            interrupted: report.interrupted,
+            strategy: exploration.strategy,
+            seed: seed::shown(exploration.seed),
+            runs: report.runs,
+            steered: report.steered,
+            states: report.states,
+            events: report.events,
+            failed: report.failed,
+            wall_ns: report.wall.as_nanos(),
+            cpu_ns: report.cpu.map(|cpu| cpu.as_nanos()),
+            failures,
+        }
+    }
+
+    fn text(&self) -> String {
+        let mut text = String::new();
+        for failed in &self.failures {
+            let _ = writeln!(text, "{BAD}FAIL{BAD:#} {}  {}", failed.scenario, failed.failure);
+            let _ = writeln!(text, "     {}: {}", failed.failure.kind.name(), failed.failure.message);
+            let _ = writeln!(text, "     runs:   {} with this signature", grouped(failed.count));
+            if let Some(capsule) = &failed.capsule {
+                let _ = writeln!(text, "     shrink: {}", command("shrink", capsule));
+                let _ = writeln!(text, "     show:   {}", command("explain", capsule));
+            }
+            let _ = writeln!(text, "     replay: {}\n", failed.replay);
+        }
+        let _ = write!(
+            text,
+            "{}: {} abstract states",
+            self.strategy.name(),
+            grouped(self.states as u64)
+        );
+        let cpu = self
+            .cpu_ns
+            .map_or_else(String::new, |cpu| format!(", {} CPU", span(cpu)));
+        let _ = writeln!(
+            text,
+            "; {} of {} runs steered by the search\n{} wall{cpu}, {} events",
+            grouped(self.steered),
+            grouped(self.runs),
+            span(self.wall_ns),
+            grouped(self.events)
+        );
+        let _ = writeln!(text, "{}", self.verdict_line());
+        text
+    }
+
+    fn verdict_line(&self) -> String {
+        let (failed, runs) = (grouped(self.failed), counted(self.runs, "run"));
+        match self.exit_code {
+            _ if self.interrupted => format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed"),
+            exit::PASSED => format!("{GOOD}PASS{GOOD:#} {failed} of {runs} failed"),
+            _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} failed"),
+        }
+    }
+}

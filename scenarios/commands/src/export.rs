@@ -1,0 +1,188 @@
+//! `squall export`: converts a trace to the formats of other tools.
+
+use super::error::CliError;
+use super::files::{Draft, TraceReader};
+use super::{Done, Global, exit, failure_path, output, run};
+use clap::{Args, ValueEnum};
+use simulator::trace::format::{self, TraceFooter};
+use squall_story::export::{self, ExportError, Format};
+use squall_story::timeline;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+const EXAMPLES: &str = "\
+perfetto  open the file at ui.perfetto.dev
+shiviz    paste the file into ShiViz; its first line is the pattern
+jsonl     the trace itself, uncompressed
+csv       one line for each event
+edn       what the clients saw of one key, as Jepsen records it (`squall check` reads it)
+mermaid   the story that `squall explain` tells, as a sequence diagram
+
+Examples:
+  squall export trace.jsonl.zst --to perfetto -o run.json
+  squall export trace.jsonl.zst --to edn --key k1 | squall check - --model kv";
+
+/// Arguments of `squall export`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct ExportArgs {
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
+    trace: PathBuf,
+    /// The output format
+    #[arg(long, value_enum, value_name = "FORMAT")]
+    to: ExportFormat,
+    /// Output file, compressed if the name ends in .zst (default: `-`, standard output)
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// With edn: the key whose history to export
+    #[arg(long)]
+    key: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum ExportFormat {
+    Perfetto,
+    Shiviz,
+    Jsonl,
+    Csv,
+    Edn,
+    Mermaid,
+}
+
+impl ExportArgs {
+    /// Returns the output file, or `None` for standard output.
+    fn file(&self) -> Option<&Path> {
+        self.output.as_deref().filter(|path| *path != Path::new("-"))
+    }
+}
+
+/// Runs `squall export`.
+pub fn export(args: &ExportArgs, global: &Global) -> Done {
+    let format = match args.to {
+        ExportFormat::Perfetto => Format::Perfetto,
+        ExportFormat::Shiviz => Format::Shiviz,
+        ExportFormat::Jsonl => Format::Jsonl,
+        ExportFormat::Csv => Format::Csv,
+        ExportFormat::Edn => Format::Edn,
+        ExportFormat::Mermaid => Format::Mermaid,
+    };
+    if args.key.is_some() && format != Format::Edn {
+        return Err(CliError::Usage(
+            "--key chooses a history, which only `--to edn` writes: leave it out".to_owned(),
+        ));
+    }
+    if matches!(format, Format::Jsonl | Format::Csv) {
+        return line_by_line(args, format, global);
+    }
+    let trace = run::trace_of(&args.trace)?;
+    report_truncation(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
+    if trace.header.is_first_schema() {
+        output::notice(global, &timeline::first_schema::CAVEAT);
+    }
+    // Render in memory first, so that missing trace data is reported before any file is touched.
+    let mut text = Vec::new();
+    export::write(&trace, format, args.key.as_deref(), &mut text).map_err(|error| match error {
+        ExportError::Io(error) => CliError::Stdout(error),
+        other => CliError::BadFile {
+            path: args.trace.clone(),
+            what: other.to_string(),
+        },
+    })?;
+    match args.file() {
+        None => output::raw(&text)?,
+        Some(path) => {
+            let path = Draft::create(path)?.write(|out| out.write_all(&text))?;
+            output::notice(global, &format_args!("{}", path.display()));
+        }
+    }
+    Ok(exit::PASSED)
+}
+
+/// Streams the formats that need only one event at a time.
+fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
+    let mut trace = run::reader_of(&args.trace)?.allow_truncated();
+    let Some(path) = args.file() else {
+        let mut out = output::pieces();
+        let written = lines(&mut trace, format, &mut out).and_then(|last| {
+            out.flush()?;
+            Ok(last)
+        });
+        return match written {
+            // A broken pipe just means that the reader has seen enough.
+            Err(StreamError::Write(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
+            Err(StreamError::Read(error)) => Err(error),
+            Ok(last) => {
+                report_truncation(footer(&trace), last, global);
+                Ok(exit::PASSED)
+            }
+            Err(StreamError::Write(_)) => Ok(exit::PASSED),
+        };
+    };
+    let mut writing = Draft::create(path)?.begin();
+    match lines(&mut trace, format, &mut writing) {
+        Ok(last) => {
+            let path = writing.finish()?;
+            output::notice(global, &format_args!("{}", path.display()));
+            report_truncation(footer(&trace), last, global);
+            Ok(exit::PASSED)
+        }
+        Err(StreamError::Read(error)) => Err(error),
+        Err(StreamError::Write(error)) => Err(writing.failed(error)),
+    }
+}
+
+/// An error on either side of a streaming export.
+enum StreamError {
+    Read(CliError),
+    Write(io::Error),
+}
+
+impl From<CliError> for StreamError {
+    fn from(error: CliError) -> Self {
+        Self::Read(error)
+    }
+}
+
+impl From<io::Error> for StreamError {
+    fn from(error: io::Error) -> Self {
+        Self::Write(error)
+    }
+}
+
+/// Reports where a truncated trace ends.
+fn report_truncation(footer: &TraceFooter, last: Option<u64>, global: &Global) {
+    if let Some(sentence) = timeline::cut_short(footer, last) {
+        output::notice(global, &sentence);
+    }
+}
+
+fn footer(trace: &TraceReader) -> &TraceFooter {
+    trace.footer().expect("it was read to its end")
+}
+
+/// Writes all lines and returns the sequence number of the last event.
+fn lines(trace: &mut TraceReader, format: Format, out: &mut dyn Write) -> Result<Option<u64>, StreamError> {
+    let mut last = None;
+    if format == Format::Csv {
+        export::csv_head(out)?;
+        while let Some(event) = trace.next_event()? {
+            last = Some(event.seq);
+            export::csv_line(&event, out)?;
+        }
+        return Ok(last);
+    }
+    let header = trace.header().clone();
+    format::write_line(&mut &mut *out, &header)?;
+    while let Some(line) = trace.next_line()? {
+        out.write_all(line.as_bytes())?;
+        out.write_all(b"\n")?;
+    }
+    last = trace.last_seq();
+    // A missing footer stays missing.
+    let footer = footer(trace);
+    if !footer.is_missing() {
+        format::write_line(&mut &mut *out, footer)?;
+    }
+    Ok(last)
+}

@@ -1,0 +1,93 @@
+//! `squall new`: creates a file from a template.
+
+use super::error::CliError;
+use super::files::Draft;
+use super::output;
+use super::{Done, Global, exit};
+use clap::{Args, Subcommand};
+use squall_base::atomic_file;
+use squall_base::program;
+use std::fmt::Write as _;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+/// The template for a new scenario.
+pub const TEMPLATE: &str = include_str!("template.toml");
+
+/// Arguments of `squall new`.
+#[derive(Args, Debug)]
+pub struct NewArgs {
+    #[command(subcommand)]
+    what: NewCommand,
+}
+
+#[derive(Subcommand, Debug)]
+enum NewCommand {
+    /// Write a commented scenario to NAME.toml, which must not exist, with a JSON Schema for editors beside it; without
+    /// a name, print the scenario
+    Scenario {
+        /// Lower-case letters, digits and single hyphens
+        name: Option<String>,
+    },
+}
+
+/// Returns the template, followed by a comment that describes every kind of fault.
+fn template() -> String {
+    let mut text = format!("{}\n# All kinds of fault:\n", program::named(TEMPLATE));
+    for key in squall_engine::scenario::keys(&super::system().known) {
+        if let Some((kind, "kind")) = key.of_fault() {
+            let _ = writeln!(text, "#   {kind:<16} {}", key.about);
+        }
+    }
+    text
+}
+
+/// Runs `squall new`.
+pub fn new(args: &NewArgs, global: &Global) -> Done {
+    let NewCommand::Scenario { name } = &args.what;
+    let Some(name) = name else {
+        let text = template();
+        output::result(global, &text, || text.clone())?;
+        return Ok(exit::PASSED);
+    };
+    // The schema includes the system's own settings, so each system has its own file.
+    let schema = format!("squall-{}.schema.json", super::system().name);
+    let text = format!("#:schema ./{schema}\n{}", template().replace("my-scenario", name));
+    // Parsing validates the name.
+    squall_engine::scenario::parse(name, &text, &[], &super::system().known)?;
+    let path = PathBuf::from(format!("{name}.toml"));
+    let written = atomic_file::write_new(&path, text.as_bytes());
+    written.map_err(|error| CliError::BadFile {
+        path: path.clone(),
+        what: match error.kind() {
+            ErrorKind::AlreadyExists => "it exists already: choose another name, or remove it first".to_owned(),
+            _ => format!("it cannot be written: {error}"),
+        },
+    })?;
+    let json = squall_engine::scenario::json_schema(&super::system().known);
+    Draft::create(schema.as_ref())?.write(|out| writeln!(out, "{json:#}"))?;
+    output::notice(
+        global,
+        &format_args!("wrote {schema}, from which editors complete and explain the keys"),
+    );
+    output::notice(
+        global,
+        &format_args!("wrote {0}; try: {1} run {0}", path.display(), program::name()),
+    );
+    Ok(exit::PASSED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_engine::run::{RunOptions, run};
+
+    #[test]
+    fn the_template_is_a_scenario_that_runs() {
+        let scenario = squall_engine::scenario::parse("template", TEMPLATE, &[], &raft_kv::known());
+        let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+        let report = run(&scenario, 1, RunOptions::default());
+        assert_eq!(report.failure, None);
+        assert!(report.operations > 100);
+    }
+}

@@ -1,0 +1,169 @@
+//! `squall view`: a trace as one HTML page.
+
+use super::error::CliError;
+use super::files::Draft;
+use super::output;
+use super::{Done, Global, exit, failure_path, run, seed};
+use clap::Args;
+use serde::Serialize;
+use squall_story::timeline;
+use squall_story::view::{self, SIZE_LEAST, SIZE_MAX};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const EXAMPLES: &str = "\
+The page needs no network and no other file. It shows the whole run, or says what it leaves out.
+
+Examples:
+  squall view target/squall/failures/read-freshness--stale-read/trace.jsonl.zst --open
+  squall view trace.jsonl -o run.html --max-size 20MB
+  squall view before.jsonl.zst --compare after.jsonl.zst -o both.html      two runs side by side, from where they diverge";
+
+/// Arguments of `squall view`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct ViewArgs {
+    /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
+    trace: PathBuf,
+    /// Output file, or `-` for standard output (default: next to the trace)
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// A second trace or capsule, shown below the first on the same time axis
+    #[arg(long, value_name = "TRACE", value_parser = failure_path::parser())]
+    compare: Option<PathBuf>,
+    /// Open the page in a browser
+    #[arg(long)]
+    open: bool,
+    /// Maximum page size (5000000, 20MB); events farthest from the failure are dropped first
+    #[arg(long, value_name = "SIZE", default_value_t = SIZE_MAX as u64, value_parser = parse_size)]
+    max_size: u64,
+}
+
+fn parse_size(text: &str) -> Result<u64, String> {
+    let size = seed::parse_size(text)?;
+    let range = SIZE_LEAST as u64..=1_000_000_000;
+    range
+        .contains(&size)
+        .then_some(size)
+        .ok_or_else(|| format!("a page has {} to {} bytes", range.start(), range.end()))
+}
+
+/// Runs `squall view`.
+pub fn view(args: &ViewArgs, global: &Global) -> Done {
+    let trace = run::trace_of(&args.trace)?;
+    let other = args.compare.as_deref().map(run::trace_of).transpose()?;
+    let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
+    let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
+    if draft.is_none() && args.open {
+        return Err(CliError::Usage("--open needs a file: leave out `-o -`".to_owned()));
+    }
+    let size_max = usize::try_from(args.max_size).unwrap_or(usize::MAX);
+    let page = match &other {
+        None => view::page(&trace, size_max),
+        Some(other) => view::comparison(&trace, other, size_max),
+    };
+    let Some(draft) = draft else {
+        output::raw(page.html.as_bytes())?;
+        return Ok(exit::PASSED);
+    };
+    let path = draft.write(|out| out.write_all(page.html.as_bytes()))?;
+    let result = ViewResult {
+        schema: "squall-view/1",
+        page: path.display().to_string(),
+        bytes: page.html.len(),
+        events: page.events,
+        shown: page.shown,
+        cut_short: [Some(&trace), other.as_ref()]
+            .into_iter()
+            .flatten()
+            .find_map(|trace| timeline::cut_short(&trace.footer, trace.events.iter().map(|event| event.seq).max())),
+    };
+    output::result(global, &result, || result.text())?;
+    if args.open {
+        open(&path, global);
+    }
+    Ok(exit::PASSED)
+}
+
+/// Returns the default page path: the trace's path with its extensions replaced by `.html`.
+fn beside(trace: &Path) -> PathBuf {
+    let name = trace.file_name().unwrap_or_default().to_string_lossy();
+    let stem = name.strip_suffix(".zst").unwrap_or(&name);
+    let ending = [".jsonl", ".capsule.json", ".json"]
+        .into_iter()
+        .find(|ending| stem.ends_with(ending));
+    let stem = stem.strip_suffix(ending.unwrap_or_default()).unwrap_or(stem);
+    trace.with_file_name(format!("{stem}.html"))
+}
+
+/// Asks the desktop to open a file. If that fails, prints a notice rather than an error.
+fn open(path: &Path, global: &Global) {
+    let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let mut command = Command::new(opener);
+    let started = command
+        .arg(path)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status();
+    if !started.is_ok_and(|status| status.success()) {
+        output::notice(
+            global,
+            &format_args!(
+                "`{opener}` could not open the page; open {} in a browser",
+                path.display()
+            ),
+        );
+    }
+}
+
+/// The JSON output of `squall view`.
+#[derive(Debug, Serialize)]
+struct ViewResult {
+    /// `squall-view/1`.
+    schema: &'static str,
+    /// The path of the page.
+    page: String,
+    /// The size of the page.
+    bytes: usize,
+    /// Events of the trace.
+    events: usize,
+    /// Events on the page.
+    shown: usize,
+    /// A sentence that says where the trace ends, if it is truncated.
+    cut_short: Option<String>,
+}
+
+impl ViewResult {
+    fn text(&self) -> String {
+        let events = output::grouped(self.events as u64);
+        let shown = match self.events - self.shown {
+            0 => format!("all {events} events"),
+            _ => format!(
+                "{} of {events} events: --max-size makes room for more",
+                output::grouped(self.shown as u64)
+            ),
+        };
+        let cut_short = self.cut_short.as_ref().map(|sentence| format!("{sentence}\n"));
+        format!(
+            "{}  {} bytes, {shown}\n{}",
+            self.page,
+            output::grouped(self.bytes as u64),
+            cut_short.unwrap_or_default()
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_lies_beside_its_trace() {
+        assert_eq!(beside(Path::new("a/trace.jsonl.zst")), Path::new("a/trace.html"));
+        assert_eq!(beside(Path::new("run.jsonl")), Path::new("run.html"));
+        assert_eq!(beside(Path::new("a/x.capsule.json")), Path::new("a/x.html"));
+        assert_eq!(beside(Path::new("odd")), Path::new("odd.html"));
+    }
+}

@@ -1,0 +1,215 @@
+//! Runs scenarios as property tests. Seeds come from `proptest`. A failure is shrunk by [`crate::shrink`] and saved as
+//! a capsule, and later test runs replay the saved capsules first.
+//!
+//! Add `squall` and `proptest` to your dev-dependencies, write a scenario file, and declare the test:
+//!
+//! ```ignore
+//! squall::check! {
+//!     /// What must hold, whatever the network does.
+//!     survives_partitions(MyRegister, "tests/partitions.toml", cases = 32)
+//! }
+//! ```
+//!
+//! `MyRegister` is your [system](crate::system::System), so the test runs your crate's code. If you omit the name,
+//! `squall::check!(MyRegister, "tests/partitions.toml", cases = 32);` defines a test called `squall_check`.
+//!
+//! Capsules are saved in `capsules`, next to `Cargo.toml`. Once the bug is fixed, its capsule stays there and must
+//! pass: commit it as a regression test. As usual, `PROPTEST_CASES` overrides the number of seeds and
+//! `PROPTEST_RNG_SEED` the choice of seeds.
+
+use crate::Registered;
+use crate::capsule::Capsule;
+use crate::expectation;
+use crate::run::{RunOptions, guarded};
+use crate::scenario::{self, Scenario};
+use crate::shrink::{Options, shrink};
+use crate::system::{self, PlantedBug};
+use squall_base::atomic_file;
+use squall_base::program;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// The time limit for shrinking a failure.
+const SHRINK_TIME: Duration = Duration::from_secs(20);
+
+/// A scenario under test and its capsule directory. Created by [`check!`](crate::check!).
+#[derive(Clone, Debug)]
+pub struct Check {
+    name: String,
+    scenario: Scenario,
+    bug: Option<&'static PlantedBug>,
+    folder: PathBuf,
+}
+
+impl Check {
+    /// Loads a scenario for `system` from `file`, which is relative to the crate directory `root`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the file cannot be read or is not a valid scenario. The message gives the location and a fix.
+    pub fn new(system: impl Into<Registered>, root: &str, file: &str) -> Self {
+        let system = system.into().info();
+        let path = Path::new(root).join(file);
+        let text = fs::read_to_string(&path).unwrap_or_else(|error| {
+            panic!(
+                "{}: cannot be read: {error}; paths are relative to the crate's Cargo.toml",
+                path.display()
+            )
+        });
+        let scenario = scenario::parse(file, &text, &[], &system.known);
+        Self {
+            name: file.to_owned(),
+            scenario: scenario.unwrap_or_else(|error| panic!("{error}")),
+            bug: None,
+            folder: Path::new(root).join("capsules"),
+        }
+    }
+
+    /// Enables a planted bug, to confirm that the test can fail.
+    ///
+    /// # Panics
+    ///
+    /// Panics if this build has no bug with that name.
+    #[must_use]
+    pub fn with_bug(mut self, name: &str) -> Self {
+        self.bug = Some(
+            system::of(&self.scenario)
+                .bug(name)
+                .unwrap_or_else(|error| panic!("{error}")),
+        );
+        self
+    }
+
+    /// Sets the directory in which capsules are saved.
+    #[must_use]
+    pub fn keeping_in(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.folder = folder.into();
+        self
+    }
+
+    /// Replays the saved capsules of this scenario, all of which must pass.
+    ///
+    /// # Errors
+    /// Returns a description of the first failure, with the command that replays it.
+    pub fn kept(&self) -> Result<(), String> {
+        let Ok(folder) = fs::read_dir(&self.folder) else {
+            return Ok(());
+        };
+        let mut paths: Vec<PathBuf> = folder.flatten().map(|entry| entry.path()).collect();
+        paths.sort();
+        let is_json = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "json");
+        for path in paths.into_iter().filter(is_json) {
+            let shown = path.display();
+            let text = fs::read_to_string(&path).map_err(|error| format!("{shown}: cannot be read: {error}"))?;
+            let capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
+            let is_ours = capsule.origin.scenario == self.name;
+            if let Some(failure) = capsule.run(RunOptions::default()).failure.filter(|_| is_ours) {
+                return Err(format!(
+                    "{failure}\n{}\nkept from before; replay: {} replay {shown}",
+                    failure.message,
+                    program::name()
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs one seed and checks that it ends as the scenario expects.
+    ///
+    /// # Errors
+    /// Returns a description of the failure.
+    pub fn seed(&self, seed: u64) -> Result<(), String> {
+        let report = guarded(&self.scenario, seed, self.options());
+        match expectation::judged(&self.scenario, report.failure) {
+            None => Ok(()),
+            Some(failure) => Err(format!("{failure}\n{}", failure.message)),
+        }
+    }
+
+    /// Shrinks a failing seed within the time limit and saves the capsule. Returns a summary with the replay command.
+    pub fn keep(&self, seed: u64) -> String {
+        let keep = || -> Result<String, Box<dyn std::error::Error>> {
+            let capsule = Capsule::of_seed(&self.name, &self.scenario, seed, self.bug)?;
+            let options = Options {
+                jobs: std::thread::available_parallelism().map_or(1, Into::into),
+                time: Some(SHRINK_TIME),
+                attempts: u64::MAX,
+            };
+            let shrunk = shrink(&capsule, &options, &AtomicBool::new(false), &mut ())?;
+            let name = shrunk.capsule.signature().unwrap_or("failure");
+            let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
+            let name: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+            let path = self.folder.join(name + ".capsule.json");
+            atomic_file::create_folder(&self.folder)?;
+            atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
+            let (before, after) = (shrunk.before, shrunk.after);
+            Ok(format!(
+                "shrunk: {} → {} events, {} → {} faults, {} → {} operations\nreplay: {} replay {}",
+                before.events,
+                after.events,
+                before.faults,
+                after.faults,
+                before.operations,
+                after.operations,
+                program::name(),
+                path.display()
+            ))
+        };
+        keep().unwrap_or_else(|error| format!("not kept: {error}"))
+    }
+
+    fn options(&self) -> RunOptions {
+        RunOptions {
+            bug: self.bug,
+            ..RunOptions::default()
+        }
+    }
+}
+
+/// Defines a test that runs random seeds of a scenario. See [`mod@crate::check`].
+///
+/// In `check! { name(System, "path.toml", cases = 32) }`, the path is relative to the crate's `Cargo.toml`. The crate
+/// needs `proptest` as a dev-dependency.
+#[macro_export]
+macro_rules! check {
+    ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
+        $(#[$attribute])*
+        #[test]
+        fn $name() {
+            let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
+            if let Err(failure) = $crate::check_seeds!(check, $cases) {
+                panic!("{failure}");
+            }
+        }
+    };
+    ($system:expr, $file:expr, cases = $cases:expr) => {
+        $crate::check! { squall_check($system, $file, cases = $cases) }
+    };
+}
+
+/// Replays the saved capsules of a [`Check`](crate::check::Check), then runs `$cases` seeds drawn by `proptest`.
+/// Returns the first failure as text. [`check!`] is built on this macro; use it directly in a handwritten test.
+#[macro_export]
+macro_rules! check_seeds {
+    ($check:expr, $cases:expr) => {{
+        let check = &$check;
+        check.kept().and_then(|()| {
+            use ::proptest::strategy::Strategy;
+            use ::proptest::test_runner::{Config, TestCaseError, TestError, TestRunner};
+            // Shrink the capsule rather than the seed: a smaller seed does not give a smaller run.
+            let seeds = ::proptest::arbitrary::any::<u64>().no_shrink();
+            let config = Config {
+                failure_persistence: None,
+                ..Config::with_cases($cases)
+            };
+            let holds = |seed| check.seed(seed).map_err(TestCaseError::fail);
+            match TestRunner::new(config).run(&seeds, holds) {
+                Ok(()) => Ok(()),
+                Err(TestError::Fail(why, seed)) => Err(format!("seed {seed:#018x}: {why}\n{}", check.keep(seed))),
+                Err(error) => Err(error.to_string()),
+            }
+        })
+    }};
+}

@@ -1,0 +1,166 @@
+//! Checks the results of runs against a scenario's expectations.
+//!
+//! For a single run, this module decides whether the outcome counts as a failure, since a scenario may expect a
+//! violation.
+//!
+//! For a sweep, it decides whether coverage is missing. Each coverage goal has an expected rate. A missed goal is a
+//! finding once there are enough runs that the odds of missing it are below one in a million ([`ACCIDENT`]). With fewer
+//! runs, coverage is reported as thin, along with the number of runs needed. Anything that a scenario enables but that
+//! cannot have an effect is always a finding.
+
+mod goals;
+mod probability;
+mod tags;
+
+pub use goals::{Goal, RatedGoal, due};
+pub use probability::{ACCIDENT, runs_needed};
+pub use tags::tags;
+
+use crate::scenario::{self, Ineffective, Rate, Scenario, Verdict};
+use crate::situations::Situation;
+use crate::tally::Tally;
+use crate::verdict::{Failure, FailureKind};
+
+/// Returns the failure to report if the run did not end as `[expect] verdict` specifies.
+///
+/// A run that ends as expected passes, even if it ends in a violation. A run that passes when a violation is expected
+/// is inconclusive, with the signature `expectation/no-…`. A panic is never expected.
+pub fn judged(scenario: &Scenario, ended: Option<Failure>) -> Option<Failure> {
+    let (expected, name) = match scenario.expect.verdict {
+        Verdict::Pass => return ended,
+        Verdict::SafetyViolation => (FailureKind::Safety, "safety-violation"),
+        Verdict::LivenessViolation => (FailureKind::Liveness, "liveness-violation"),
+        Verdict::Inconclusive => (FailureKind::Inconclusive, "inconclusive"),
+    };
+    match ended {
+        Some(failure) if failure.kind == expected => None,
+        Some(failure) => Some(failure),
+        None => {
+            let message = format!("the scenario expects `verdict = \"{name}\"`, and the run passed");
+            Some(Failure::new(
+                FailureKind::Inconclusive,
+                "expectation",
+                &format!("no-{name}"),
+                message,
+            ))
+        }
+    }
+}
+
+/// The coverage goals that a scenario's runs missed.
+#[derive(Clone, Debug, Default)]
+pub struct Coverage {
+    /// Misses that bad luck cannot explain.
+    pub findings: Vec<Failure>,
+    /// Misses with too few runs to draw a conclusion.
+    pub thin: Vec<MissedGoal>,
+}
+
+/// A coverage goal that has not been met yet.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MissedGoal {
+    /// A fault class, a situation, or the number of a `[[fault]]`.
+    pub what: String,
+    /// The fraction of runs expected to meet the goal.
+    pub rate: Rate,
+    /// The number of runs after which a miss becomes a finding.
+    pub enough: u64,
+}
+
+/// Checks a scenario's runs against its coverage goals.
+pub fn coverage(scenario: &Scenario, tally: &Tally) -> Coverage {
+    let mut coverage = Coverage::default();
+    if tally.runs == 0 {
+        return coverage;
+    }
+    let idle = scenario::idle(scenario);
+    for idle in &idle {
+        let Ineffective { subject, remedy, .. } = idle;
+        let message = format!("scenario `{}`: {idle}; {remedy}", scenario.name);
+        let kind = if Situation::from_name(subject).is_some() {
+            UNREACHED
+        } else {
+            UNFIRED
+        };
+        let place = subject.replace('.', "-");
+        let failure = Failure::new(FailureKind::Inconclusive, kind, &place, message);
+        if coverage
+            .findings
+            .iter()
+            .all(|finding| finding.signature != failure.signature)
+        {
+            coverage.findings.push(failure);
+        }
+    }
+    for RatedGoal { what, rate } in due(scenario) {
+        let name = what.name();
+        if occurred(what, tally) || idle.iter().any(|idle| idle.subject == name) {
+            continue;
+        }
+        let enough = runs_needed(rate);
+        if tally.runs < enough {
+            coverage.thin.push(MissedGoal {
+                what: name,
+                rate,
+                enough,
+            });
+        } else {
+            coverage.findings.push(silent(scenario, what, rate, tally.runs));
+        }
+    }
+    coverage
+}
+
+fn occurred(what: Goal, tally: &Tally) -> bool {
+    match what {
+        Goal::Class(class) => tally.exposure.count(class) > 0,
+        Goal::Situation(situation) => tally.situations.count(situation) > 0,
+        Goal::Fault(number) => tally.runs_with_effect.get(number).is_some_and(|runs| *runs > 0),
+    }
+}
+
+const UNFIRED: &str = "fault-never-fired";
+const UNREACHED: &str = "situation-never-reached";
+
+/// Returns the path of the scenario key that a failure is about, if it is an unmet expectation.
+#[doc(hidden)]
+pub fn key_of(failure: &Failure) -> Option<String> {
+    match failure.signature.split_once('/')? {
+        (UNREACHED, _) => Some("expect.reach".to_owned()),
+        (UNFIRED, place) => Some(match place.strip_prefix("fault-") {
+            Some(fault) => format!("fault.{}.kind", fault.split('-').next()?),
+            None => "expect.fired".to_owned(),
+        }),
+        _ => None,
+    }
+}
+
+fn silent(scenario: &Scenario, what: Goal, rate: Rate, runs: u64) -> Failure {
+    let name = &scenario.name;
+    let (kind, place, never) = match what {
+        Goal::Class(class) => {
+            let never = format!(
+                "faults of class `{}` ({}) and in {runs} runs none fired",
+                class.name(),
+                class.about()
+            );
+            (UNFIRED, class.name().to_owned(), never)
+        }
+        Goal::Situation(situation) => {
+            let never = format!(
+                "`{}` ({}) and in {runs} runs it was never reached",
+                situation.name(),
+                situation.about()
+            );
+            (UNREACHED, situation.name().to_owned(), never)
+        }
+        Goal::Fault(number) => {
+            let kind = scenario.faults[number].kind.name();
+            let fault = scenario::numbered("fault", number);
+            let never = format!("{fault} (kind = \"{kind}\") to have an effect, and in {runs} runs it had none");
+            (UNFIRED, format!("fault-{number}-{kind}"), never)
+        }
+    };
+    let message = format!("scenario `{name}` expects {never}; at a rate of {rate} that is no accident");
+    Failure::new(FailureKind::Inconclusive, kind, &place, message)
+}

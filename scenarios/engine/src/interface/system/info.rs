@@ -1,0 +1,205 @@
+//! The registry of this program's systems and their metadata. A system is registered once, by name, and never removed.
+
+use super::System;
+use super::bug::{NotPlanted, PlantedBug, UnknownBug};
+use crate::scenario::{Builtin, CLUSTER_KEYS, KnownNames, Model, Scenario, Setting, UnknownScenario, nearest};
+use crate::situations::Situation;
+use std::sync::RwLock;
+
+/// The metadata of a registered system.
+#[derive(Debug)]
+pub struct Info {
+    /// The name used by `--system` and in scenario files.
+    pub name: &'static str,
+    /// A one-line description.
+    pub about: &'static str,
+    /// The supported workload models, default first.
+    pub models: &'static [Model],
+    /// The situations that its runs can reach.
+    pub situations: Vec<Situation>,
+    /// The replicated-log properties that its observations are checked against.
+    pub log_properties: Vec<&'static str>,
+    /// The name and description of each custom property.
+    pub own_properties: Vec<(&'static str, &'static str)>,
+    /// The system's built-in scenarios.
+    pub scenarios: Vec<Builtin>,
+    /// The planted bugs available in this build.
+    pub bugs: &'static [PlantedBug],
+    /// The gated bugs on which a search is measured.
+    pub ladder: &'static [PlantedBug],
+    /// Unlisted switches that are enabled like planted bugs.
+    pub drills: &'static [PlantedBug],
+    /// Documented bugs that are not planted, and why.
+    pub not_planted: &'static [NotPlanted],
+    /// The names that its scenarios may use.
+    pub known: KnownNames,
+}
+
+static SYSTEMS: RwLock<Vec<&'static Info>> = RwLock::new(Vec::new());
+
+/// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
+pub fn register<S: System>(system: &S) -> &'static Info {
+    let mut systems = SYSTEMS.write().unwrap_or_else(std::sync::PoisonError::into_inner);
+    if let Some(info) = systems.iter().find(|info| info.name == system.name()) {
+        return info;
+    }
+    let info: &'static Info = Box::leak(Box::new(Info::of(system)));
+    systems.push(info);
+    squall_base::names::set_bug_lookup(|id| all().iter().find_map(|system| Some(system.bug(id).ok()?.about)));
+    info
+}
+
+/// Returns all registered systems, default first.
+pub fn all() -> Vec<&'static Info> {
+    SYSTEMS
+        .read()
+        .unwrap_or_else(std::sync::PoisonError::into_inner)
+        .clone()
+}
+
+/// Returns the default system, which is the first one registered.
+///
+/// # Panics
+/// Panics if no system is registered.
+pub fn default() -> &'static Info {
+    let first = all().first().copied();
+    first
+        .expect("a program registers its systems before it reads a scenario: see `squall::main` and `squall::register`")
+}
+
+/// Looks up a system by name.
+///
+/// # Errors
+/// Returns an error if no such system is registered.
+pub fn find(name: &str) -> Result<&'static Info, UnknownSystem> {
+    let systems = all();
+    let found = systems.iter().find(|info| info.name == name).copied();
+    found.ok_or_else(|| UnknownSystem {
+        name: name.chars().take(64).collect(),
+        known: systems.iter().map(|info| info.name).collect(),
+    })
+}
+
+/// Returns the system that a scenario targets.
+///
+/// # Panics
+/// Panics if that system is not registered, which cannot happen for a scenario parsed by this program.
+pub fn of(scenario: &Scenario) -> &'static Info {
+    find(scenario.known.system).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Returns the names of the `[cluster]` settings if `in_cluster` is set, and otherwise of the `[system]` settings.
+fn keys(settings: &'static [Setting], in_cluster: bool) -> impl Iterator<Item = &'static str> {
+    let here = settings
+        .iter()
+        .filter(move |setting| setting.is_in_cluster() == in_cluster);
+    here.map(|setting| setting.name)
+}
+
+fn known_of(name: &str) -> Option<KnownNames> {
+    find(name).ok().map(|info| info.known)
+}
+
+/// The error returned when no registered system has the requested name.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("this program has no system \"{name}\": it has {}", known.join(", "))]
+pub struct UnknownSystem {
+    /// The requested name.
+    pub name: String,
+    /// The names of the registered systems.
+    pub known: Vec<&'static str>,
+}
+
+impl Info {
+    fn of<S: System>(system: &S) -> Self {
+        let mut situations = system.situations();
+        situations.extend(system.sometimes().iter().copied().map(Situation::declare));
+        let own_properties: Vec<(&'static str, &'static str)> = system
+            .properties()
+            .iter()
+            .map(|property| (property.name, property.about))
+            .collect();
+        let settings = system.settings();
+        let log_properties = system.log_properties();
+        let mut properties = log_properties.clone();
+        properties.extend(own_properties.iter().map(|(name, _)| *name));
+        properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
+        let leak = |names: Vec<&'static str>| -> &'static [&'static str] { Box::leak(names.into_boxed_slice()) };
+        let known = KnownNames {
+            system: system.name(),
+            systems: known_of,
+            models: system.models(),
+            properties: leak(properties),
+            fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
+            situations: leak(situations.iter().map(|situation| situation.name()).collect()),
+            swarm_classes: leak(crate::swarm::CLASSES.iter().map(|class| class.name).collect()),
+            message_kinds: system.message_kinds(),
+            settings,
+            system_keys: leak(std::iter::once("name").chain(keys(settings, false)).collect()),
+            node_keys: leak(
+                std::iter::once("nodes")
+                    .chain(
+                        settings
+                            .iter()
+                            .filter(|setting| !setting.is_cluster_wide())
+                            .map(|setting| setting.name),
+                    )
+                    .collect(),
+            ),
+            cluster_keys: leak(CLUSTER_KEYS.into_iter().chain(keys(settings, true)).collect()),
+            client_connections: system.has_client_connections(),
+        };
+        let builtin = |(name, text)| Builtin::new(name, text);
+        Self {
+            name: system.name(),
+            about: system.about(),
+            models: system.models(),
+            situations,
+            log_properties,
+            own_properties,
+            scenarios: system.scenarios().into_iter().map(builtin).collect(),
+            bugs: system.bugs(),
+            ladder: system.ladder(),
+            drills: system.drills(),
+            not_planted: system.not_planted(),
+            known,
+        }
+    }
+
+    /// Looks up a planted bug by ID or name, ignoring case.
+    ///
+    /// # Errors
+    /// Returns an error if this build has no such bug.
+    pub fn bug(&self, name: &str) -> Result<&'static PlantedBug, UnknownBug> {
+        let found = self
+            .bugs
+            .iter()
+            .chain(self.ladder)
+            .chain(self.drills)
+            .find(|bug| bug.is_called(name));
+        let is_named = |bug: &&NotPlanted| bug.id.eq_ignore_ascii_case(name) || bug.name.eq_ignore_ascii_case(name);
+        let names = || self.bugs.iter().flat_map(|bug| [bug.id, bug.name]).collect::<Vec<_>>();
+        found.ok_or_else(|| UnknownBug {
+            name: name.to_owned(),
+            system: self.name,
+            planted: self.bugs.len() + self.ladder.len(),
+            nearest: nearest(name, &names()),
+            not_planted: self.not_planted.iter().find(is_named).copied(),
+        })
+    }
+
+    /// Looks up a built-in scenario by name.
+    ///
+    /// # Errors
+    /// Returns [`UnknownScenario`], with the closest match, if there is no such scenario.
+    pub fn scenario(&self, name: &str) -> Result<&Builtin, UnknownScenario> {
+        let found = self.scenarios.iter().find(|builtin| builtin.name == name);
+        found.ok_or_else(|| {
+            let names: Vec<&'static str> = self.scenarios.iter().map(|builtin| builtin.name).collect();
+            UnknownScenario {
+                name: name.chars().take(64).collect(),
+                nearest: nearest(name, &names),
+            }
+        })
+    }
+}

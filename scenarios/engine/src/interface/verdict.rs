@@ -1,0 +1,158 @@
+//! Run failures and their exit codes.
+
+use checker::properties::Violation;
+use serde::{Deserialize, Serialize};
+use simulator::{Halt, Time};
+use std::fmt;
+
+pub use squall_base::names::{LINEARIZABLE, RECOVERS};
+
+/// The exit code for a panic in Squall itself, as opposed to the code under test.
+pub const OUR_PANIC: u8 = 70;
+
+/// The category of a failure, in increasing order of severity.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum FailureKind {
+    /// A checker exhausted its budget, or an enabled fault class never fired. The run neither passed nor failed.
+    Inconclusive,
+    /// The harness panicked. This says nothing about the code under test.
+    Harness,
+    /// A safety property was violated, or a history is not linearizable.
+    Safety,
+    /// The code under test panicked.
+    Panic,
+    /// After the faults, the cluster did not elect, converge and serve in time.
+    Liveness,
+    /// Two runs of one seed differed.
+    NonDeterminism,
+}
+
+impl FailureKind {
+    /// The exit code of the process.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Self::Inconclusive => 98,
+            Self::Harness => OUR_PANIC,
+            Self::Safety => 100,
+            Self::Panic => 101,
+            Self::Liveness => 102,
+            Self::NonDeterminism => 103,
+        }
+    }
+
+    /// Returns a human-readable name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Inconclusive => "inconclusive",
+            Self::Harness => "harness panic",
+            Self::Safety => "safety violation",
+            Self::Panic => "panic",
+            Self::Liveness => "liveness violation",
+            Self::NonDeterminism => "non-determinism",
+        }
+    }
+}
+
+/// Why a run did not pass.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct Failure {
+    /// The category of the failure.
+    pub kind: FailureKind,
+    /// The property that does not hold.
+    pub property: String,
+    /// The property and the rule or location, without run-specific details. Failures with the same cause share a
+    /// signature.
+    pub signature: String,
+    /// A description in one or two sentences.
+    pub message: String,
+    /// The event at which the check failed, as numbered in the trace.
+    pub event: Option<u64>,
+    /// The true time of the failure, in nanoseconds.
+    pub time: Option<u64>,
+    /// The node on which the check failed.
+    pub node: Option<u32>,
+    /// All nodes involved, starting with the one on which the check failed.
+    pub nodes: Vec<u32>,
+    /// The indexes of the log entries involved.
+    pub entries: Vec<u64>,
+    /// The client operations involved, identified by the event numbers of their invocations.
+    pub operations: Vec<u64>,
+    /// Additional human-readable lines.
+    pub details: String,
+}
+
+impl Failure {
+    /// Creates a failure with the signature `property/place` and no event, node or details.
+    pub fn new(kind: FailureKind, property: &str, place: &str, message: String) -> Self {
+        Self {
+            kind,
+            property: property.to_owned(),
+            signature: format!("{property}/{place}"),
+            message,
+            event: None,
+            time: None,
+            node: None,
+            nodes: Vec::new(),
+            entries: Vec::new(),
+            operations: Vec::new(),
+            details: String::new(),
+        }
+    }
+
+    /// Returns the violated rule: the part of the signature after the property.
+    pub fn rule(&self) -> &str {
+        let rest = self.signature.strip_prefix(&self.property);
+        rest.and_then(|rest| rest.strip_prefix('/')).unwrap_or(&self.signature)
+    }
+
+    /// Creates the liveness failure for a simulation that halted.
+    pub fn halted(halt: &Halt) -> Self {
+        let place = match halt {
+            Halt::QueueFull { .. } => "queue-full",
+            Halt::DiskFull { .. } => "disk-full",
+            Halt::Livelock { .. } => "livelock",
+        };
+        let failure = Self::new(FailureKind::Liveness, "runs-on", place, halt.to_string());
+        Self {
+            time: Some(halt.at().0),
+            ..failure
+        }
+    }
+}
+
+impl From<&Violation> for Failure {
+    fn from(violation: &Violation) -> Self {
+        Self {
+            kind: FailureKind::Safety,
+            property: violation.property.to_owned(),
+            signature: violation.signature(),
+            message: violation.message.clone(),
+            event: Some(violation.at.event),
+            time: Some(violation.at.time),
+            node: Some(violation.node),
+            nodes: violation.nodes.clone(),
+            entries: violation.entries.clone(),
+            operations: Vec::new(),
+            details: String::new(),
+        }
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.signature)?;
+        if let Some(node) = self.node {
+            write!(f, "  n{node}")?;
+        }
+        if let Some(time) = self.time {
+            write!(f, "  t={}", simulator::Duration(Time(time).0))?;
+        }
+        if let Some(event) = self.event {
+            write!(f, "  event {event}")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,350 @@
+//! The capsule file format: strictly parsed JSON with a schema. Errors give the location and a remedy.
+
+use super::{Capsule, FAULTS_MAX, Origin, Recorded, RunPlan};
+use crate::operation::Operation;
+use crate::operation::objects::Call;
+use crate::scenario::{self, Flip, Flips, Model, Scenario, ScenarioError};
+use crate::setup::Parameters;
+use crate::system::{self, UnknownBug};
+use crate::workloads::script::Script;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use simulator::decision::DECISIONS_MAX;
+use simulator::{FaultAction, FaultError, Topic};
+use squall_base::program;
+
+/// The format that this version reads and writes.
+pub const SCHEMA: &str = "squall-capsule/1";
+/// The maximum file size, in bytes.
+pub const BYTES_MAX: usize = 256 << 20;
+/// The maximum number of operations across all clients.
+const OPERATIONS_MAX: usize = 1_000_000;
+
+/// An error in parsing or validating a capsule.
+#[derive(Debug, thiserror::Error)]
+pub enum CapsuleError {
+    /// The file is too large.
+    #[error("{bytes} bytes are too many: a capsule has at most {BYTES_MAX}; is this the right file?")]
+    TooLong {
+        /// The actual size, in bytes.
+        bytes: usize,
+    },
+    /// The text is not JSON or does not match the schema.
+    #[error("{0}; `{p} schema capsule` prints the format, and `{p} shrink` writes such files", p = program::name())]
+    Json(#[from] serde_json::Error),
+    /// The file has a different schema version.
+    #[error("`schema` is `{found}`, but this version reads `{SCHEMA}`: recreate the capsule from its seed")]
+    Version {
+        /// The version named in the file.
+        found: String,
+    },
+    /// The embedded scenario is invalid.
+    #[error(transparent)]
+    Scenario(#[from] ScenarioError),
+    /// The embedded scenario still has random choices.
+    #[error("`scenario`: {what} needs a seed, but a capsule has none: {remedy}")]
+    Open {
+        /// The part that would need a seed.
+        what: &'static str,
+        /// How to fix the file.
+        remedy: &'static str,
+    },
+    /// The capsule's bug is not planted in this build.
+    #[error("`bug`: {0}")]
+    Bug(#[from] UnknownBug),
+    /// A fault is invalid for this cluster.
+    #[error("`course.{list}[{index}]`: {error}")]
+    Fault {
+        /// `faults` or `losses`.
+        list: &'static str,
+        /// The fault's zero-based index in the list.
+        index: usize,
+        /// The reason the fault is invalid.
+        error: FaultError,
+    },
+    /// An operation or a list of operations is invalid.
+    #[error("`course.{place}`: {what}")]
+    RunPlan {
+        /// The path of the invalid value under `course`.
+        place: String,
+        /// The problem and how to fix it.
+        what: String,
+    },
+}
+
+/// The top-level JSON object.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    schema: String,
+    origin: Origin,
+    bug: Option<String>,
+    outcome: Recorded,
+    scenario: String,
+    #[serde(rename = "course")]
+    run_plan: RunPlan,
+}
+
+#[derive(Deserialize)]
+struct Head {
+    schema: String,
+}
+
+impl Capsule {
+    /// Parses a capsule. `source` names the input in error messages.
+    ///
+    /// # Errors
+    /// Returns the first error found. No input causes a panic, and any capsule that parses can be run.
+    pub fn parse(source: &str, text: &str) -> Result<Self, CapsuleError> {
+        if text.len() > BYTES_MAX {
+            return Err(CapsuleError::TooLong { bytes: text.len() });
+        }
+        let head: Head = serde_json::from_str(text)?;
+        if head.schema != SCHEMA {
+            let found = head.schema.chars().take(60).collect();
+            return Err(CapsuleError::Version { found });
+        }
+        let file: File = serde_json::from_str(text)?;
+        let name = format!("{source}, in the text of `scenario`");
+        let scenario = scenario::parse(&name, &file.scenario, &[], &system::default().known)?;
+        closed(&scenario)?;
+        fits(&file.run_plan, &scenario)?;
+        Ok(Self {
+            origin: file.origin,
+            bug: file
+                .bug
+                .as_deref()
+                .map(|bug| system::of(&scenario).bug(bug))
+                .transpose()?,
+            scenario,
+            run_plan: file.run_plan,
+            outcome: file.outcome,
+        })
+    }
+
+    /// Checks that the capsule's file would parse: no random choices remain, and the run plan refers only to things
+    /// that exist.
+    ///
+    /// # Errors
+    /// Same as [`parse`](Self::parse).
+    pub fn check(&self) -> Result<(), CapsuleError> {
+        closed(&self.scenario)?;
+        fits(&self.run_plan, &self.scenario)
+    }
+
+    /// Serializes the capsule. [`parse`](Self::parse) reads the result back to an equal value.
+    pub fn to_json(&self) -> String {
+        let file = File {
+            schema: SCHEMA.to_owned(),
+            origin: self.origin.clone(),
+            bug: self.bug.map(|bug| bug.id.to_owned()),
+            outcome: self.outcome.clone(),
+            scenario: self.scenario.to_toml(),
+            run_plan: self.run_plan.clone(),
+        };
+        serde_json::to_string_pretty(&file).expect("a capsule is JSON: its keys are texts") + "\n"
+    }
+}
+
+/// Checks that the scenario has no random choices left.
+fn closed(scenario: &Scenario) -> Result<(), CapsuleError> {
+    let open = |what, remedy| Err(CapsuleError::Open { what, remedy });
+    let mut fixed = scenario.clone();
+    Parameters::new(scenario, 0).fix(&mut fixed);
+    let has_lists = !scenario.alternatives.is_empty();
+    if has_lists || fixed.cluster != scenario.cluster || fixed.workload != scenario.workload {
+        return open("a list of choices", "write one value in place of each list");
+    }
+    if !scenario.faults.is_empty() {
+        return open("a `[[fault]]`", "list what it does in `course.faults`, and remove it");
+    }
+    if scenario.swarm.is_some() {
+        return open("a `[swarm]`", "write out what it draws, and remove the section");
+    }
+    Ok(())
+}
+
+/// Checks that the run plan refers only to things that exist in the scenario.
+fn fits(run_plan: &RunPlan, scenario: &Scenario) -> Result<(), CapsuleError> {
+    let draw = Parameters::new(scenario, 0);
+    let (nodes, clients) = (draw.all_nodes(), draw.clients);
+    let actors = clients + u16::from(scenario.operator.is_some()) + scenario.orders.len() as u16;
+    let wrong = |place: &str, what: String| {
+        Err(CapsuleError::RunPlan {
+            place: place.to_owned(),
+            what,
+        })
+    };
+    if run_plan.faults.len() > FAULTS_MAX || run_plan.operations() > OPERATIONS_MAX {
+        return wrong(
+            "faults",
+            format!("at most {FAULTS_MAX} faults and {OPERATIONS_MAX} operations"),
+        );
+    }
+    let check = |list, actions: &mut dyn Iterator<Item = &FaultAction>| {
+        let mut checked = actions.enumerate();
+        checked.try_for_each(|(index, action)| {
+            let fault = |error| CapsuleError::Fault { list, index, error };
+            action.check(nodes, actors).map_err(fault)
+        })
+    };
+    check("faults", &mut run_plan.faults.iter().map(|strike| &strike.action))?;
+    check("losses", &mut run_plan.losses.iter())?;
+    if run_plan.clients.len() > usize::from(clients) {
+        return wrong(
+            "clients",
+            format!("{} lists for {clients} clients: remove some", run_plan.clients.len()),
+        );
+    }
+    for (client, tasks) in run_plan.clients.iter().enumerate() {
+        for (number, task) in tasks.tasks.iter().enumerate() {
+            if let Some(what) = operation_error(&task.operation, scenario.workload.model, draw.keys) {
+                return wrong(&format!("clients[{client}].tasks[{number}]"), what);
+            }
+        }
+    }
+    for (number, task) in run_plan.orders.iter().flat_map(|orders| &orders.tasks).enumerate() {
+        if !is_order(&task.operation, nodes) {
+            let what = format!("an operator changes members, transfers or campaigns, among {nodes} nodes from 0");
+            return wrong(&format!("orders.tasks[{number}]"), what);
+        }
+    }
+    let has_leases = scenario.log_rules().lease;
+    if has_leases && run_plan.flips.is_some_and(|flips| flips.has(Flip::CheckQuorum)) {
+        let what = "`check-quorum` is flipped on some voters, but `cluster.lease` depends on it: remove one of the two";
+        return wrong("flips", what.to_owned());
+    }
+    if run_plan.decisions.len() > DECISIONS_MAX {
+        return wrong("decisions", format!("at most {DECISIONS_MAX}"));
+    }
+    Ok(())
+}
+
+fn is_order(operation: &Operation, nodes: u16) -> bool {
+    match operation {
+        Operation::Change { voters, learners } => {
+            !voters.is_empty() && voters.iter().chain(learners).all(|node| *node < nodes)
+        }
+        Operation::Transfer { to } => *to < nodes,
+        Operation::Campaign => true,
+        _ => false,
+    }
+}
+
+/// Returns the reason a client of this model cannot invoke the operation, if there is one.
+fn operation_error(operation: &Operation, model: Model, keys: u16) -> Option<String> {
+    let (key, fits) = match operation {
+        Operation::Read { key }
+        | Operation::Write { key, .. }
+        | Operation::Cas { key, .. }
+        | Operation::Append { key, .. } => (key, model.stores_strings()),
+        Operation::Call { key, call } => (key, is_of(call, model)),
+        Operation::Change { .. }
+        | Operation::Join { .. }
+        | Operation::Leave { .. }
+        | Operation::Transfer { .. }
+        | Operation::Campaign => {
+            return Some("this is an operator command: move it to `course.orders`".to_owned());
+        }
+    };
+    if !fits {
+        return Some(format!("this is not an operation of the model `{}`", model.name()));
+    }
+    let keys = Script::keys_max(model, keys);
+    (*key >= keys).then(|| format!("key {key} is beyond the {keys} that `workload.keys` allows"))
+}
+
+fn is_of(call: &Call, model: Model) -> bool {
+    let of = match call {
+        Call::Counter(_) => Model::Counter,
+        Call::Set(_) => Model::Set,
+        Call::Queue(_) => Model::Queue,
+        Call::Stack(_) => Model::Stack,
+        Call::PriorityQueue(_) => Model::PriorityQueue,
+        Call::List(_) => Model::AppendList,
+        Call::Log(_) => Model::EventLog,
+        Call::Registers(_) => Model::Transactions,
+        Call::Bank(_) => Model::Bank,
+        Call::Lock(_) => Model::Lock,
+        Call::Order(_) => Model::Orders,
+    };
+    of == model
+}
+
+/// Returns the format's JSON Schema (draft 2020-12). It describes only the kind of each action and operation; the
+/// parser is stricter.
+pub fn json_schema() -> Value {
+    let count = json!({ "type": "integer", "minimum": 0 });
+    let topics: Vec<&str> = Topic::ALL.iter().map(|(name, _)| *name).collect();
+    let topics = format!("^({})( [nc][0-9]+(>[nc][0-9]+)?)?$", topics.join("|"));
+    let object = |properties: Value, optional: &[&str]| {
+        let keys = properties.as_object().into_iter().flat_map(|keys| keys.keys());
+        let required: Vec<&String> = keys.filter(|key| !optional.contains(&key.as_str())).collect();
+        json!({ "type": "object", "additionalProperties": false, "required": required, "properties": properties })
+    };
+    let action = json!({ "type": "object", "required": ["kind"], "properties": { "kind": { "type": "string" } } });
+    let operation = json!({ "type": "object", "required": ["op"], "properties": { "op": { "type": "string" } } });
+    let tasks = object(
+        json!({ "tasks": { "type": "array", "items": { "$ref": "#/$defs/task" } }, "rest": count }),
+        &["rest"],
+    );
+    let size = ["nodes", "clients", "faults", "operations", "decisions", "events"];
+    let size: serde_json::Map<String, Value> = size.iter().map(|key| ((*key).to_owned(), count.clone())).collect();
+    json!({
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "$id": SCHEMA,
+        "title": "A Squall capsule: one run as data",
+        "$defs": {
+            "task": object(json!({ "pause": count, "operation": operation }), &[]),
+            "tasks": tasks,
+            "strike": object(json!({ "at": count, "after": count, "action": action }), &["after"]),
+        },
+        "type": "object",
+        "additionalProperties": false,
+        "required": ["schema", "origin", "bug", "outcome", "scenario", "course"],
+        "properties": {
+            "schema": { "const": SCHEMA },
+            "origin": object(json!({
+                "tool": { "type": "string" },
+                "scenario": { "type": "string" },
+                "seed": { "type": "string", "pattern": "^0x[0-9a-f]{16}$" },
+                "steered": { "type": "boolean" },
+                "size": object(Value::Object(size), &[]),
+            }), &["steered"]),
+            "bug": { "type": ["string", "null"] },
+            "outcome": object(json!({
+                "verdict": { "enum": ["pass", "fail"] },
+                "signature": { "type": ["string", "null"] },
+                "message": { "type": ["string", "null"] },
+                "judged": object(json!({
+                    "event": count,
+                    "time": count,
+                    "nodes": { "type": "array", "items": count },
+                    "entries": { "type": "array", "items": count },
+                    "operations": { "type": "array", "items": count },
+                }), &[]),
+                "digest": { "type": "string" },
+                "events": count,
+                "end": count,
+                "marks": object(json!({ "every": count, "digests": { "type": "string" } }), &[]),
+            }), &["message", "judged", "marks"]),
+            "scenario": { "type": "string", "description": "A scenario file with every choice fixed, and no faults or swarm." },
+            "course": object(json!({
+                "faults": { "type": "array", "items": { "$ref": "#/$defs/strike" } },
+                "losses": { "type": "array", "items": action },
+                "clients": { "type": "array", "items": { "$ref": "#/$defs/tasks" } },
+                "orders": { "$ref": "#/$defs/tasks" },
+                "damageable": { "type": "array", "items": count },
+                "flips": { "type": "array", "minItems": 1, "items": { "enum": Flips::ALL.names() } },
+                "decisions": {
+                    "type": "object",
+                    "propertyNames": { "pattern": topics },
+                    "additionalProperties": {
+                        "type": "array",
+                        "items": { "type": "array", "items": count, "minItems": 2, "maxItems": 3 },
+                    },
+                },
+            }), &["losses", "orders", "damageable", "flips", "decisions"]),
+        },
+    })
+}

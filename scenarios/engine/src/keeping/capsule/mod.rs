@@ -1,0 +1,349 @@
+//! A capsule stores one run in a file that survives code changes. It holds all of the run's inputs, so replay needs no
+//! seed. It also holds the outcome, so a replay can tell whether the run is unchanged, no longer fails, or has
+//! diverged.
+//!
+//! `run_plan` holds the run plan, `format` the file format, and `replay` the comparison. [`crate::shrink`] makes
+//! capsules smaller.
+
+mod format;
+mod proposed;
+mod render;
+mod replay;
+
+pub use crate::run_plan::{FAULTS_MAX, RunPlan, ScheduledFault, ends_a_fault};
+pub use format::{BYTES_MAX, CapsuleError, SCHEMA, json_schema};
+pub use proposed::ProposedRun;
+pub use render::{to_rust_test, to_scenario};
+pub use replay::{Comparison, Expectation, Marks, Outcome, compare, compare_recorded};
+
+use crate::run::{RunOptions, RunReport, guarded, run_with_plan};
+use crate::scenario::{self, Scenario};
+use crate::setup::Parameters;
+use crate::system::PlantedBug;
+use crate::verdict::Failure;
+use crate::{panics, swarm};
+use serde::{Deserialize, Serialize};
+use simulator::{DecisionSource, DigestAlgorithm, TraceSink};
+use std::sync::Arc;
+
+/// One run as data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Capsule {
+    /// The scenario, with every choice fixed and without `[[fault]]` or `[swarm]`. Their draws are in the run plan.
+    pub scenario: Scenario,
+    /// How the run was found.
+    pub origin: Origin,
+    /// The enabled planted bug.
+    pub bug: Option<&'static PlantedBug>,
+    /// The run plan: faults, operations and random decisions.
+    pub run_plan: RunPlan,
+    /// The outcome when the capsule was created.
+    pub outcome: Recorded,
+}
+
+/// The provenance of a capsule's run. It is informational and does not affect replay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Origin {
+    /// The name and version of the tool that created the capsule.
+    pub tool: String,
+    /// The original scenario's name as given.
+    pub scenario: String,
+    /// The seed, `0x` and 16 hexadecimal digits.
+    pub seed: String,
+    /// Whether a search steered the run, so that the seed alone gives another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub steered: bool,
+    /// The size of the run before shrinking.
+    pub size: Size,
+}
+
+impl Origin {
+    /// Returns `text`, which names the seed or its scenario, with a caveat if the seed does not give this run.
+    pub fn qualified(&self, text: &str) -> String {
+        let caveat = if self.steered { " (steered by a search)" } else { "" };
+        format!("{text}{caveat}")
+    }
+}
+
+/// The size of a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Size {
+    /// The number of nodes, including spares.
+    pub nodes: u16,
+    /// The number of clients.
+    pub clients: u16,
+    /// The number of faults, excluding actions that only end a fault.
+    pub faults: usize,
+    /// The number of client operations and operator commands.
+    pub operations: usize,
+    /// The number of random decisions that differ from their neutral default.
+    pub decisions: usize,
+    /// The number of events until the run failed or ended.
+    pub events: u64,
+}
+
+/// The outcome of a run, as recorded in its capsule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Recorded {
+    /// `pass` or `fail`.
+    pub verdict: Expectation,
+    /// The failure's property and location, or null if the run passed.
+    pub signature: Option<String>,
+    /// A description of the violation, if the run failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The event at which the violation was detected, if the failure is tied to one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub judged: Option<JudgedEvent>,
+    /// The digest of all events.
+    pub digest: String,
+    /// The number of events processed.
+    pub events: u64,
+    /// True time at the end, in nanoseconds.
+    pub end: u64,
+    /// Truncated digests taken along the run, used to locate where a replay diverges.
+    #[serde(default, skip_serializing_if = "Marks::is_empty")]
+    pub marks: Marks,
+}
+
+/// The event at which a violation was detected, and the nodes, entries and operations involved.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct JudgedEvent {
+    /// The event's sequence number in the trace of the capsule's run.
+    pub event: u64,
+    /// The event's true time, in nanoseconds.
+    pub time: u64,
+    /// The nodes involved, starting with the one that failed the check.
+    #[serde(default)]
+    pub nodes: Vec<u32>,
+    /// The indices of the log entries involved.
+    #[serde(default)]
+    pub entries: Vec<u64>,
+    /// The client operations involved, identified by the sequence numbers of their invocations.
+    #[serde(default)]
+    pub operations: Vec<u64>,
+}
+
+impl JudgedEvent {
+    fn of(failure: &Failure) -> Option<Self> {
+        Some(Self {
+            event: failure.event?,
+            time: failure.time?,
+            nodes: failure.nodes.clone(),
+            entries: failure.entries.clone(),
+            operations: failure.operations.clone(),
+        })
+    }
+}
+
+/// An error in creating a capsule from a seed.
+#[derive(Debug, thiserror::Error)]
+pub enum CaptureError {
+    /// The seed's draw conflicts with the overrides.
+    #[error(transparent)]
+    Scenario(#[from] scenario::ScenarioError),
+    /// The run aborted before its plan could be recorded.
+    #[error("the run aborted before its plan could be recorded: {0}")]
+    NoRunPlan(String),
+    /// Replaying the run plan led to a different outcome.
+    #[error("the capsule's outcome ({now}) differs from its seed's ({before}); please report this with the seed")]
+    Otherwise {
+        /// The outcome of running the seed.
+        before: String,
+        /// The outcome of replaying the run plan.
+        now: String,
+    },
+}
+
+impl Capsule {
+    /// Runs a seed and captures the run. `name` is the scenario's name as given.
+    ///
+    /// # Errors
+    /// Fails if the run cannot be captured, or if replaying the capsule does not end as the seed did.
+    pub fn of_seed(
+        name: &str,
+        scenario: &Scenario,
+        seed: u64,
+        bug: Option<&'static PlantedBug>,
+    ) -> Result<Self, CaptureError> {
+        Self::of_run(name, scenario, seed, bug, |resolved, options| {
+            guarded(resolved, seed, options)
+        })
+    }
+
+    /// Runs a search candidate and captures the run. `name` is the scenario's name as given.
+    ///
+    /// # Errors
+    /// Same as [`of_seed`](Self::of_seed).
+    pub fn of_candidate(
+        name: &str,
+        scenario: &Scenario,
+        candidate: &impl ProposedRun,
+        bug: Option<&'static PlantedBug>,
+    ) -> Result<Self, CaptureError> {
+        let run = |_: &Scenario, options| candidate.run(scenario, options);
+        let mut capsule = Self::of_run(name, &candidate.resolve(scenario), candidate.seed(), bug, run)?;
+        capsule.origin.steered = !candidate.is_plain();
+        Ok(capsule)
+    }
+
+    fn of_run(
+        name: &str,
+        scenario: &Scenario,
+        seed: u64,
+        bug: Option<&'static PlantedBug>,
+        run: impl Fn(&Scenario, RunOptions) -> RunReport,
+    ) -> Result<Self, CaptureError> {
+        let resolved = swarm::resolve(scenario, seed)?.into_owned();
+        let options = RunOptions {
+            bug,
+            run_plan: true,
+            trace: false,
+            ..RunOptions::default()
+        };
+        let mut report = run(&resolved, options);
+        let Some(run_plan) = report.run_plan.take() else {
+            let why = report.failure.map_or_else(String::new, |failure| failure.message);
+            return Err(CaptureError::NoRunPlan(why));
+        };
+        let mut capsule = Self {
+            scenario: explicit(resolved, &report.draw),
+            origin: Origin {
+                tool: squall_base::TOOL.to_owned(),
+                scenario: name.to_owned(),
+                seed: format!("{seed:#018x}"),
+                steered: false,
+                size: Size::default(),
+            },
+            bug,
+            run_plan: *run_plan,
+            outcome: Recorded::of(&report),
+        };
+        capsule.origin.size = capsule.size();
+        let again = capsule.run(RunOptions::default());
+        if signature(&again) != signature(&report) {
+            let shown = |report: &RunReport| signature(report).unwrap_or("pass").to_owned();
+            return Err(CaptureError::Otherwise {
+                before: shown(&report),
+                now: shown(&again),
+            });
+        }
+        capsule.outcome = Recorded::of(&again);
+        capsule.seal().map_err(CaptureError::NoRunPlan)?;
+        Ok(capsule)
+    }
+
+    /// Runs the capsule. Its planted bug and digest algorithm override those in `options`. A panic is reported as the
+    /// run's failure.
+    pub fn run(&self, options: RunOptions) -> RunReport {
+        self.run_recorded(options, None)
+    }
+
+    /// Like [`Capsule::run`], but streams the trace to `sink`.
+    pub fn run_recorded(&self, options: RunOptions, sink: Option<Box<dyn TraceSink>>) -> RunReport {
+        let chance = DecisionSource::Given(Arc::clone(&self.run_plan.decisions));
+        self.execute(&chance, 0, (options, sink))
+    }
+
+    /// Runs the capsule with different random decisions: none, or those drawn from `seed`, which affects nothing else.
+    pub fn run_by(&self, chance: &DecisionSource, seed: u64, options: RunOptions) -> RunReport {
+        self.execute(chance, seed, (options, None))
+    }
+
+    fn execute(
+        &self,
+        chance: &DecisionSource,
+        seed: u64,
+        (options, sink): (RunOptions, Option<Box<dyn TraceSink>>),
+    ) -> RunReport {
+        let options = RunOptions {
+            bug: self.bug,
+            digest: DigestAlgorithm::of_recorded(&self.outcome.digest),
+            ..options
+        };
+        let run = || run_with_plan(&self.scenario, seed, &self.run_plan, chance, (options, sink));
+        panics::caught(|| {
+            run().map_err(|error| {
+                let kind = crate::verdict::FailureKind::Inconclusive;
+                Box::new(Failure::new(kind, "capsule", "misfit", error.to_string()))
+            })
+        })
+        .and_then(|run| run)
+        .unwrap_or_else(|failure| RunReport::without_events(seed, Parameters::new(&self.scenario, seed), *failure))
+    }
+
+    /// Returns the size of the run.
+    pub fn size(&self) -> Size {
+        let draw = Parameters::new(&self.scenario, 0);
+        Size {
+            nodes: draw.all_nodes(),
+            clients: draw.clients,
+            faults: self.run_plan.strikes(),
+            operations: self.run_plan.operations(),
+            decisions: self.run_plan.decisions.len(),
+            events: self.outcome.events,
+        }
+    }
+
+    /// Returns the signature of the recorded failure, if any.
+    pub fn signature(&self) -> Option<&str> {
+        self.outcome.signature.as_deref()
+    }
+}
+
+impl Recorded {
+    /// Extracts the outcome from a run's report.
+    pub fn of(report: &RunReport) -> Self {
+        Self {
+            verdict: if report.failure.is_some() {
+                Expectation::Fail
+            } else {
+                Expectation::Pass
+            },
+            signature: signature(report).map(str::to_owned),
+            message: report.failure.as_ref().map(|failure| failure.message.clone()),
+            judged: report.failure.as_ref().and_then(JudgedEvent::of),
+            digest: report.digest.to_string(),
+            events: report.events,
+            end: report.end.0,
+            marks: Marks::default(),
+        }
+    }
+
+    /// Returns whether both runs pass, or fail in the same way. A panic may have moved to another line of its file.
+    pub(crate) fn ends_like(&self, other: &Self) -> bool {
+        self.signature == other.signature || self.panic().is_some_and(|panic| Some(panic) == other.panic())
+    }
+
+    fn panic(&self) -> Option<(&str, &str)> {
+        panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)
+    }
+}
+
+/// Returns whether two hexadecimal digests stand for the same events. A run that failed before its first event has
+/// only zeros, whose number depends on the version that recorded it.
+#[doc(hidden)]
+pub fn is_same_digest(one: &str, other: &str) -> bool {
+    let is_blank = |digest: &str| !digest.is_empty() && digest.bytes().all(|digit| digit == b'0');
+    one == other || is_blank(one) && is_blank(other)
+}
+
+/// Returns the signature of the run's failure, if any.
+fn signature(report: &RunReport) -> Option<&str> {
+    report.failure.as_ref().map(|failure| failure.signature.as_str())
+}
+
+/// Fixes all random choices in a scenario and drops its coverage expectations, since a capsule records its own outcome.
+fn explicit(mut scenario: Scenario, draw: &Parameters) -> Scenario {
+    draw.fix(&mut scenario);
+    scenario.faults.clear();
+    scenario.swarm = None;
+    scenario.expect.fired = None;
+    scenario.expect.reach.clear();
+    scenario
+}

@@ -1,0 +1,39 @@
+//! What a capsule needs to know of a run that a search proposed. The search itself is in another crate.
+
+use crate::run::{RunOptions, RunReport};
+use crate::scenario::Scenario;
+use std::ops::Deref;
+
+/// A run that starts from a seed and may leave it later, such as `squall::explore::Candidate`.
+pub trait ProposedRun {
+    /// Returns the seed that the run starts from.
+    fn seed(&self) -> u64;
+
+    /// Returns whether the seed alone reproduces the run.
+    fn is_plain(&self) -> bool;
+
+    /// Returns `scenario` as this run draws it.
+    fn resolve(&self, scenario: &Scenario) -> Scenario;
+
+    /// Carries out the run. The result is the same every time.
+    fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport;
+}
+
+// A generic argument is not coerced, so without this `of_candidate` would refuse a `&Box<Candidate>`.
+impl<P: Deref<Target: ProposedRun>> ProposedRun for P {
+    fn seed(&self) -> u64 {
+        (**self).seed()
+    }
+
+    fn is_plain(&self) -> bool {
+        (**self).is_plain()
+    }
+
+    fn resolve(&self, scenario: &Scenario) -> Scenario {
+        (**self).resolve(scenario)
+    }
+
+    fn run(&self, scenario: &Scenario, options: RunOptions) -> RunReport {
+        (**self).run(scenario, options)
+    }
+}

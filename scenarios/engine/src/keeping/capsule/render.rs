@@ -1,0 +1,198 @@
+//! Renders a capsule as an editable scenario or as a Rust test.
+
+use super::{Capsule, ends_a_fault};
+use crate::run::{RunOptions, guarded};
+use crate::scenario;
+use simulator::{Duration, FaultAction, Impairment, Latency, OneWay, Target, Time};
+use squall_base::program;
+use std::fmt::Write;
+use std::path::Path;
+
+/// The number of seeds tried when looking for a capsule's failure in its scenario.
+const SEEDS: u64 = 64;
+
+/// Renders the capsule's scenario with its faults as timed `[[fault]]` sections. Anything the format cannot express
+/// goes into comments. Seeds draw their own operations and decisions, so this preserves the situation, not the exact
+/// run. A few seeds are tried, and the text names one that fails in the same way, if any does.
+pub fn to_scenario(capsule: &Capsule) -> String {
+    let scenario = sections(capsule);
+    let bug = capsule.bug.map_or_else(String::new, |bug| format!(" --bug {}", bug.id));
+    let tried = match reproducing_seed(capsule, &scenario) {
+        Some(seed) => format!(
+            "# Its seed {seed} fails in the same way: {} run FILE --seed {seed}{bug}",
+            program::name()
+        ),
+        None => {
+            format!("# None of its seeds 0..{SEEDS} fails in the same way: use the capsule to reproduce it.")
+        }
+    };
+    let mut text = format!(
+        "# Shrunk from `{}`, seed {}: {}\n# A scenario draws its operations and latencies: see the capsule for the exact run.\n{tried}\n",
+        capsule.origin.scenario,
+        capsule.origin.qualified(&capsule.origin.seed),
+        capsule.signature().unwrap_or("pass"),
+    );
+    if let Some(bug) = capsule.bug {
+        let _ = writeln!(text, "# Planted bug: {} ({})", bug.id, bug.name);
+    }
+    for (client, tasks) in capsule.run_plan.clients.iter().enumerate() {
+        for task in &tasks.tasks {
+            let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
+            let _ = writeln!(text, "# c{client} after {}: {operation}", task.pause);
+        }
+    }
+    for task in capsule.run_plan.orders.iter().flat_map(|orders| &orders.tasks) {
+        let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
+        let _ = writeln!(text, "# operator after {}: {operation}", task.pause);
+    }
+    text + &scenario
+}
+
+/// Returns the first seed below `SEEDS` for which the scenario fails as the capsule does.
+fn reproducing_seed(capsule: &Capsule, text: &str) -> Option<u64> {
+    let scenario = scenario::parse("the capsule's scenario", text, &[], &capsule.scenario.known).ok()?;
+    let options = RunOptions {
+        bug: capsule.bug,
+        ..RunOptions::default()
+    };
+    (0..SEEDS).find(|seed| super::signature(&guarded(&scenario, *seed, options)) == capsule.signature())
+}
+
+/// Renders the scenario and its faults as TOML.
+fn sections(capsule: &Capsule) -> String {
+    let mut text = capsule.scenario.to_toml();
+    let chaos = capsule.scenario.time.chaos_ns;
+    for strike in capsule
+        .run_plan
+        .faults
+        .iter()
+        .filter(|strike| !ends_a_fault(&strike.action))
+    {
+        let lasts = || fault_duration(capsule, &strike.action, strike.at);
+        match section(&strike.action, lasts).filter(|_| strike.at.0 < chaos) {
+            Some(section) => {
+                let _ = write!(text, "\n[[fault]]\n{section}at = \"{}\"\n", Duration(strike.at.0));
+            }
+            None => {
+                let action = serde_json::to_string(&strike.action).expect("actions are JSON");
+                let _ = write!(text, "\n# at {}: {action}\n", Duration(strike.at.0));
+            }
+        }
+    }
+    text
+}
+
+/// Returns the body of a `[[fault]]` section that performs this action.
+fn section(action: &FaultAction, until: impl FnOnce() -> Duration) -> Option<String> {
+    let node = |target: &Target| match target {
+        Target::Node(node) => Some(format!("target = \"n{}\"\n", node.0)),
+        _ => None,
+    };
+    match action {
+        FaultAction::Crash { target, restart_after } => {
+            let lasts = restart_after.unwrap_or_else(until);
+            Some(format!("kind = \"crash\"\n{}for = \"{lasts}\"\n", node(target)?))
+        }
+        FaultAction::Pause { target, resume_after } => {
+            let lasts = resume_after.unwrap_or_else(until);
+            Some(format!("kind = \"pause\"\n{}for = \"{lasts}\"\n", node(target)?))
+        }
+        FaultAction::Isolate {
+            target,
+            one_way: OneWay::None,
+            with_clients,
+            keeps: 0,
+            ..
+        } => Some(format!(
+            "kind = \"isolate\"\n{}for = \"{}\"\nclients = {with_clients}\n",
+            node(target)?,
+            until()
+        )),
+        FaultAction::ImpairAround {
+            target,
+            one_way,
+            with_clients,
+            by,
+            ..
+        } => {
+            let side = match one_way {
+                OneWay::None => "both",
+                OneWay::In => "in",
+                OneWay::Out => "out",
+            };
+            Some(format!(
+                "kind = \"impair\"\n{}side = \"{side}\"\nclients = {with_clients}\n{}for = \"{}\"\n",
+                node(target)?,
+                impairment(by),
+                until()
+            ))
+        }
+        FaultAction::Impair {
+            from, to, one_way, by, ..
+        } => {
+            let ([from], [to]) = (&from[..], &to[..]) else {
+                return None;
+            };
+            let (from, to) = (from.node()?, to.node()?);
+            let way = if *one_way { '>' } else { '-' };
+            Some(format!(
+                "kind = \"impair\"\nlinks = [\"{from}{way}{to}\"]\n{}for = \"{}\"\n",
+                impairment(by),
+                until()
+            ))
+        }
+        FaultAction::ClockStep { target, by } if *by >= 0 => Some(format!(
+            "kind = \"clock-step\"\n{}by = \"{}\"\n",
+            node(target)?,
+            Duration(by.unsigned_abs())
+        )),
+        _ => None,
+    }
+}
+
+fn impairment(by: &Impairment) -> String {
+    let bandwidth = match by.bandwidth {
+        0 => "off".to_owned(),
+        bytes => format!("{bytes}B"),
+    };
+    let (loss, Latency { min, max, .. }) = (by.loss, by.latency);
+    format!("loss = \"{loss}\"\nlatency = \"{min}..{max}\"\nbandwidth = \"{bandwidth}\"\n")
+}
+
+/// Returns the duration of a fault that is ended by a separate action.
+fn fault_duration(capsule: &Capsule, action: &FaultAction, at: Time) -> Duration {
+    let ends = |other: &FaultAction| match (action, other) {
+        (FaultAction::Isolate { id, .. }, FaultAction::Mend { id: ended })
+        | (FaultAction::Impair { id, .. } | FaultAction::ImpairAround { id, .. }, FaultAction::Restore { id: ended }) => {
+            id == ended
+        }
+        (FaultAction::Crash { target, .. }, FaultAction::Restart { node })
+        | (FaultAction::Pause { target, .. }, FaultAction::Resume { node }) => *target == Target::Node(*node),
+        _ => false,
+    };
+    let mut later = capsule.run_plan.faults.iter().filter(|strike| strike.at >= at);
+    let end = later.find(|strike| ends(&strike.action)).map(|strike| strike.at);
+    end.unwrap_or(Time(capsule.scenario.time.chaos_ns)).since(at)
+}
+
+/// Generates a test that replays the capsule. `path` leads from the test's directory to the capsule.
+pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
+    let file = path.display().to_string();
+    let signature = capsule.signature().unwrap_or("pass");
+    let is_plain = |c: char| c.is_ascii_alphanumeric();
+    let name: String = signature
+        .chars()
+        .map(|c| if is_plain(c) { c.to_ascii_lowercase() } else { '_' })
+        .collect();
+    format!(
+        "//! Shrunk from `{}`, seed {}.\n\n\
+         use squall::capsule::Capsule;\n\
+         use squall::run::RunOptions;\n\n\
+         #[test]\nfn {name}_is_gone() {{\n    \
+             let capsule = Capsule::parse({file:?}, include_str!({file:?})).unwrap_or_else(|error| panic!(\"{{error}}\"));\n    \
+             let report = capsule.run(RunOptions::default());\n    \
+             assert_eq!(report.failure, None);\n}}\n",
+        capsule.origin.scenario,
+        capsule.origin.qualified(&capsule.origin.seed),
+    )
+}

@@ -1,0 +1,371 @@
+//! Shrinks a capsule to a small one that fails in the same way.
+//!
+//! This module owns the search order. `cost` says what is smaller and `effort` how hard a round tries. `cuts`,
+//! `excerpt` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates candidates in parallel.
+//!
+//! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
+//! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
+//! are removed one by one, settings are reset to their defaults, and durations are halved. Any removal shifts the
+//! events that random decisions apply to, so larger cuts are tried with fresh decisions as well as the capsule's own.
+//! Irrelevant decisions are removed later.
+//!
+//! A candidate is accepted if it is smaller and fails with the original signature. Each round takes the first such
+//! candidate in list order, regardless of which finished first. The result is therefore deterministic for a given
+//! number of attempts, and depends on the machine only if the time limit ends the search. The recovery bound is never
+//! reduced, because a bound that is too short causes spurious failures.
+
+mod change;
+mod cost;
+mod cuts;
+mod effort;
+mod excerpt;
+mod pool;
+mod settings;
+
+use crate::capsule::{Capsule, Size};
+pub(crate) use cost::cost;
+use cuts::Cuts;
+use effort::Effort;
+use excerpt::{Excerpt, excerpts};
+use pool::{BatchResult, Pool, Variant};
+use squall_base::clock::Stopwatch;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// Resource limits for shrinking.
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    /// The number of worker threads, at least 1.
+    pub jobs: usize,
+    /// No attempt starts after this time.
+    pub time: Option<Duration>,
+    /// The maximum number of attempts, or `u64::MAX` for no limit.
+    pub attempts: u64,
+}
+
+/// Receives progress updates while a capsule is shrunk.
+pub trait ShrinkObserver {
+    /// Called after each batch of attempts.
+    fn progress(&mut self, progress: &ShrinkProgress);
+}
+
+impl ShrinkObserver for () {
+    fn progress(&mut self, _: &ShrinkProgress) {}
+}
+
+/// The progress of shrinking.
+#[derive(Clone, Copy, Debug)]
+pub struct ShrinkProgress {
+    /// The label of the current pass.
+    pub pass: &'static str,
+    /// The size of the capsule that was given.
+    pub before: Size,
+    /// The size of the smallest run so far.
+    pub now: Size,
+    /// The number of candidates tried so far.
+    pub attempts: u64,
+    /// Wall time so far.
+    pub elapsed: Duration,
+}
+
+/// The result of shrinking.
+#[derive(Clone, Debug)]
+pub struct Shrunk {
+    /// The smallest capsule that was found.
+    pub capsule: Capsule,
+    /// The size of the capsule that was given.
+    pub before: Size,
+    /// The size of the shrunk run.
+    pub after: Size,
+    /// The number of candidates tried.
+    pub attempts: u64,
+    /// Whether the search ran to completion.
+    pub finished: bool,
+    /// Wall time.
+    pub elapsed: Duration,
+    /// CPU time, if the OS reports it.
+    pub cpu: Option<Duration>,
+}
+
+/// The reason a capsule cannot be shrunk.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ShrinkError {
+    /// The run does not fail.
+    #[error("its run passes, so there is no failure to keep: shrink one that fails")]
+    Passes,
+    /// The run's failure differs from the recorded one.
+    #[error("its failure ({now}) differs from the recorded one ({before}): recreate it from its seed")]
+    Stale {
+        /// The recorded signature.
+        before: String,
+        /// The failure that occurs now.
+        now: String,
+    },
+    /// Two runs of one capsule differed.
+    #[error("{0}")]
+    NonDeterminism(String),
+}
+
+/// Shrinks a capsule. When `interrupted` is set, returns the best result so far.
+///
+/// The result is verified by running it twice more.
+///
+/// # Errors
+/// Fails if the capsule does not reproduce a failure.
+pub fn shrink(
+    capsule: &Capsule,
+    options: &Options,
+    interrupted: &AtomicBool,
+    observer: &mut dyn ShrinkObserver,
+) -> Result<Shrunk, ShrinkError> {
+    assert!(options.jobs > 0, "shrinking needs a thread to run on");
+    let recorded = capsule.signature().ok_or(ShrinkError::Passes)?;
+    let stale = |now| ShrinkError::Stale {
+        before: recorded.to_owned(),
+        now,
+    };
+    let watch = Stopwatch::start();
+    let own = Variant::unchanged(capsule);
+    let now = pool::evaluate(&own, None).map_err(|now| now.map_or(ShrinkError::Passes, stale))?;
+    let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
+    if !now.outcome.ends_like(&capsule.outcome) {
+        return Err(stale(signature));
+    }
+    let pool = Pool {
+        signature: &signature,
+        options,
+        interrupted,
+        watch,
+        rejected: Default::default(),
+    };
+    let before = capsule.size();
+    let now = trim_fault_phase(now);
+    let mut search = Shrinker {
+        pool,
+        current: now,
+        before,
+        attempts: 0,
+        observer,
+        pass: "",
+        effort: Effort::Coarse,
+    };
+    let finished = search.exhaust();
+    let (mut smallest, attempts, watch) = (search.current, search.attempts, search.pool.watch);
+    smallest.seal().map_err(ShrinkError::NonDeterminism)?;
+    assert_eq!(
+        smallest.signature(),
+        Some(&*signature),
+        "shrink: the result fails in another way"
+    );
+    Ok(Shrunk {
+        before,
+        after: smallest.size(),
+        capsule: smallest,
+        attempts,
+        finished,
+        elapsed: watch.elapsed(),
+        cpu: watch.cpu(),
+    })
+}
+
+/// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
+/// that pass finish sooner.
+fn trim_fault_phase(mut capsule: Capsule) -> Capsule {
+    let end = cuts::end_of(&capsule).max(cuts::CHAOS_MIN);
+    let chaos = end.min(capsule.scenario.time.chaos_ns);
+    capsule.scenario.end_faults_at(chaos);
+    capsule
+}
+
+/// The state of a search for a smaller capsule.
+struct Shrinker<'a> {
+    pool: Pool<'a>,
+    /// The smallest capsule so far.
+    current: Capsule,
+    before: Size,
+    attempts: u64,
+    observer: &'a mut dyn ShrinkObserver,
+    pass: &'static str,
+    effort: Effort,
+}
+
+/// The number of fresh decision sets tried when looking for an earlier failure.
+const REROLLS: u64 = 48;
+/// The event budget for those sets, so that long runs that are not yet shrunk try fewer of them.
+const REROLLED_EVENTS: u64 = 100_000;
+/// The maximum number of reroll rounds.
+const REROLLED_MAX: u64 = 3;
+/// The maximum number of chunks tried in one batch.
+const PIECES: usize = 32;
+/// Chunks of a list that is divided more finely get no fresh decisions. The capsule's own nearly always do as well.
+const FRESH_PIECES_MAX: usize = 16;
+
+impl Shrinker<'_> {
+    /// Repeats all passes until none makes progress. Returns false if stopped early.
+    fn exhaust(&mut self) -> bool {
+        loop {
+            let before = self.cost();
+            let next = match self.run_round() {
+                _ if self.is_over() => return false,
+                true => self.effort.next(before, self.cost()),
+                false => Some(Effort::Coarse),
+            };
+            let Some(effort) = next else { return true };
+            self.effort = effort;
+        }
+    }
+
+    /// Runs the passes of the current effort. Returns whether it got to the last.
+    fn run_round(&mut self) -> bool {
+        let effort = self.effort;
+        for &(pass, _, cuts) in cuts::PASSES.iter().filter(|(_, least, _)| *least <= effort) {
+            let before = self.cost();
+            self.pass = pass;
+            self.run_pass(cuts);
+            if self.is_over() || effort.is_overtaken(before, self.cost()) {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn cost(&self) -> u64 {
+        cost(&self.current.size())
+    }
+
+    fn is_over(&self) -> bool {
+        self.pool.is_over() || self.attempts >= self.pool.options.attempts
+    }
+
+    fn run_pass(&mut self, cuts: Cuts) {
+        match cuts {
+            Cuts::List {
+                items,
+                without,
+                fresh,
+                pieces,
+            } => self.cut_list(items, without, fresh, pieces(self.effort)),
+            Cuts::Each {
+                candidates,
+                fresh,
+                slack,
+            } => self.try_each(candidates, fresh, slack),
+            Cuts::Fresh => self.reroll(),
+            Cuts::Excerpts => self.try_excerpts(),
+        }
+    }
+
+    /// Delta debugging: removes ever smaller chunks of a list.
+    fn cut_list(
+        &mut self,
+        items: fn(&Capsule) -> usize,
+        without: fn(&Capsule, usize, usize) -> Vec<Capsule>,
+        fresh: bool,
+        pieces: usize,
+    ) {
+        let mut size = items(&self.current);
+        let mut start = 0;
+        while size > 0 && !self.is_over() {
+            let count = items(&self.current);
+            if start >= count {
+                if count.div_ceil(size) >= pieces {
+                    return;
+                }
+                (size, start) = (size.min(count) / 2, 0);
+                continue;
+            }
+            let starts: Vec<usize> = (start..count).step_by(size).take(PIECES).collect();
+            let mut candidates = Vec::new();
+            for start in &starts {
+                let changed = without(&self.current, *start, (*start + size).min(count));
+                candidates.extend(changed.into_iter().map(|capsule| (*start, capsule)));
+            }
+            let is_rough = count.div_ceil(size) <= FRESH_PIECES_MAX;
+            let fresh = if fresh && is_rough { self.effort.fresh() } else { 0 };
+            start = match self.first_of(candidates, fresh, 0) {
+                Some(at) => at,
+                None => starts.last().map_or(count, |last| last + size),
+            };
+        }
+    }
+
+    /// Tries candidates in turn. After a success it regenerates them, and goes on from the same position.
+    fn try_each(&mut self, candidates: fn(&Capsule) -> Vec<Capsule>, fresh: u64, slack: u64) {
+        let fresh = if fresh > 0 { fresh.max(self.effort.fresh()) } else { 0 };
+        let mut next = Some(0);
+        while let Some(from) = next.filter(|_| !self.is_over()) {
+            let rest = candidates(&self.current).into_iter().enumerate().skip(from);
+            // A change that enables later passes is worth any number of attempts.
+            let effort = if slack > 1 { Effort::Fine } else { self.effort };
+            let patience = effort.patience(self.current.size().events);
+            next = self.first_of(rest.take(patience).collect(), fresh, slack);
+        }
+    }
+
+    /// Accepts the first excerpt that fails about as soon as it should.
+    fn try_excerpts(&mut self) {
+        let size = self.current.size();
+        for Excerpt { capsule, events } in excerpts(&self.current) {
+            let seeds = 1..=self.effort.excerpt_seeds(events);
+            let variants: Vec<_> = seeds.map(|seed| Variant::fresh(&capsule, seed)).collect();
+            let events = size.events.min(events * 3 / 2 + 50);
+            let found = self.pool.first(&variants, cost(&Size { events, ..size }), self.left());
+            if self.accept(found).is_some() || self.is_over() {
+                return;
+            }
+        }
+    }
+
+    /// Looks for decisions under which the failure occurs sooner, and repeats while that helps substantially.
+    fn reroll(&mut self) {
+        for turn in 0..REROLLED_MAX {
+            let before = self.cost();
+            let current = self.current.clone();
+            let mut variants = vec![Variant::neutral(&current)];
+            let many = (REROLLED_EVENTS / self.current.size().events.max(1)).clamp(4, REROLLS);
+            let seeds = turn * REROLLS + 1..=turn * REROLLS + many;
+            variants.extend(seeds.map(|seed| Variant::fresh(&current, seed)));
+            self.accept(self.pool.best(&variants, before, self.left()));
+            if self.is_over() || self.cost() * 10 > before * 9 {
+                return;
+            }
+        }
+    }
+
+    /// Accepts the first successful candidate, trying its own decisions before fresh ones. Returns the candidate's tag.
+    fn first_of(&mut self, candidates: Vec<(usize, Capsule)>, fresh: u64, slack: u64) -> Option<usize> {
+        let (marks, capsules): (Vec<usize>, Vec<Capsule>) = candidates.into_iter().unzip();
+        let mut variants: Vec<Variant<'_>> = capsules.iter().map(Variant::own).collect();
+        for seed in 1..=fresh {
+            variants.extend(capsules.iter().map(|capsule| Variant::fresh(capsule, seed)));
+        }
+        let found = self.pool.first(&variants, self.cost() + slack, self.left());
+        self.accept(found).map(|index| marks[index % marks.len()])
+    }
+
+    /// Charges a batch's attempts, and goes on from the variant that it took. Returns that variant's index.
+    fn accept(&mut self, found: BatchResult) -> Option<usize> {
+        self.attempts += found.attempts;
+        let taken = found.taken.map(|(index, capsule)| {
+            self.current = capsule;
+            index
+        });
+        self.report_progress();
+        taken
+    }
+
+    /// Returns the number of attempts remaining.
+    fn left(&self) -> u64 {
+        self.pool.options.attempts - self.attempts
+    }
+
+    fn report_progress(&mut self) {
+        self.observer.progress(&ShrinkProgress {
+            pass: self.pass,
+            before: self.before,
+            now: self.current.size(),
+            attempts: self.attempts,
+            elapsed: self.pool.watch.elapsed(),
+        });
+    }
+}

@@ -1,0 +1,9 @@
+//! One run, from the first boot to the verdict.
+
+pub mod nemesis;
+pub mod panics;
+pub mod recovery;
+pub mod run;
+pub mod run_plan;
+pub mod setup;
+pub mod workloads;

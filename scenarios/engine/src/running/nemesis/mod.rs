@@ -1,0 +1,166 @@
+//! Turns a scenario's faults and a seed into a plan: an explicit list of timed actions, as plain data.
+//!
+//! Each `[[fault]]` draws from its own stream, so appending a fault to a file does not shift the others. This module
+//! schedules timed faults, and `trigger` schedules faults that wait for a situation. The submodules, one per domain,
+//! expand each injection into actions.
+
+mod clock;
+mod clog;
+mod disk;
+mod effects;
+mod impair;
+mod network;
+mod process;
+mod shape;
+mod trigger;
+mod until;
+
+pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
+pub use trigger::{PendingAction, Triggers};
+
+use crate::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
+use crate::setup::Parameters;
+use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
+
+/// Draws the fault plan of one run, sorted by time. Only actions that end a fault can fall after the fault phase.
+pub fn plan(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<PlannedFault> {
+    attributed(scenario, draw, seed)
+        .into_iter()
+        .map(|(planned, _)| planned)
+        .collect()
+}
+
+/// Like [`plan`], but pairs each action with the `[[fault]]` that injects it.
+pub fn attributed(scenario: &Scenario, draw: &Parameters, seed: u64) -> Vec<(PlannedFault, Option<FaultOrigin>)> {
+    let mut planner = Planner::new(scenario, draw, seed);
+    // The end of a fault with `until` is only known at run time; see `trigger`.
+    for (number, fault) in scenario
+        .faults
+        .iter()
+        .enumerate()
+        .filter(|(_, fault)| fault.until.is_none())
+    {
+        planner.numbered(number, fault, seed, Time(scenario.time.chaos_ns));
+    }
+    planner.plan.sort_by_key(|(planned, _)| planned.at);
+    planner.plan
+}
+
+#[derive(Clone)]
+struct Planner<'a> {
+    draw: &'a Parameters,
+    stream: Stream,
+    plan: Vec<(PlannedFault, Option<FaultOrigin>)>,
+    /// The index of the `[[fault]]` being planned.
+    origin: Option<usize>,
+    next_cut: u32,
+    /// The baseline drift of each node's clock, in parts per million.
+    rates: Vec<i32>,
+    /// The version of the latest upgrade.
+    version: u32,
+}
+
+impl<'a> Planner<'a> {
+    /// Creates a planner whose plan contains only the baseline clock drift.
+    fn new(scenario: &Scenario, draw: &'a Parameters, seed: u64) -> Self {
+        let mut planner = Self {
+            draw,
+            stream: Stream::new(seed, "drift", 0),
+            plan: Vec::new(),
+            origin: None,
+            next_cut: 0,
+            rates: Vec::new(),
+            version: 0,
+        };
+        planner.start_clocks(scenario.clock.drift_max_ppm);
+        planner
+    }
+}
+
+impl Planner<'_> {
+    /// Schedules an action that injects the current fault.
+    fn add(&mut self, at: Time, action: FaultAction) {
+        let shows_as = EffectEvidence::of(&action);
+        let origin = self.origin.map(|fault| FaultOrigin { fault, shows_as });
+        self.plan.push((PlannedFault { at, action }, origin));
+    }
+
+    /// Schedules an action that ends a fault.
+    fn add_end(&mut self, at: Time, action: FaultAction) {
+        self.plan.push((PlannedFault { at, action }, None));
+    }
+
+    /// Draws a number uniformly from `min..=max`.
+    fn offset(&mut self, min: i64, max: i64) -> i64 {
+        min.wrapping_add_unsigned(self.stream.range(0, max.abs_diff(min)))
+    }
+
+    fn span(&mut self, range: DurationRange) -> Duration {
+        Duration(self.stream.range(range.min_ns, range.max_ns))
+    }
+
+    /// Plans the fault at index `number`, using that fault's own stream.
+    fn numbered(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
+        self.stream = Stream::new(seed, "nemesis", number as u64);
+        self.origin = Some(number);
+        self.fault(fault, end);
+    }
+
+    /// Plans every injection of one fault.
+    fn fault(&mut self, fault: &Fault, end: Time) {
+        match fault.when {
+            When::At { ns } => self.strike(Time(ns), &fault.kind, end),
+            When::Every(pause) => {
+                let mut at = Time(0) + self.span(pause);
+                while at < end {
+                    self.strike(at, &fault.kind, end);
+                    at += self.span(pause);
+                }
+            }
+            // The time is only known during the run; see `trigger`.
+            When::Reached(_) => {}
+        }
+    }
+
+    fn strike(&mut self, at: Time, kind: &FaultKind, end: Time) {
+        match kind {
+            FaultKind::Partition { .. }
+            | FaultKind::CutClients { .. }
+            | FaultKind::CutLinks { .. }
+            | FaultKind::Isolate { .. }
+            | FaultKind::OneWay { .. }
+            | FaultKind::Impair { .. }
+            | FaultKind::Clog { .. }
+            | FaultKind::ClogLink { .. }
+            | FaultKind::SwizzleClog { .. }
+            | FaultKind::Hold { .. }
+            | FaultKind::ReplayOld { .. } => {
+                self.network(at, kind, end);
+            }
+            FaultKind::Crash { .. }
+            | FaultKind::Pause { .. }
+            | FaultKind::RollingRestart { .. }
+            | FaultKind::CrashAtDisk { .. }
+            | FaultKind::CrashLoop { .. }
+            | FaultKind::Wipe { .. }
+            | FaultKind::Upgrade { .. }
+            | FaultKind::PowerLoss { .. } => self.process(at, kind, end),
+            FaultKind::Disk(kind) => self.disk(at, *kind),
+            FaultKind::ClockStep { .. } | FaultKind::ClockDrift { .. } | FaultKind::ClockFreeze { .. } => {
+                self.clock(at, kind);
+            }
+        }
+    }
+}
+
+fn aim(target: Target) -> simulator::Target {
+    match target {
+        Target::Leader => simulator::Target::Primary,
+        Target::Backup => simulator::Target::RandomBackup,
+        // If the situation was not observed on a particular node, the fault may hit any node.
+        Target::Any | Target::Observed => simulator::Target::Random,
+        Target::Node(node) => {
+            simulator::Target::Node(NodeId(u16::try_from(node).expect("bounded by the scenario format")))
+        }
+    }
+}

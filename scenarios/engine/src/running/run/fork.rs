@@ -1,0 +1,161 @@
+//! Pauses a run and explores different futures from that point.
+//!
+//! Each future clones the world and the checkers, reseeds the randomness (`World::reseed`) and keeps the fault plan.
+//! The fraction of futures that fail shows how far the failure was already determined at that point.
+
+use super::judgement::Judgement;
+use super::runner::runner;
+use super::{Checked, LINEARIZABLE, Run, RunInputs, RunOptions, is_listed};
+use crate::panics;
+use crate::parameters::Parameters;
+use crate::run_plan::RunPlan;
+use crate::scenario::Scenario;
+use crate::system::{PlantedBug, System};
+use crate::verdict::{Failure, FailureKind};
+use simulator::{ConfigError, DecisionSource, Time};
+use std::sync::Arc;
+
+/// A paused run that can be continued in different ways.
+pub struct Fork<'a> {
+    run: Box<dyn Forked<'a> + 'a>,
+}
+
+/// A paused run with its system type erased.
+pub(super) trait Forked<'a> {
+    /// Reports the initial boots to the checkers. Returns whether the run can be copied.
+    fn begin(&mut self) -> Result<bool, Box<Failure>>;
+    /// See [`Fork::copied`].
+    fn copied(&self) -> Box<dyn Forked<'a> + 'a>;
+    /// See [`Fork::advance`].
+    fn advance(&mut self, to: Time) -> Checked;
+    /// See [`Fork::future`].
+    fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>>;
+}
+
+/// A paused run of system `S`.
+pub(super) struct PausedRun<'a, S: System> {
+    pub run: Run<'a, S>,
+}
+
+impl<'a> Fork<'a> {
+    /// Creates a run paused before its first event. `scenario` must already be resolved for `seed` by
+    /// [`swarm::resolve`](crate::swarm::resolve), and `draw` must be the parameters that the seed draws from it.
+    ///
+    /// # Errors
+    /// Returns the failure if the run fails before its first event, or an inconclusive failure if the system's nodes
+    /// cannot be copied.
+    pub fn new(
+        scenario: &'a Scenario,
+        draw: &'a Parameters,
+        seed: u64,
+        bug: Option<&'static PlantedBug>,
+    ) -> Result<Self, Box<Failure>> {
+        let options = RunOptions {
+            bug,
+            ..RunOptions::default()
+        };
+        let given = RunInputs {
+            scenario,
+            draw,
+            seed,
+            run_plan: None,
+            chance: DecisionSource::Drawn,
+        };
+        let run = runner(scenario).begin(given, options);
+        Self::begun(
+            run.expect("the scenario format admits only settings that make a world"),
+            scenario,
+        )
+    }
+
+    /// Creates a run that follows a capsule's run plan, paused before its first event. `draw` holds the scenario's
+    /// parameters, with the damageable nodes taken from the plan.
+    ///
+    /// # Errors
+    /// Fails like [`new`](Self::new), and also if the plan does not match the scenario.
+    pub fn with_run_plan(
+        (scenario, run_plan): (&'a Scenario, &'a RunPlan),
+        draw: &'a Parameters,
+        bug: Option<&'static PlantedBug>,
+    ) -> Result<Self, Box<Failure>> {
+        let options = RunOptions {
+            bug,
+            ..RunOptions::default()
+        };
+        let given = RunInputs {
+            scenario,
+            draw,
+            seed: 0,
+            run_plan: Some(run_plan),
+            chance: DecisionSource::Given(Arc::clone(&run_plan.decisions)),
+        };
+        let run = runner(scenario).begin(given, options);
+        let misfit = |error: ConfigError| {
+            let kind = FailureKind::Inconclusive;
+            Box::new(Failure::new(kind, "capsule", "misfit", error.to_string()))
+        };
+        Self::begun(run.map_err(misfit)?, scenario)
+    }
+
+    fn begun(mut run: Box<dyn Forked<'a> + 'a>, scenario: &Scenario) -> Result<Self, Box<Failure>> {
+        if !run.begin()? {
+            let message = format!(
+                "the nodes of the system `{}` cannot be copied, so its runs cannot be forked: implement `System::copy`",
+                scenario.known.system
+            );
+            let kind = FailureKind::Inconclusive;
+            return Err(Box::new(Failure::new(kind, "fork", "not-copied", message)));
+        }
+        Ok(Self { run })
+    }
+
+    /// Returns a copy paused at the same point.
+    pub fn copied(&self) -> Self {
+        Self { run: self.run.copied() }
+    }
+
+    /// Advances to true time `to`, exactly as the original run did.
+    ///
+    /// # Errors
+    /// Returns the run's failure if it occurs before then.
+    pub fn advance(&mut self, to: Time) -> Result<(), Box<Failure>> {
+        self.run.advance(to)
+    }
+
+    /// Runs one future up to true time `until` and returns its failure, if any. The same `number` gives the same
+    /// future. Checking the client history is slow, so it is done only if `judge` is set.
+    pub fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
+        self.run.future(number, until, judge)
+    }
+}
+
+impl<'a, S: System> Forked<'a> for PausedRun<'a, S> {
+    fn begin(&mut self) -> Result<bool, Box<Failure>> {
+        self.run.observe_all()?;
+        Ok(self.run.copied().is_some())
+    }
+
+    fn copied(&self) -> Box<dyn Forked<'a> + 'a> {
+        let run = self.run.copied().expect("it could be copied when it began");
+        Box::new(Self { run })
+    }
+
+    fn advance(&mut self, to: Time) -> Checked {
+        self.run.stop = Some(to);
+        panics::caught(|| self.run.resume()).unwrap_or_else(Err)
+    }
+
+    fn future(&self, number: u64, until: Time, judge: bool) -> Option<Box<Failure>> {
+        let mut run = self.run.copied().expect("it could be copied when it began");
+        run.world.reseed(number);
+        run.stop = Some(until);
+        let went: Checked = panics::caught(|| run.resume()).unwrap_or_else(Err);
+        let scenario = run.scenario;
+        let failure = went.err().filter(|failure| is_listed(scenario, &failure.property));
+        if failure.is_some() || !judge || !is_listed(scenario, LINEARIZABLE) {
+            return failure;
+        }
+        let failure = Judgement::of(scenario.workload.model, &run.seen()).failure();
+        failure.map(Box::new)
+    }
+}

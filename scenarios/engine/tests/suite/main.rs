@@ -1,0 +1,9 @@
+//! Tests of the engine that need a system to run. Unit tests cannot use one: a system depends on this crate.
+
+mod capsule;
+mod expectation;
+mod fork;
+mod nemesis;
+mod recovery;
+mod shrink;
+mod tags;

@@ -1,0 +1,202 @@
+//! Tests that a shrunk capsule fails as before, is smaller, and is the same on every machine.
+
+use raft_kv::find;
+use squall_engine::scenario::parse;
+use squall_engine::shrink::*;
+
+fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
+    let scenario =
+        parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+    let capsule = Capsule::of_seed(name, &scenario, seed, Some(raft_kv::bug(bug).unwrap()));
+    let capsule = capsule.unwrap_or_else(|error| panic!("{error}"));
+    assert!(capsule.signature().is_some(), "{name} {seed} passes with {bug}");
+    capsule
+}
+
+fn shrunk(capsule: &Capsule, jobs: usize, attempts: u64) -> Shrunk {
+    let options = Options {
+        jobs,
+        time: None,
+        attempts,
+    };
+    shrink(capsule, &options, &AtomicBool::new(false), &mut ()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+#[test]
+fn a_stale_read_comes_down_to_a_few_operations() {
+    let capsule = failing("lossy-network", 0, "A1");
+    let shrunk = shrunk(&capsule, 2, 1_500);
+    assert_eq!(shrunk.capsule.signature(), capsule.signature());
+    let (before, after) = (shrunk.before, shrunk.after);
+    assert!(
+        after.events < before.events && after.decisions * 4 < before.decisions,
+        "{before:?} {after:?}"
+    );
+    assert!(after.operations <= 3 && after.faults == 0, "{after:?}");
+    let again = Capsule::parse("shrunk", &shrunk.capsule.to_json()).unwrap();
+    assert_eq!(again, shrunk.capsule, "what was shrunk is a capsule like any other");
+}
+
+#[test]
+fn the_result_does_not_depend_on_the_number_of_threads() {
+    let capsule = failing("slow-links", 0, "Q1");
+    let (one, three) = (shrunk(&capsule, 1, 60), shrunk(&capsule, 3, 60));
+    assert_eq!((one.attempts, &one.capsule), (three.attempts, &three.capsule));
+}
+
+#[test]
+fn what_passes_or_has_become_stale_is_not_shrunk() {
+    let mut capsule = failing("slow-links", 0, "Q1");
+    let try_it = |capsule: &Capsule| {
+        let options = Options {
+            jobs: 1,
+            time: None,
+            attempts: 5,
+        };
+        shrink(capsule, &options, &AtomicBool::new(false), &mut ()).map(|shrunk| shrunk.after)
+    };
+    capsule.outcome.signature = Some("linearizable/kv".to_owned());
+    assert!(matches!(try_it(&capsule), Err(ShrinkError::Stale { .. })));
+    capsule.outcome.signature = None;
+    assert_eq!(try_it(&capsule), Err(ShrinkError::Passes));
+}
+
+#[test]
+fn a_panic_on_another_line_is_the_same_failure_if_its_file_and_text_are() {
+    use squall_engine::capsule::{Outcome, compare};
+    let now = failing("gusts", 1, "S5");
+    let edited = |from: &str, to: &str| {
+        let mut old = now.clone();
+        for text in [&mut old.outcome.signature, &mut old.outcome.message]
+            .into_iter()
+            .flatten()
+        {
+            *text = text.replace(".rs:", ".rs:1").replace(from, to);
+        }
+        old
+    };
+    let outcome = |old: &Capsule| compare(old, squall_engine::run::RunOptions::default()).0.outcome;
+    let moved = edited("", "");
+    assert_ne!(moved.signature(), now.signature());
+    assert_eq!(outcome(&moved), Outcome::Reproduced);
+    assert_eq!(shrunk(&moved, 1, 5).capsule.signature(), now.signature());
+    assert_eq!(outcome(&edited(".rs", "2.rs")), Outcome::Another);
+    assert_eq!(outcome(&edited(": ", ": not ")), Outcome::Another);
+}
+
+#[test]
+fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
+    use simulator::{FaultAction, NodeId, Target};
+    let mut capsule = failing("slow-links", 0, "Q1");
+    let strike = |target: u16| squall_engine::capsule::ScheduledFault {
+        at: simulator::Time(5),
+        after: 0,
+        action: FaultAction::Crash {
+            target: Target::Node(NodeId(target)),
+            restart_after: None,
+        },
+    };
+    capsule.run_plan.faults = vec![strike(1), strike(2)];
+    let without = change::without_node(&capsule, 1).unwrap();
+    assert_eq!(without.run_plan.faults, [strike(1)]);
+    let nodes = capsule.scenario.cluster.nodes.largest();
+    assert_eq!(without.scenario.cluster.nodes.options(), [nodes - 1]);
+    let last = format!("n{}", nodes - 1);
+    let names = without
+        .run_plan
+        .decisions
+        .iter()
+        .map(|(subject, ..)| subject.to_string());
+    assert!(names.into_iter().all(|name| !name.contains(&last)));
+}
+
+#[test]
+fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
+    use simulator::{FaultAction, NodeId, Time};
+    use squall_engine::capsule::ScheduledFault;
+    const MS: u64 = 1_000_000;
+    let fault = |(ms, node)| ScheduledFault {
+        at: Time(ms * MS),
+        after: 0,
+        action: FaultAction::Restart { node: NodeId(node) },
+    };
+    let mut capsule = failing("calm", 0, "E4");
+    capsule.scenario.time.chaos_ns = 9_000 * MS;
+    capsule.run_plan.faults = [(1_000, 0), (5_000, 1), (5_010, 2), (8_000, 0)].map(fault).into();
+    let excerpt = excerpt::excerpt(&capsule, 5_000 * MS, 400 * MS, 500 * MS);
+    assert_eq!(excerpt.run_plan.faults, [(400, 1), (410, 2), (910, 0)].map(fault));
+    assert_eq!(excerpt.scenario.time.chaos_ns, 1_410 * MS);
+}
+
+#[test]
+fn losses_that_would_leave_no_quorum_do_not_happen() {
+    use simulator::{FaultAction, NodeId, Target};
+    let crash = |node| FaultAction::Crash {
+        target: Target::Node(NodeId(node)),
+        restart_after: None,
+    };
+    let mut capsule = failing("calm", 0, "E4");
+    assert_eq!(capsule.size().nodes, 3);
+    capsule.bug = None;
+    capsule.scenario.end_faults_at(1_000_000_000);
+    capsule.run_plan.losses = [2, 0, 1].map(crash).into();
+    let report = capsule.run(squall_engine::run::RunOptions {
+        run_plan: true,
+        ..Default::default()
+    });
+    assert_eq!(report.failure, None);
+    assert_eq!(report.run_plan.unwrap().losses, [crash(2)]);
+}
+
+#[test]
+fn a_crash_that_waited_for_a_situation_still_strikes_when_nearly_all_before_it_is_gone() {
+    // The crash falls between the writes of a vote and its term. At a fixed time, any removal makes it miss them.
+    let capsule = failing("transfer-cut", 0, "E2");
+    let shrunk = shrunk(&capsule, 2, 1_000);
+    let (before, after) = (shrunk.before, shrunk.after);
+    assert!(
+        after.events * 20 < before.events && after.faults <= 3,
+        "{before:?} {after:?}"
+    );
+    let is_at_disk = |strike: &squall_engine::capsule::ScheduledFault| {
+        matches!(strike.action, simulator::FaultAction::CrashAtDisk { .. })
+    };
+    assert!(shrunk.capsule.run_plan.faults.iter().any(is_at_disk));
+}
+
+#[test]
+fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
+    let mut capsule = failing("slow-links", 0, "Q1");
+    capsule.scenario.workload.clients = squall_engine::scenario::Choice::one(2);
+    let task = |pause: u64, value: &str| squall_engine::workloads::tasks::Task {
+        pause: simulator::Duration(pause),
+        operation: squall_engine::operation::Operation::Write {
+            key: 0,
+            value: value.into(),
+        },
+    };
+    let tasks = |tasks: Vec<_>| squall_engine::workloads::tasks::Tasks {
+        tasks,
+        rest: simulator::Duration::ZERO,
+    };
+    capsule.run_plan.clients = vec![
+        tasks(vec![task(10, "a"), task(30, "d")]),
+        tasks(vec![task(20, "b"), task(5, "c")]),
+    ];
+    let merged = &change::merged_clients(&capsule)[0];
+    assert_eq!(merged.size().clients, 1);
+    let all = vec![task(10, "a"), task(10, "b"), task(5, "c"), task(15, "d")];
+    assert_eq!(merged.run_plan.clients, [tasks(all)]);
+}
+
+#[test]
+fn settings_that_are_tried_are_ones_that_a_file_may_have() {
+    let capsule = failing("stale-node", 0, "S1");
+    let tried = [settings::sooner_snapshots, settings::quieter, settings::plainer].map(|of| of(&capsule));
+    assert!(tried.iter().all(|some| !some.is_empty()));
+    for candidate in tried.iter().flatten() {
+        let text = candidate.scenario.to_toml();
+        let read = parse("candidate", &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(read, candidate.scenario);
+    }
+}

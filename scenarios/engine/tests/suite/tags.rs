@@ -1,0 +1,20 @@
+//! The tags that select scenarios.
+
+use squall_engine::expectation::*;
+
+#[test]
+fn a_scenario_is_tagged_with_what_it_does() {
+    let of = |name: &str| {
+        let builtin = raft_kv::find(name).unwrap();
+        tags(&squall_engine::scenario::parse(name, builtin.text, &[], &raft_kv::known()).unwrap())
+    };
+    let churn = of("membership-churn");
+    assert!(churn.contains("membership") && churn.contains("crash"), "{churn:?}");
+    let calm = of("calm");
+    assert!(
+        calm.contains("kv") && !calm.contains("crash") && !calm.contains("membership"),
+        "{calm:?}"
+    );
+    assert!(of("swarm").contains("swarm"));
+    assert!(of("bank-sagas").contains("bank"));
+}

@@ -1,0 +1,119 @@
+//! Chooses the features and fault classes of one seed of a pairwise swarm.
+//!
+//! A seed gets its block of the covering design, then some of what the scenario favours, then whatever these need to
+//! have an effect. An ingredient that conflicts with an earlier one is left out; its pairs come up again in the next
+//! round.
+
+use super::draws::Draws;
+use super::{CLASSES, design};
+use crate::features::{Feature, exclusion, triple_exclusion};
+use crate::format::{KnownNames, Swarm};
+
+/// A feature or a fault class.
+#[derive(Clone, Debug)]
+pub(super) struct Ingredient {
+    pub name: String,
+    /// `None` for a fault class.
+    pub feature: Option<Feature>,
+}
+
+/// Ingredients that have little or no effect without another one.
+const NEEDS: [(&[&str], &str); 8] = [
+    (
+        &["snapshot", "snapshot_tail lowered", "snapshot_chunk lowered"],
+        "snapshot_threshold raised",
+    ),
+    (&["quiesce on"], "load light"),
+    (&["lease"], "lease on"),
+    (&["lease"], "clock-offset"),
+    // A second leader does harm only if some clients stay with it.
+    (&["lease", "duel"], "clients sticky"),
+    (&["lease"], "mix reads"),
+    (&["handover"], "transfers ordered"),
+    // What happened to a disk shows only when its node restarts.
+    (
+        &[
+            "torn-writes",
+            "reordered-writes",
+            "recovery",
+            "disk-lie",
+            "disk-rot",
+            "disk-misdirect",
+            "tail-rot",
+        ],
+        "power-loss",
+    ),
+];
+
+/// Returns everything that a swarm chooses from.
+pub(super) fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
+    // These overrides apply last, and would be refused with another data type.
+    let is_of_strings =
+        |(path, _): &(String, String)| path.starts_with("workload.mix") || path == "workload.value_bytes";
+    let mut features = Feature::all(known);
+    features.retain(|feature| *feature != Feature::Objects || !swarm.overrides.iter().any(is_of_strings));
+    let features = features.into_iter().map(|feature| Ingredient {
+        name: feature.name(),
+        feature: Some(feature),
+    });
+    let classes = CLASSES.iter().map(|class| Ingredient {
+        name: class.name.to_owned(),
+        feature: None,
+    });
+    let is_allowed = |class: &Ingredient| swarm.classes.as_ref().is_none_or(|listed| listed.contains(&class.name));
+    // The codec is a setting, and so already among the features.
+    features
+        .chain(classes.filter(|class| class.name != "codec").filter(is_allowed))
+        .collect()
+}
+
+/// Returns the ingredients of `seed`, with those at the indexes `added`.
+pub(super) fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usize]) -> Vec<&'a Ingredient> {
+    let mut chosen = Vec::new();
+    for index in added.iter().copied().chain(design::block(all.len(), seed)) {
+        add(&mut chosen, &all[index]);
+    }
+    let mut draws = Draws::new(seed, "swarm-favour", 0);
+    for favoured in &swarm.favour {
+        if draws.chance(swarm.share_ppm) {
+            let is_meant = |one: &&Ingredient| one.name.split(' ').next() == Some(favoured);
+            let levels: Vec<&Ingredient> = all.iter().filter(is_meant).collect();
+            if !levels.is_empty() {
+                add(&mut chosen, draws.of(&levels));
+            }
+        }
+    }
+    for (dependents, needed) in NEEDS {
+        if has_any(&chosen, dependents)
+            && let Some(needed) = all.iter().find(|one| one.name == needed)
+        {
+            add(&mut chosen, needed);
+        }
+    }
+    chosen
+}
+
+pub(super) fn has_any(chosen: &[&Ingredient], names: &[&str]) -> bool {
+    chosen.iter().any(|one| names.contains(&one.name.as_str()))
+}
+
+/// Returns whether two ingredients are never drawn together.
+pub(super) fn conflict(one: &str, other: &str) -> bool {
+    // The class `clock-drift` knows no bound. Leases meet drift within their bound through `clock-offset`.
+    let excludes = |one, other| exclusion(one, other).is_some() || (one, other) == ("lease on", "clock-drift");
+    excludes(one, other) || excludes(other, one)
+}
+
+fn add<'a>(chosen: &mut Vec<&'a Ingredient>, new: &'a Ingredient) {
+    if chosen
+        .iter()
+        .any(|old| old.name == new.name || conflict(&old.name, &new.name))
+    {
+        return;
+    }
+    chosen.push(new);
+    let names: Vec<&str> = chosen.iter().map(|one| one.name.as_str()).collect();
+    if triple_exclusion(&names).is_some() {
+        chosen.pop();
+    }
+}

@@ -1,0 +1,109 @@
+//! A swarm's masks: settings and client behaviour that expose bugs which the defaults hide.
+
+use super::draws::Draws;
+use super::scales::Scales;
+use crate::features::LEASE_PPM;
+use crate::format::{Choice, DurationRange, PermanentLoss, Scenario, SettingValue, log};
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// The size of a large value, in bytes.
+pub(super) const LARGE: u64 = 16 << 10;
+
+/// The mask choices that fault classes depend on.
+#[derive(Clone, Copy, Default)]
+pub(super) struct SwarmMask {
+    /// Faults are many and short rather than few and long.
+    pub many: bool,
+    /// Leaders answer reads from leases.
+    pub lease: bool,
+    /// The clock drift bound that leases assume, in parts per million.
+    pub lease_ppm: u32,
+    /// The time scales that faults follow, in place of `many`.
+    pub scales: Option<Scales>,
+}
+
+/// Draws the masks, given the enabled fault classes. Masks added later use the separate stream `late`, so that they do
+/// not shift existing draws.
+pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> SwarmMask {
+    let has = |class: &str| on.contains(&class);
+    let mask = SwarmMask {
+        many: draws.flag(),
+        // Stepped, frozen or freely drifting clocks violate any drift bound that a lease could assume.
+        lease: draws.flag() && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
+        lease_ppm: late.of(&LEASE_PPM),
+        scales: None,
+    };
+    cluster(scenario, on, mask, draws);
+    workload(scenario, draws);
+    // A few large values are enough to push a record or snapshot past 64 KiB.
+    let large = late.of(&[false, false, false, false, false, true]);
+    // With limited bandwidth or small snapshot chunks, they would not arrive in time.
+    if large && !has("bandwidth") {
+        scenario.workload.value_bytes = Choice::one(LARGE);
+        scenario.set(&log::SNAPSHOT_CHUNK, log::SNAPSHOT_CHUNK.default());
+    }
+    scenario.recovery.lasting = draws.of(&[
+        PermanentLoss::None,
+        PermanentLoss::None,
+        PermanentLoss::Down,
+        PermanentLoss::Cut,
+        PermanentLoss::Any,
+    ]);
+    mask
+}
+
+fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Draws) {
+    let cluster = &mut scenario.cluster;
+    let has_changes = ["membership", "joint"].iter().any(|class| on.contains(class));
+    let may_replace = on.contains(&"wipe") && draws.flag();
+    // Include even sizes and single-node clusters.
+    let nodes = draws.of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]);
+    let spares = draws.of(&[1, 2, 3]);
+    let has_changes = has_changes || may_replace;
+    let spares = if has_changes { spares } else { 0 };
+    // The file's own faults may name any of its nodes.
+    let (least, least_spares) = match scenario.faults.is_empty() {
+        true => (0, 0),
+        false => (cluster.nodes.smallest(), cluster.spares.smallest()),
+    };
+    cluster.nodes = Choice::one(least.max(nodes));
+    cluster.spares = Choice::one(least_spares.max(spares));
+    let settings = scenario.known.settings.iter();
+    for setting in settings.filter(|setting| setting.is_in_cluster() && !setting.drawn_values().is_empty()) {
+        scenario.set(setting, draws.of(setting.drawn_values()));
+    }
+    // Without pre-vote a node that missed its removal raises terms faster than a small cluster can elect (Raft thesis,
+    // sections 4.2.3 and 9.6).
+    if has_changes {
+        scenario.set(&log::PRE_VOTE, SettingValue::Flag(true));
+    }
+    // Leases require voters to ignore candidates while they have a leader.
+    if mask.lease {
+        scenario.set(&log::CHECK_QUORUM, SettingValue::Flag(true));
+        scenario.set(&log::LEASE, SettingValue::Number(mask.lease_ppm.into()));
+    } else {
+        scenario.set(&log::LEASE, SettingValue::Off);
+    }
+    sync_times(scenario, draws);
+}
+
+pub(super) fn sync_times(scenario: &mut Scenario, draws: &mut Draws) {
+    scenario.disk.sync = draws.up_to(1, 30);
+    // The tail's upper bound must be at least the longest normal sync time.
+    scenario.disk.slow_max_ns = scenario.disk.slow_max_ns.max(scenario.disk.sync.max_ns);
+}
+
+fn workload(scenario: &mut Scenario, draws: &mut Draws) {
+    let workload = &mut scenario.workload;
+    workload.clients = Choice::one(draws.of(&[1, 3, 5, 6]));
+    workload.keys = Choice::one(draws.of(&[1, 3, 8]));
+    workload.sticky = Choice::one(draws.flag());
+    workload.value_bytes = Choice::one(draws.of(&[8, 8, 700]));
+    // Include idle periods long enough for inactivity timers to fire.
+    let (min, max) = draws.of(&[(1, 20), (5, 60), (5, 60), (100, 2_000)]);
+    workload.think = DurationRange {
+        min_ns: min * MILLISECOND,
+        max_ns: max * MILLISECOND,
+    };
+}

@@ -1,0 +1,70 @@
+//! The time scales of a protocol. A delay matters when it is about as long as what it must overtake: a much shorter one
+//! changes nothing, and after a much longer one the message is plainly stale.
+
+use super::draws::Draws;
+use crate::format::{DurationRange, Scenario};
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// How long things take in a scenario, in nanoseconds.
+#[derive(Clone, Copy)]
+#[doc(hidden)]
+pub struct Scales {
+    /// A request, a sync and the answer.
+    pub round_trip: u64,
+    pub heartbeat: u64,
+    /// The shortest election timeout.
+    pub timeout: u64,
+    /// From the loss of a leader to the first commit of the next one.
+    pub election: u64,
+    /// The fault phase.
+    chaos: u64,
+}
+
+impl Scales {
+    pub fn of(scenario: &Scenario) -> Self {
+        let round_trip = (2 * scenario.network.latency.max_ns + scenario.disk.sync.max_ns).max(MILLISECOND);
+        Self {
+            round_trip,
+            heartbeat: scenario.cluster.heartbeat_ns,
+            timeout: scenario.cluster.election.min_ns,
+            election: scenario.cluster.election.max_ns + 3 * round_trip,
+            chaos: scenario.time.chaos_ns,
+        }
+    }
+
+    /// Draws a range around one of the scales. The longest is two elections, after which a leader may be back.
+    pub(super) fn any(self, draws: &mut Draws) -> DurationRange {
+        let Self {
+            round_trip,
+            heartbeat,
+            timeout,
+            election,
+            ..
+        } = self;
+        around(draws.of(&[round_trip, heartbeat, timeout, election, election, 2 * election]))
+    }
+
+    /// Draws the interval between injections: a few elections, but short enough that a fault fires in every run.
+    pub(super) fn interval(self, draws: &mut Draws) -> DurationRange {
+        around((self.election * draws.of(&[1, 2, 3])).min(self.chaos / 2))
+    }
+}
+
+/// Returns the range from half of `scale` to one and a half times it.
+#[doc(hidden)]
+pub fn around(scale: u64) -> DurationRange {
+    DurationRange {
+        min_ns: scale / 2,
+        max_ns: scale + scale / 2,
+    }
+}
+
+/// Returns the range from zero to `scale`.
+#[doc(hidden)]
+pub fn within(scale: u64) -> DurationRange {
+    DurationRange {
+        min_ns: 0,
+        max_ns: scale,
+    }
+}

@@ -1,0 +1,215 @@
+//! Explicit node groups and links in a fault.
+//!
+//! This module defines, parses and formats them, and computes which nodes they separate. A scenario has at most
+//! [`NODES_MAX`] nodes, so sets of nodes are bitmasks.
+
+use super::Result;
+use super::error::{ReadError, shown};
+use super::read::document::SourceMark;
+use super::read::section::Section;
+use super::spec::Cluster;
+use std::fmt;
+
+/// The maximum number of nodes in a cluster, including spares.
+pub(super) const NODES_MAX: usize = 10;
+
+/// Groups of nodes, written `"n0 n1 n2 | n3"`. Two nodes can communicate if they share a group. A node may be in
+/// several groups, and unlisted nodes form one extra group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Groups {
+    /// A mask for each group; bit 0 is node 0.
+    masks: [u16; NODES_MAX],
+    /// The number of `masks` in use.
+    count: usize,
+}
+
+/// Individual links, written `["n0-n1", "n2>n3"]`: `-` means both directions, and `>` means first node to second only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NamedLinks {
+    /// For each sender, a mask of the receivers of its listed links.
+    to: [u16; NODES_MAX],
+}
+
+impl Groups {
+    /// Returns the groups in a cluster of `nodes` nodes, including the group of unlisted nodes.
+    pub fn of(&self, nodes: u16) -> Vec<Vec<u16>> {
+        let named = self.masks.iter().fold(0, |all, mask| all | mask);
+        let all = self.masks[..self.count].iter().copied().chain([!named]);
+        let members = |mask: u16| (0..nodes).filter(move |node| mask & 1 << node != 0).collect();
+        all.map(members).filter(|group: &Vec<u16>| !group.is_empty()).collect()
+    }
+
+    /// Returns the smallest cluster size that includes every listed node.
+    pub(super) fn fewest(&self) -> u32 {
+        fewest(&self.masks)
+    }
+
+    /// Returns the pairs of nodes that cannot communicate, lower ID first.
+    pub fn apart(&self, nodes: u16) -> Vec<(u16, u16)> {
+        let groups = self.of(nodes);
+        let together = |one, other| {
+            groups
+                .iter()
+                .any(|group| group.contains(&one) && group.contains(&other))
+        };
+        let pairs = (0..nodes).flat_map(|one| (one + 1..nodes).map(move |other| (one, other)));
+        pairs.filter(|(one, other)| !together(*one, *other)).collect()
+    }
+}
+
+impl fmt::Display for Groups {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, mask) in self.masks[..self.count].iter().enumerate() {
+            f.write_str(if index == 0 { "" } else { " | " })?;
+            for (place, node) in nodes_of(*mask).enumerate() {
+                write!(f, "{}n{node}", if place == 0 { "" } else { " " })?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl NamedLinks {
+    /// Yields each link once, as `(sender, receiver, is_one_way)`.
+    pub fn links(&self) -> impl Iterator<Item = (u16, u16, bool)> + '_ {
+        let of = |(from, mask): (usize, &u16)| nodes_of(*mask).map(move |to| (from as u16, to));
+        let named = self.to.iter().enumerate().flat_map(of);
+        let is_named = |from: u16, to: u16| self.to[usize::from(from)] & 1 << to != 0;
+        named
+            .map(move |(from, to)| (from, to, !is_named(to, from)))
+            .filter(|(from, to, is_one_way)| *is_one_way || from < to)
+    }
+
+    /// Returns the smallest cluster size that includes every listed node.
+    pub(super) fn fewest(&self) -> u32 {
+        let named = |(from, to): (usize, &u16)| if *to == 0 { 0 } else { *to | 1 << from };
+        fewest(&self.to.iter().enumerate().map(named).collect::<Vec<_>>())
+    }
+
+    /// Returns the links in scenario file syntax.
+    pub fn names(&self) -> Vec<String> {
+        self.links()
+            .map(|(from, to, is_one_way)| format!("n{from}{}n{to}", if is_one_way { '>' } else { '-' }))
+            .collect()
+    }
+}
+
+fn fewest(masks: &[u16]) -> u32 {
+    let named = masks.iter().fold(0, |all, mask| all | mask);
+    u16::BITS - named.leading_zeros()
+}
+
+fn nodes_of(mask: u16) -> impl Iterator<Item = u16> {
+    (0..NODES_MAX as u16).filter(move |node| mask & 1 << node != 0)
+}
+
+/// Parses groups, which must separate at least one pair of nodes.
+pub(super) fn groups(mark: SourceMark, path: &str, text: &str, cluster: &Cluster) -> Result<Groups> {
+    let mut groups = Groups {
+        masks: [0; NODES_MAX],
+        count: 0,
+    };
+    for group in text.split('|') {
+        let mut mask = 0;
+        for name in group.split([' ', ',']).filter(|name| !name.is_empty()) {
+            mask |= 1 << number(mark, path, name, cluster)?;
+        }
+        if mask == 0 || groups.count == NODES_MAX {
+            let what = if mask == 0 {
+                "names an empty group"
+            } else {
+                "names too many groups"
+            };
+            return Err(ReadError::unfit(
+                mark,
+                format!("`{path}` {what}"),
+                format!("write 1 to {NODES_MAX} groups of nodes, such as \"n0 n1 | n2\""),
+            ));
+        }
+        groups.masks[groups.count] = mask;
+        groups.count += 1;
+    }
+    let (fewest, most) = (
+        cluster.nodes.smallest() + cluster.spares.smallest(),
+        cluster.nodes.largest() + cluster.spares.largest(),
+    );
+    if let Some(count) = (fewest..=most).find(|count| groups.apart(*count as u16).is_empty()) {
+        return Err(ReadError::unfit(
+            mark,
+            format!("`{path}` separates no nodes in a cluster of {count} nodes"),
+            "write at least two groups of nodes, such as \"n0 n1 | n2\"",
+        ));
+    }
+    Ok(groups)
+}
+
+/// Reads `links`, if it is there.
+pub(super) fn links(section: &Section<'_>, cluster: &Cluster) -> Result<Option<NamedLinks>> {
+    const EXAMPLE: &str = "links = [\"n0-n1\", \"n2>n3\"]";
+    let Some(words) = section.words("links", EXAMPLE)? else {
+        return Ok(None);
+    };
+    let path = section.path("links");
+    let mut links = NamedLinks { to: [0; NODES_MAX] };
+    for (word, mark) in &words {
+        let (from, to, is_one_way) = match (word.split_once('-'), word.split_once('>')) {
+            (Some((from, to)), None) => (from, to, false),
+            (None, Some((from, to))) => (from, to, true),
+            _ => {
+                return Err(ReadError::unfit(
+                    *mark,
+                    format!("`{path}`: \"{}\" is not a link", shown(word)),
+                    "write n0-n1 for both directions of a link, or n0>n1 for messages from n0 to n1 only",
+                ));
+            }
+        };
+        let from = number(*mark, &path, from.trim(), cluster)?;
+        let to = number(*mark, &path, to.trim(), cluster)?;
+        if from == to {
+            return Err(ReadError::unfit(
+                *mark,
+                format!("`{path}`: \"{}\" joins a node with itself", shown(word)),
+                "name two nodes",
+            ));
+        }
+        links.to[from as usize] |= 1 << to;
+        if !is_one_way {
+            links.to[to as usize] |= 1 << from;
+        }
+    }
+    if words.is_empty() {
+        return Err(ReadError::unfit(
+            section.mark_of(&["links"]),
+            format!("`{path}` is an empty list"),
+            format!("name at least one link, such as {EXAMPLE}"),
+        ));
+    }
+    Ok(Some(links))
+}
+
+/// Parses a node name such as `n2`. The node must exist for every choice of `cluster.nodes` and `cluster.spares`.
+pub(super) fn number(mark: SourceMark, path: &str, name: &str, cluster: &Cluster) -> Result<u32> {
+    let digits = name
+        .strip_prefix('n')
+        .filter(|digits| !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()))
+        .filter(|digits| *digits == "0" || !digits.starts_with('0'));
+    let Some(digits) = digits else {
+        return Err(ReadError::unfit(
+            mark,
+            format!("`{path}`: \"{}\" is not the name of a node", shown(name)),
+            "write n0, n1 and so on",
+        ));
+    };
+    let fewest = cluster.nodes.smallest() + cluster.spares.smallest();
+    let number = digits.parse().ok().filter(|number: &u32| *number < fewest);
+    number.ok_or_else(|| {
+        ReadError::unfit(
+            mark,
+            format!(
+                "`{path}` names \"{}\", but there may be only {fewest} nodes, spares included, and numbers start at 0",
+                shown(name)
+            ),
+            format!("name nodes from n0 to n{}, or raise `cluster.nodes`", fewest - 1),
+        )
+    })
+}

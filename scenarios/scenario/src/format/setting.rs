@@ -1,0 +1,400 @@
+//! System-specific settings: the keys of `[system]`, and the `[cluster]` keys that only some systems have.
+//!
+//! A [`Setting`] declares a name, a description, bounds, a default and the values that a swarm draws from. This one
+//! declaration drives parsing and serialization, `--set system.NAME=VALUE`, lists of values (each seed draws one, from
+//! a stream named after the setting), swarm draws, shrinking, the schema and `squall list settings`.
+//!
+//! The system looks the value up by name, with [`Cluster::flag`](squall_engine::system::Cluster::flag) and similar methods.
+//! [`log`](super::log) declares the settings common to replicated logs.
+
+use super::error::ReadError;
+use super::quantity::{self, DURATION, Family, RATIO, SIZE};
+use super::read::section::Section;
+use super::{KnownNames, OFF, Result, Scenario};
+use simulator::Stream;
+
+/// A setting of a system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Setting {
+    /// The key in scenario files: lower-case letters, digits and underscores.
+    pub name: &'static str,
+    /// A one-sentence description.
+    pub about: &'static str,
+    form: SettingKind,
+    default: SettingValue,
+    drawn: &'static [SettingValue],
+    /// For a `[cluster]` key, the position in the `setup` stream of the draw that selects from its list of values.
+    in_cluster: Option<u32>,
+    cluster_wide: bool,
+}
+
+/// The type and bounds of a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SettingKind {
+    Flag,
+    Word(&'static [&'static str]),
+    Number(SettingUnit, u64, u64),
+    /// A number, or `"off"`.
+    NumberOrOff(SettingUnit, u64, u64),
+}
+
+/// The unit of a numeric setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SettingUnit {
+    Items,
+    Bytes,
+    Nanoseconds,
+    Ppm,
+}
+
+impl SettingUnit {
+    fn family(self) -> Option<&'static Family> {
+        match self {
+            Self::Items => None,
+            Self::Bytes => Some(&SIZE),
+            Self::Nanoseconds => Some(&DURATION),
+            Self::Ppm => Some(&RATIO),
+        }
+    }
+}
+
+/// The value of a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SettingValue {
+    /// `true` or `false`.
+    Flag(bool),
+    /// One of the words of the setting.
+    Word(&'static str),
+    /// A count, a size in bytes, a duration in nanoseconds or a ratio in parts per million.
+    Number(u64),
+    /// `"off"`, for a numeric setting that can be disabled.
+    Off,
+}
+
+impl Setting {
+    const fn of(name: &'static str, form: SettingKind, default: SettingValue, about: &'static str) -> Self {
+        Self {
+            name,
+            about,
+            form,
+            default,
+            drawn: &[],
+            in_cluster: None,
+            cluster_wide: false,
+        }
+    }
+
+    /// Declares a boolean setting.
+    pub const fn flag(name: &'static str, default: bool, about: &'static str) -> Self {
+        Self::of(name, SettingKind::Flag, SettingValue::Flag(default), about)
+    }
+
+    /// Declares a setting that takes one of `words`. The first is the default.
+    ///
+    /// # Panics
+    /// Panics if `words` is empty.
+    pub const fn word(name: &'static str, words: &'static [&'static str], about: &'static str) -> Self {
+        Self::of(name, SettingKind::Word(words), SettingValue::Word(words[0]), about)
+    }
+
+    /// Declares an integer setting with inclusive bounds.
+    ///
+    /// # Panics
+    /// When the default is out of bounds.
+    pub const fn count(name: &'static str, default: u32, (min, max): (u32, u32), about: &'static str) -> Self {
+        Self::number(
+            name,
+            SettingUnit::Items,
+            default as u64,
+            (min as u64, max as u64),
+            about,
+        )
+    }
+
+    /// Declares a size in bytes, with inclusive bounds.
+    ///
+    /// # Panics
+    /// When the default is out of bounds.
+    pub const fn size(name: &'static str, default: u64, bounds: (u64, u64), about: &'static str) -> Self {
+        Self::number(name, SettingUnit::Bytes, default, bounds, about)
+    }
+
+    /// Declares a duration in nanoseconds, with inclusive bounds.
+    ///
+    /// # Panics
+    /// When the default is out of bounds.
+    pub const fn duration(name: &'static str, default: u64, bounds: (u64, u64), about: &'static str) -> Self {
+        Self::number(name, SettingUnit::Nanoseconds, default, bounds, about)
+    }
+
+    /// Declares a ratio in parts per million, with inclusive bounds.
+    ///
+    /// # Panics
+    /// When the default is out of bounds.
+    pub const fn ratio(name: &'static str, default: u32, (min, max): (u32, u32), about: &'static str) -> Self {
+        Self::number(name, SettingUnit::Ppm, default as u64, (min as u64, max as u64), about)
+    }
+
+    /// Declares an optional ratio in parts per million, with inclusive bounds. The default is `"off"`.
+    pub const fn ratio_or_off(name: &'static str, (min, max): (u32, u32), about: &'static str) -> Self {
+        let form = SettingKind::NumberOrOff(SettingUnit::Ppm, min as u64, max as u64);
+        Self::of(name, form, SettingValue::Off, about)
+    }
+
+    /// Declares an optional duration in nanoseconds, with inclusive bounds. The default is `"off"`.
+    pub const fn duration_or_off(name: &'static str, (min, max): (u64, u64), about: &'static str) -> Self {
+        let form = SettingKind::NumberOrOff(SettingUnit::Nanoseconds, min, max);
+        Self::of(name, form, SettingValue::Off, about)
+    }
+
+    const fn number(
+        name: &'static str,
+        unit: SettingUnit,
+        default: u64,
+        (min, max): (u64, u64),
+        about: &'static str,
+    ) -> Self {
+        assert!(min <= default && default <= max, "a default is within its bounds");
+        Self::of(
+            name,
+            SettingKind::Number(unit, min, max),
+            SettingValue::Number(default),
+            about,
+        )
+    }
+
+    /// Sets the values that a swarm draws from. Each must be within the bounds.
+    #[must_use]
+    pub const fn drawn(self, values: &'static [SettingValue]) -> Self {
+        Self { drawn: values, ..self }
+    }
+
+    /// Declares that all nodes must have the same value, so that `[[node]]` refuses the setting.
+    #[must_use]
+    pub const fn cluster_wide(self) -> Self {
+        Self {
+            cluster_wide: true,
+            ..self
+        }
+    }
+
+    /// Whether all nodes must have the same value.
+    #[doc(hidden)]
+    pub fn is_cluster_wide(&self) -> bool {
+        self.cluster_wide
+    }
+
+    /// Makes this a `[cluster]` key whose list of values is sampled by draw number `place` of the `setup` stream. This
+    /// preserves the meaning of seeds that predate per-setting streams.
+    pub(super) const fn in_cluster(self, place: u32) -> Self {
+        Self {
+            in_cluster: Some(place),
+            ..self
+        }
+    }
+
+    /// Returns the value used when a scenario does not set one.
+    pub fn default(&self) -> SettingValue {
+        self.default
+    }
+
+    /// Returns the dotted path in a scenario file, such as `system.fast_reads` or `cluster.pre_vote`.
+    pub fn path(&self) -> String {
+        let table = if self.is_in_cluster() { "cluster" } else { "system" };
+        format!("{table}.{}", self.name)
+    }
+
+    /// Whether it is a key of `[cluster]` rather than of `[system]`.
+    pub fn is_in_cluster(&self) -> bool {
+        self.in_cluster.is_some()
+    }
+
+    /// Whether its value is a plain number.
+    fn counts(&self) -> bool {
+        matches!(self.form, SettingKind::Number(SettingUnit::Items, ..))
+    }
+
+    /// The values that a swarm draws from.
+    pub(crate) fn drawn_values(&self) -> &'static [SettingValue] {
+        self.drawn
+    }
+
+    /// Draws a value for a swarm, from the setting's own stream.
+    pub(crate) fn draw(&self, seed: u64) -> Option<SettingValue> {
+        let path = format!("swarm.{}", self.path());
+        Stream::new(seed, &path, 0).pick(self.drawn).copied()
+    }
+
+    /// Returns the stream whose next draw selects from the setting's list of values.
+    pub(super) fn list_stream(&self, seed: u64) -> Stream {
+        let Some(place) = self.in_cluster else {
+            return Stream::new(seed, &self.path(), 0);
+        };
+        let mut setup = Stream::new(seed, "setup", 0);
+        for _ in 0..place {
+            setup.next_u64();
+        }
+        setup
+    }
+
+    /// Parses a value formatted by [`Setting::written`].
+    pub(super) fn read_again(&self, written: &str) -> Result<SettingValue> {
+        let table = super::read::document::read(&format!("{} = {written}\n", self.name))?;
+        self.read(&Section::top(&table))
+    }
+
+    pub(super) fn read(&self, section: &Section<'_>) -> Result<SettingValue> {
+        let narrow = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
+        Ok(match (self.form, self.default) {
+            (SettingKind::Flag, SettingValue::Flag(default)) => SettingValue::Flag(section.flag(self.name, default)?),
+            (SettingKind::Word(words), SettingValue::Word(default)) => {
+                let known: Vec<(&'static str, &'static str)> = words.iter().map(|word| (*word, *word)).collect();
+                SettingValue::Word(section.word(self.name, default, &known)?)
+            }
+            (SettingKind::Number(unit, min, max), SettingValue::Number(default)) => {
+                let small = || (narrow(default), narrow(min)..=narrow(max));
+                SettingValue::Number(match unit {
+                    SettingUnit::Items => {
+                        let (default, bounds) = small();
+                        section.count(self.name, default, bounds)?.into()
+                    }
+                    SettingUnit::Ppm => {
+                        let (default, bounds) = small();
+                        section.ratio(self.name, default, bounds)?.into()
+                    }
+                    SettingUnit::Bytes => section.size(self.name, default, min..=max)?,
+                    SettingUnit::Nanoseconds => section.duration(self.name, default, min..=max)?,
+                })
+            }
+            (SettingKind::NumberOrOff(unit, min, max), SettingValue::Off) => {
+                let value = match unit {
+                    SettingUnit::Ppm => section
+                        .ratio_or_off(self.name, narrow(min)..=narrow(max))?
+                        .map(u64::from),
+                    SettingUnit::Nanoseconds => section.duration_or_off(self.name, min..=max)?,
+                    SettingUnit::Items | SettingUnit::Bytes => unreachable!("no constructor makes one"),
+                };
+                value.map_or(SettingValue::Off, SettingValue::Number)
+            }
+            _ => unreachable!("a setting's default is of its own form: the constructors see to it"),
+        })
+    }
+
+    /// Formats a value in scenario file syntax.
+    pub(super) fn written(&self, value: SettingValue) -> String {
+        match (self.form, value) {
+            (_, SettingValue::Flag(flag)) => flag.to_string(),
+            (_, SettingValue::Word(word)) => format!("\"{word}\""),
+            (_, SettingValue::Off) => format!("\"{OFF}\""),
+            (SettingKind::Number(unit, ..) | SettingKind::NumberOrOff(unit, ..), SettingValue::Number(number)) => {
+                match unit.family() {
+                    None => number.to_string(),
+                    Some(family) => format!("\"{}\"", quantity::format(family, number.into())),
+                }
+            }
+            (_, SettingValue::Number(number)) => number.to_string(),
+        }
+    }
+}
+
+/// The settings of a scenario's system, in the order in which the system declares them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings(Vec<SettingValue>);
+
+/// The first key of `[system]`, which selects the system.
+pub(super) const NAME: &str = "name";
+
+/// Reads the system's name and settings.
+pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownNames, Settings)> {
+    let section = top.child("system", "system.", "[system]")?;
+    let known = named(&section, known)?;
+    section.only(known.system_keys)?;
+    let cluster = top.child("cluster", "cluster.", "[cluster]")?;
+    cluster.only(known.cluster_keys)?;
+    let read = |setting: &Setting| setting.read(if setting.is_in_cluster() { &cluster } else { &section });
+    let values: Result<Vec<SettingValue>> = known.settings.iter().map(read).collect();
+    Ok((known, Settings(values?)))
+}
+
+/// Returns the vocabulary of the system that the section names.
+fn named(section: &Section<'_>, known: &KnownNames) -> Result<KnownNames> {
+    let example = format!("\"{}\"", known.system);
+    let Some((name, mark)) = section.text(NAME, &example)? else {
+        return Ok(*known);
+    };
+    if name == known.system {
+        return Ok(*known);
+    }
+    (known.systems)(name).ok_or_else(|| {
+        let what = format!("this program has no system \"{}\"", super::error::shown(name));
+        let remedy = "see `squall list systems`, or run it with the program that was built for that system";
+        ReadError::unfit(mark, what, remedy)
+    })
+}
+
+impl Settings {
+    /// The value of a setting; `None` if the system declares none of that name.
+    pub fn get(&self, known: &KnownNames, name: &str) -> Option<SettingValue> {
+        let at = known.settings.iter().position(|setting| setting.name == name)?;
+        self.0.get(at).copied()
+    }
+
+    /// Sets the value of the system's setting at index `at`.
+    #[doc(hidden)]
+    pub fn set(&mut self, at: usize, value: SettingValue) {
+        self.0[at] = value;
+    }
+
+    /// Iterates over the settings as `(index, setting, value)`.
+    #[doc(hidden)]
+    pub fn each<'k>(&self, known: &'k KnownNames) -> impl Iterator<Item = (usize, &'k Setting, SettingValue)> {
+        let values = self.0.clone();
+        known
+            .settings
+            .iter()
+            .zip(values)
+            .enumerate()
+            .map(|(at, (setting, value))| (at, setting, value))
+    }
+}
+
+impl Scenario {
+    /// Returns the value of a setting, or its default if the system does not declare it.
+    pub fn setting(&self, setting: &Setting) -> SettingValue {
+        let value = self.settings.get(&self.known, setting.name);
+        value.unwrap_or(setting.default)
+    }
+
+    /// Returns the values that a seed can draw for a setting, in file order. Without a list, there is exactly one.
+    pub fn options(&self, setting: &Setting) -> Vec<SettingValue> {
+        let path = setting.path();
+        match self.alternatives.iter().find(|list| list.path == path) {
+            Some(list) => list.values.clone(),
+            None => vec![self.setting(setting)],
+        }
+    }
+
+    /// Returns each system setting's name and JSON value, spelled as in a scenario file.
+    #[doc(hidden)]
+    pub fn settings_json(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
+        let told = |setting: &Setting, value| match value {
+            SettingValue::Flag(flag) => flag.into(),
+            SettingValue::Number(number) if setting.counts() => number.into(),
+            value => setting.written(value).trim_matches('"').into(),
+        };
+        self.settings
+            .each(&self.known)
+            .map(move |(_, setting, value)| (setting.name.to_owned(), told(setting, value)))
+    }
+
+    /// Sets the value of a setting, if the system declares it.
+    #[doc(hidden)]
+    pub fn set(&mut self, setting: &Setting, value: SettingValue) {
+        let at = self.known.settings.iter().position(|own| own.name == setting.name);
+        if let Some(at) = at {
+            self.settings.set(at, value);
+            let path = setting.path();
+            self.alternatives.retain(|list| list.path != path);
+        }
+    }
+}

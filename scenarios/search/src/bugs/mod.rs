@@ -1,0 +1,224 @@
+//! How long the harness takes to find each planted bug.
+//!
+//! A *trial* runs one bug over its own seed range until a run fails or its CPU budget is spent. Scenarios are chosen by
+//! share or by a search (`trial`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
+//! trials, which check only client-visible behaviour and assertions, not white-box properties. A trial that finds
+//! nothing is *censored*: it counts as longer than its budget and is never dropped.
+//!
+//! A trial runs on one thread and is charged only that thread's CPU time. Only the timings depend on the machine. This
+//! module owns trials and their statistics (`report`); it does not define runs, print, or write files.
+
+mod ablation;
+mod report;
+#[cfg(test)]
+mod tests;
+mod trial;
+
+pub use ablation::{ABLATIONS, Ablation};
+pub use report::{BugReport, Quantile, median_of_medians};
+
+use crate::explore::Strategy;
+use serde::{Deserialize, Serialize};
+use squall_base::threads;
+use squall_engine::recovery::RECOVERS;
+use squall_engine::run::LINEARIZABLE;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::PlantedBug;
+use squall_engine::verdict::FailureKind;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::time::Duration;
+
+/// The number of seeds in each range.
+pub const RANGE: u64 = 1 << 32;
+/// The largest recovery deadline that a scenario can have, in election timeouts.
+const UNBOUNDED: u32 = 100_000;
+/// How often the observer is called while no trial finishes.
+const TICK: Duration = Duration::from_millis(200);
+
+/// What to measure.
+#[derive(Clone, Debug)]
+pub struct Plan<'a> {
+    /// The bugs to look for, one at a time.
+    pub bugs: &'a [&'static PlantedBug],
+    /// The scenarios that each trial chooses from.
+    pub scenarios: &'a [Scenario],
+    /// The search strategy that chooses runs, or `None` to choose scenarios by share.
+    pub strategy: Option<Strategy>,
+    /// The feature to remove from every scenario.
+    pub ablation: Option<&'static Ablation>,
+    /// The CPU time budget of one trial.
+    pub budget: Duration,
+    /// The CPU time budget of one blind trial.
+    pub blind_budget: Duration,
+    /// The maximum number of runs per trial.
+    pub runs: u64,
+    /// The number of disjoint seed ranges, at least 1. Each gets one trial of each kind.
+    pub ranges: u64,
+    /// The number of the first range. Range `n` begins at seed `n` times [`RANGE`].
+    pub first_range: u64,
+    /// Whether to run blind trials too.
+    pub blind: bool,
+    /// Worker threads, at least 1.
+    pub jobs: usize,
+}
+
+/// One sweep of one bug over one range of seeds.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Trial {
+    /// The first seed of the range.
+    pub first_seed: u64,
+    /// The number of runs, including the failing one.
+    pub runs: u64,
+    /// The number of events in all runs, including the failing one.
+    pub events: u64,
+    /// CPU time, in microseconds.
+    pub cpu_us: u64,
+    /// The failing run, or `None` if the trial is censored.
+    pub found: Option<Finding>,
+}
+
+/// The run that failed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Finding {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The run's seed.
+    pub seed: u64,
+    /// Whether a search steered the run, so that the seed alone does not reproduce it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub steered: bool,
+    /// The kind of failure.
+    pub kind: FailureKind,
+    /// The violated property, which identifies the oracle that fired first.
+    pub property: String,
+    /// The failure's signature: property and location.
+    pub signature: String,
+}
+
+/// The progress of a measurement.
+#[derive(Clone, Copy, Debug)]
+pub struct TrialProgress {
+    /// The number of finished trials.
+    pub done: u64,
+    /// The total number of trials.
+    pub total: u64,
+    /// Trials that found their bug.
+    pub found: u64,
+}
+
+/// Identifies a trial. `bug` indexes the plan's bugs.
+#[derive(Clone, Copy, Debug)]
+struct TrialKey {
+    bug: usize,
+    range: u64,
+    blind: bool,
+}
+
+/// A self-contained record of a finished trial.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct FinishedTrial {
+    /// The bug's id.
+    pub bug: String,
+    /// The index of the trial's seed range.
+    pub range: u64,
+    /// Whether the trial checked only client-visible behaviour.
+    pub blind: bool,
+    /// The trial's result.
+    pub trial: Trial,
+}
+
+/// Runs the plan's trials. Once `interrupted` is set, no new run starts and unstarted trials are omitted.
+pub fn measure(plan: &Plan<'_>, interrupted: &AtomicBool, mut observer: impl FnMut(TrialProgress)) -> Vec<BugReport> {
+    resume(plan, &[], interrupted, |progress, _| observer(progress))
+}
+
+/// Like [`measure`], but counts the `known` trials instead of running them again. The observer receives each trial as
+/// it finishes.
+pub fn resume(
+    plan: &Plan<'_>,
+    known: &[FinishedTrial],
+    interrupted: &AtomicBool,
+    mut observer: impl FnMut(TrialProgress, Option<&FinishedTrial>),
+) -> Vec<BugReport> {
+    assert!(
+        plan.jobs > 0 && plan.ranges > 0,
+        "a measurement has a thread and a range"
+    );
+    let blind: Vec<Scenario> = plan.scenarios.iter().map(blinded).collect();
+    let mut reports: Vec<BugReport> = plan.bugs.iter().map(|bug| BugReport::new(bug)).collect();
+    let mut tasks = tasks(plan);
+    let total = tasks.len() as u64;
+    let (mut done, mut found) = (0, 0);
+    tasks.retain(|task| {
+        let is_it = |ended: &&FinishedTrial| (ended.range, ended.blind) == (task.range, task.blind);
+        let mut of_bug = known.iter().filter(|ended| ended.bug == plan.bugs[task.bug].id);
+        let Some(ended) = of_bug.find(is_it) else { return true };
+        done += 1;
+        found += u64::from(ended.trial.found.is_some());
+        reports[task.bug].add(task.blind, ended.trial.clone());
+        false
+    });
+    let next = AtomicU64::new(0);
+    let (sender, receiver) = sync_channel(tasks.len().max(1));
+    let is_gated = |task: &TrialKey| plan.bugs[task.bug].is_gated();
+    let can_share = |one: &TrialKey, other: &TrialKey| {
+        is_gated(one) && is_gated(other) && (one.range, one.blind) == (other.range, other.blind)
+    };
+    let groups: Vec<&[TrialKey]> = tasks.chunk_by(can_share).collect();
+    let work = |sender: &std::sync::mpsc::SyncSender<(TrialKey, Trial)>| {
+        while let Some(group) = groups.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
+            let scenarios = if group[0].blind { &blind } else { plan.scenarios };
+            // Sending fails only if the observer has panicked.
+            trial::run(plan, scenarios, group, interrupted, |task, trial| {
+                let _ = sender.send((task, trial));
+            });
+        }
+    };
+    threads::spread(plan.jobs, sender, &work, || {
+        loop {
+            let ended = match receiver.recv_timeout(TICK) {
+                Ok((task, trial)) => {
+                    done += 1;
+                    found += u64::from(trial.found.is_some());
+                    reports[task.bug].add(task.blind, trial.clone());
+                    let bug = plan.bugs[task.bug].id.to_owned();
+                    let TrialKey { range, blind, .. } = task;
+                    Some(FinishedTrial {
+                        bug,
+                        range,
+                        blind,
+                        trial,
+                    })
+                }
+                Err(RecvTimeoutError::Timeout) => None,
+                Err(RecvTimeoutError::Disconnected) => return,
+            };
+            observer(TrialProgress { done, total, found }, ended.as_ref());
+        }
+    });
+    reports
+}
+
+/// Lists the trials range by range, so that an interrupted measurement still has results for every bug.
+fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
+    let mut tasks = Vec::new();
+    for range in plan.first_range..plan.first_range + plan.ranges {
+        for blind in [false, true].into_iter().take(1 + usize::from(plan.blind)) {
+            tasks.extend((0..plan.bugs.len()).map(|bug| TrialKey { bug, range, blind }));
+        }
+    }
+    tasks
+}
+
+/// Returns a copy of the scenario that checks only client-visible behaviour: the history, and whether service resumes.
+/// Clients know nothing of elections or convergence, so the only deadline is `time.settle`.
+fn blinded(scenario: &Scenario) -> Scenario {
+    let mut blind = scenario.clone();
+    blind.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
+    // Clients do not see situations.
+    blind.expect.never.clear();
+    let recovery = &mut blind.recovery;
+    [recovery.elect, recovery.converge, recovery.serve, recovery.durable] = [UNBOUNDED; 4];
+    blind
+}

@@ -1,0 +1,115 @@
+//! Statistics over one bug's trials: how often it was found, by which oracle, and quantiles of the cost.
+
+use super::{Finding, Trial};
+use serde::Serialize;
+use squall_engine::recovery::RECOVERS;
+use squall_engine::run::LINEARIZABLE;
+use squall_engine::system::PlantedBug;
+
+/// The trials of one bug, in the order of their ranges.
+#[derive(Clone, Debug, Serialize)]
+pub struct BugReport {
+    /// The bug that was enabled in these trials.
+    pub bug: &'static PlantedBug,
+    /// The trials that checked every property.
+    pub trials: Vec<Trial>,
+    /// The trials that checked only what clients see.
+    pub blind: Vec<Trial>,
+}
+
+/// A quantile over trials, some of which may be censored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "is", content = "value")]
+pub enum Quantile {
+    /// The trial at this rank found the bug at this cost.
+    Exactly(u64),
+    /// The trial at this rank is censored, so its cost is only a lower bound.
+    MoreThan(u64),
+}
+
+impl BugReport {
+    pub(super) fn new(bug: &'static PlantedBug) -> Self {
+        Self {
+            bug,
+            trials: Vec::new(),
+            blind: Vec::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, blind: bool, trial: Trial) {
+        let trials = if blind { &mut self.blind } else { &mut self.trials };
+        let at = trials.partition_point(|other| other.first_seed < trial.first_seed);
+        trials.insert(at, trial);
+    }
+
+    /// Returns the number of trials that found the bug.
+    pub fn times_found(&self) -> usize {
+        found(&self.trials).count()
+    }
+
+    /// Returns the number of blind trials that found the bug.
+    pub fn times_found_blind(&self) -> usize {
+        found(&self.blind).count()
+    }
+
+    /// Returns whether blind trials found the bug, but only by clients that were never served again.
+    pub fn is_only_an_outage(&self) -> bool {
+        self.times_found_blind() > 0 && found(&self.blind).all(|finding| finding.property == RECOVERS)
+    }
+
+    /// Returns whether a client could have seen the bug, as a non-linearizable history or a failure to recover.
+    pub fn is_visible(&self) -> bool {
+        let outside = |finding: &Finding| [LINEARIZABLE, RECOVERS].contains(&finding.property.as_str());
+        found(&self.blind).any(outside) || found(&self.trials).any(outside)
+    }
+
+    /// Returns the first finding with the most frequent pair of scenario and property.
+    pub fn typical(&self) -> Option<&Finding> {
+        let alike = |one: &Finding, other: &Finding| one.scenario == other.scenario && one.property == other.property;
+        let count = |finding: &Finding| found(&self.trials).filter(|other| alike(finding, other)).count();
+        // `max_by_key` returns the last maximum, so reverse to get the first.
+        found(&self.trials).rev().max_by_key(|finding| count(finding))
+    }
+
+    /// Returns the given percentile of runs (one seed each) until detection, or `None` if there are no trials.
+    pub fn runs(&self, percent: usize) -> Option<Quantile> {
+        quantile(&self.trials, percent, |trial| trial.runs)
+    }
+
+    /// Returns the given percentile of CPU time until detection, in microseconds.
+    pub fn cpu_us(&self, percent: usize) -> Option<Quantile> {
+        quantile(&self.trials, percent, |trial| trial.cpu_us)
+    }
+
+    /// Returns the given percentile of CPU time until detection in blind trials, in microseconds.
+    pub fn blind_cpu_us(&self, percent: usize) -> Option<Quantile> {
+        quantile(&self.blind, percent, |trial| trial.cpu_us)
+    }
+}
+
+/// Returns the median over all bugs of the median CPU time until detection, in microseconds, or `None` if there are no
+/// bugs. Bugs found in fewer than half of their trials rank last.
+pub fn median_of_medians<'a>(reports: impl IntoIterator<Item = &'a BugReport>) -> Option<Quantile> {
+    let place = |quantile: &Quantile| match *quantile {
+        Quantile::Exactly(value) => (false, value),
+        Quantile::MoreThan(value) => (true, value),
+    };
+    let mut medians: Vec<Quantile> = reports.into_iter().filter_map(|report| report.cpu_us(50)).collect();
+    medians.sort_by_key(place);
+    medians.get(medians.len().div_ceil(2).checked_sub(1)?).copied()
+}
+
+fn found(trials: &[Trial]) -> impl DoubleEndedIterator<Item = &Finding> {
+    trials.iter().filter_map(|trial| trial.found.as_ref())
+}
+
+/// Computes a nearest-rank quantile, ranking censored trials after all others.
+fn quantile(trials: &[Trial], percent: usize, of: impl Fn(&Trial) -> u64) -> Option<Quantile> {
+    let mut values: Vec<(bool, u64)> = trials.iter().map(|trial| (trial.found.is_none(), of(trial))).collect();
+    values.sort_unstable();
+    let rank = (values.len() * percent).div_ceil(100).max(1);
+    values.get(rank - 1).map(|(censored, value)| match censored {
+        true => Quantile::MoreThan(*value),
+        false => Quantile::Exactly(*value),
+    })
+}

@@ -1,0 +1,151 @@
+use super::*;
+use raft_kv::find;
+use squall_engine::run::RunOptions;
+use squall_engine::scenario::parse;
+use std::sync::atomic::AtomicBool;
+
+fn scenario(name: &str) -> Scenario {
+    parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap()
+}
+
+fn measured(bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
+    measured_in("leader-isolation", bugs, runs, ranges)
+}
+
+fn measured_in(name: &str, bugs: &[&'static PlantedBug], runs: u64, ranges: u64) -> Vec<BugReport> {
+    let plan = Plan {
+        bugs,
+        scenarios: &[scenario(name)],
+        budget: Duration::from_secs(60),
+        blind_budget: Duration::from_secs(60),
+        strategy: None,
+        ablation: None,
+        runs,
+        ranges,
+        first_range: 0,
+        blind: true,
+        jobs: 1,
+    };
+    measure(&plan, &AtomicBool::new(false), |_| {})
+}
+
+fn trial(first_seed: u64, cpu_us: u64, found: Option<&str>) -> Trial {
+    Trial {
+        first_seed,
+        runs: 1,
+        events: 1,
+        cpu_us,
+        found: found.map(|property| Finding {
+            scenario: "s".to_owned(),
+            seed: first_seed,
+            steered: false,
+            kind: FailureKind::Safety,
+            property: property.to_owned(),
+            signature: property.to_owned(),
+        }),
+    }
+}
+
+#[test]
+fn a_bug_is_found_with_and_without_the_white_box_and_a_control_is_not() {
+    let bugs = ["L2", "D7"].map(|name| raft_kv::bug(name).unwrap());
+    let [local_read, control] = &measured(&bugs, 3, 2)[..] else {
+        panic!("a report for each bug");
+    };
+    assert_eq!(local_read.times_found(), 2, "{local_read:?}");
+    assert_eq!(local_read.typical().unwrap().property, "read-freshness");
+    assert!(local_read.is_visible() || local_read.times_found_blind() == 0);
+    assert_eq!(
+        (control.times_found(), control.times_found_blind()),
+        (0, 0),
+        "{control:?}"
+    );
+    assert!(matches!(control.runs(50), Some(Quantile::MoreThan(3))));
+}
+
+#[test]
+fn quantiles_put_censored_trials_last_and_never_drop_them() {
+    let mut report = BugReport::new(&raft_kv::info().bugs[0]);
+    for (range, found) in [Some("a"), None, Some("b"), Some("b"), None].into_iter().enumerate() {
+        // A censored trial may have used less time than another trial needed to find the bug.
+        let cpu = if found.is_some() { 100 * range as u64 } else { 5 };
+        report.add(false, trial(range as u64, cpu, found));
+    }
+    assert_eq!(report.times_found(), 3);
+    assert_eq!(report.cpu_us(50), Some(Quantile::Exactly(300)));
+    assert_eq!(report.cpu_us(90), Some(Quantile::MoreThan(5)));
+    assert_eq!(report.typical().unwrap().property, "b");
+    assert_eq!(report.blind_cpu_us(50), None);
+}
+
+#[test]
+fn an_interrupted_measurement_gives_what_is_there() {
+    let plan = Plan {
+        bugs: &[&raft_kv::info().bugs[0]],
+        scenarios: &[scenario("calm")],
+        budget: Duration::from_secs(1),
+        blind_budget: Duration::from_secs(1),
+        strategy: None,
+        ablation: None,
+        runs: 1,
+        ranges: 1,
+        first_range: 0,
+        blind: false,
+        jobs: 1,
+    };
+    let reports = measure(&plan, &AtomicBool::new(true), |_| {});
+    assert!(reports[0].trials.len() <= 1);
+}
+
+#[test]
+fn a_blind_trial_sees_an_outage_but_not_a_failure_to_recover_that_clients_miss() {
+    let [outage, hidden] = ["R2", "L13"].map(|id| raft_kv::bug(id).unwrap());
+    assert!(measured(&[outage], 5, 1)[0].is_only_an_outage());
+    // The contract may see this bug first, so show separately that a run of the blind trial fails to recover.
+    let blind = blinded(&scenario("follower-reads"));
+    let options = RunOptions {
+        bug: Some(hidden),
+        ..RunOptions::default()
+    };
+    let mut failures = (0..3).filter_map(|seed| squall_engine::run::run(&blind, seed, options).failure);
+    assert!(failures.any(|failure| failure.property == RECOVERS));
+    let report = &measured_in("follower-reads", &[hidden], 3, 1)[0];
+    assert_eq!(report.times_found(), 1, "{report:?}");
+    assert_eq!(report.times_found_blind(), 0, "{report:?}");
+}
+
+/// Returns a rung's bug behind another gate.
+fn regated(rung: &PlantedBug, after: &'static [&'static str]) -> &'static PlantedBug {
+    Box::leak(Box::new(PlantedBug { after, ..*rung }))
+}
+
+#[test]
+fn gated_bugs_that_share_their_runs_are_found_by_the_same_run_as_alone() {
+    let rung = &raft_kv::info().ladder[0];
+    let open = regated(rung, &["leader-elected", "two-leaders", "entries-truncated"]);
+    let shut = regated(rung, &["leader-elected", "members-refused"]);
+    let told = |report: &BugReport| (report.trials[0].runs, report.trials[0].found.clone());
+    let shared = measured_in("pairwise", &[open, shut], 30, 1);
+    assert!(matches!(told(&shared[0]), (2.., Some(_))), "{shared:?}");
+    assert_eq!(told(&shared[0]), told(&measured_in("pairwise", &[open], 30, 1)[0]));
+    assert_eq!(told(&shared[1]), (30, None));
+}
+
+#[test]
+fn a_bug_of_the_ladder_changes_nothing_before_its_gate_opens() {
+    let digest = |bug| {
+        squall_engine::run::run(
+            &scenario("gusts"),
+            1,
+            RunOptions {
+                bug,
+                ..RunOptions::default()
+            },
+        )
+        .digest
+    };
+    let plain = digest(None);
+    for rung in raft_kv::info().ladder {
+        assert_eq!(digest(Some(rung)), plain, "{}", rung.id);
+    }
+}

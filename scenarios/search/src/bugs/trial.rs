@@ -1,0 +1,103 @@
+//! Runs trials: one search, until its bugs are found or its budget is spent.
+//!
+//! Gated bugs can share a search, because a run is the same with or without such a bug until its gate opens. The search
+//! then runs without any bug, and each run that opens a gate is repeated with that bug. For plain seeds this finds the
+//! very run that a trial of its own would. A branching search differs in that it learns from the runs without the bug.
+
+use super::{Finding, Plan, RANGE, Trial, TrialKey};
+use crate::explore::{Batch, CandidateOutcome, Search, Strategy};
+use squall_base::clock::ThreadStopwatch;
+use squall_engine::recovery::RECOVERS;
+use squall_engine::run::RunOptions;
+use squall_engine::scenario::Scenario;
+use squall_engine::situations::Situation;
+use squall_engine::verdict::FailureKind;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Runs the trials of `keys`, which are one trial or those of gated bugs over one range, and reports each as it ends.
+/// An interrupted trial says nothing, and is not reported.
+pub(super) fn run(
+    plan: &Plan<'_>,
+    scenarios: &[Scenario],
+    keys: &[TrialKey],
+    interrupted: &AtomicBool,
+    mut ended: impl FnMut(TrialKey, Trial),
+) {
+    let watch = ThreadStopwatch::start();
+    let (TrialKey { bug, range, blind }, is_shared) = (keys[0], keys.len() > 1);
+    let strategy = plan.strategy.unwrap_or(Strategy::Random);
+    let options = RunOptions {
+        bug: (!is_shared).then_some(plan.bugs[bug]),
+        sightings: is_shared || strategy == Strategy::Branch,
+        ..RunOptions::default()
+    };
+    let mut open: Vec<(TrialKey, Vec<Situation>)> = keys
+        .iter()
+        .map(|key| (*key, plan.bugs[key.bug].gate().collect()))
+        .collect();
+    let mut search = Search::new(scenarios, strategy, range * RANGE);
+    let (mut runs, mut events) = (0, 0);
+    // No trial is charged for the checks of gates and the repeated runs.
+    let mut uncharged = Duration::ZERO;
+    let trial = |(runs, events), cpu: Duration, found| Trial {
+        first_seed: range * RANGE,
+        runs,
+        events,
+        cpu_us: u64::try_from(cpu.as_micros()).unwrap_or(u64::MAX),
+        found,
+    };
+    let budget = if blind { plan.blind_budget } else { plan.budget };
+    while !open.is_empty() && runs < plan.runs && watch.cpu().saturating_sub(uncharged) < budget {
+        if interrupted.load(Ordering::Relaxed) {
+            return;
+        }
+        let batch = search.propose().at_most(plan.runs - runs);
+        let scenario = &scenarios[batch.first().scenario];
+        let ablated = plan
+            .ablation
+            .and_then(|ablation| ablation.of(scenario, batch.first().seed));
+        let scenario = ablated.as_ref().unwrap_or(scenario);
+        for outcome in batch.run(scenario, options) {
+            (runs, events) = (runs + 1, events + outcome.events);
+            search.learn(&outcome);
+            let cpu = watch.cpu().saturating_sub(uncharged);
+            open.retain(|(key, gate)| {
+                let found = if is_shared && opens(gate, &outcome) {
+                    let bug = Some(plan.bugs[key.bug]);
+                    let again = Batch::of(outcome.candidate.clone()).run(scenario, RunOptions { bug, ..options });
+                    finding(&again[0], scenario, blind)
+                } else {
+                    finding(&outcome, scenario, blind)
+                };
+                let Some(found) = found else { return true };
+                ended(*key, trial((runs, events), cpu, Some(found)));
+                false
+            });
+            uncharged = watch.cpu().saturating_sub(cpu);
+        }
+    }
+    for (key, _) in open {
+        ended(key, trial((runs, events), watch.cpu().saturating_sub(uncharged), None));
+    }
+}
+
+/// Returns whether a run reached the situations of `gate` in order.
+fn opens(gate: &[Situation], outcome: &CandidateOutcome) -> bool {
+    let mut reached = outcome.situations();
+    gate.iter().all(|next| reached.any(|(situation, _)| situation == *next))
+}
+
+fn finding(outcome: &CandidateOutcome, scenario: &Scenario, blind: bool) -> Option<Finding> {
+    let failure = outcome.failure.as_ref()?;
+    // A checker giving up is not a detection, and clients that are served do not notice a member that stays behind.
+    let is_unseen = blind && outcome.served && failure.property == RECOVERS;
+    (failure.kind != FailureKind::Inconclusive && !is_unseen).then(|| Finding {
+        scenario: scenario.name.clone(),
+        seed: outcome.candidate.seed,
+        steered: !outcome.candidate.is_plain(),
+        kind: failure.kind,
+        property: failure.property.clone(),
+        signature: failure.signature.clone(),
+    })
+}

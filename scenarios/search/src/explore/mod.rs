@@ -1,0 +1,228 @@
+//! Searches for deep bugs: those that need several rare things to happen in one run.
+//!
+//! Plain seeds pay the product of the odds. A search keeps the moments at which something rare has happened (`archive`)
+//! and branches from them, so it pays nearer to their sum. It learns which faults lead to rare situations (`ambush`)
+//! and which features they need (`needs`). `search` chooses each next `candidate`, `shares` the plain seeds, and
+//! `warm_up` how many of them come first.
+//!
+//! This module runs a generation of candidates in parallel and learns from them in order, so a search with a given seed
+//! and run count does not depend on the threads. `docs/measurements/search.md` has the measurements.
+
+mod ambush;
+mod archive;
+mod candidate;
+mod needs;
+mod search;
+mod shares;
+#[cfg(test)]
+mod tests;
+mod warm_up;
+
+pub use candidate::{Batch, Candidate, CandidateOutcome};
+pub use search::{Search, Strategy};
+
+use simulator::Stream;
+use squall_base::clock::Stopwatch;
+use squall_base::threads;
+use squall_engine::run::RunOptions;
+use squall_engine::scenario::Scenario;
+use squall_engine::system::PlantedBug;
+use squall_engine::verdict::Failure;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::mpsc::sync_channel;
+use std::time::Duration;
+
+/// The number of batches that are chosen before any of them has run.
+const GENERATION: usize = 32;
+
+/// What to explore, and when to stop.
+#[derive(Clone, Debug)]
+pub struct Exploration<'a> {
+    /// The scenarios to explore, at least one.
+    pub scenarios: &'a [Scenario],
+    /// How candidates are chosen.
+    pub strategy: Strategy,
+    /// The seed of the first run. It also seeds the search's own choices.
+    pub seed: u64,
+    /// The number of plain seeds that come first. With `None`, they go on while they reach new states.
+    pub plain: Option<u64>,
+    /// The planted bug to enable.
+    pub bug: Option<&'static PlantedBug>,
+    /// Worker threads, at least one.
+    pub jobs: usize,
+    /// The maximum number of runs.
+    pub runs: Option<u64>,
+    /// No run starts after this much wall time.
+    pub time: Option<Duration>,
+    /// The exploration stops after this many distinct signatures; 0 means no limit.
+    pub max_fail: usize,
+}
+
+/// The result of an exploration. Apart from the timings, it is the same for any number of threads.
+#[derive(Clone, Debug, Default)]
+pub struct ExplorationReport {
+    /// The total number of runs.
+    pub runs: u64,
+    /// The number of runs that a seed alone does not reproduce.
+    pub steered: u64,
+    /// See [`Search::seen`].
+    pub states: usize,
+    /// The number of events in all runs. Runs with a common past each count its events.
+    pub events: u64,
+    /// The failures, one per signature, in order of discovery.
+    pub found: Vec<ExplorationFailure>,
+    /// The number of failing runs.
+    pub failed: u64,
+    /// Whether the caller interrupted the exploration.
+    pub interrupted: bool,
+    /// Wall time.
+    pub wall: Duration,
+    /// CPU time, or `None` if the OS does not report it.
+    pub cpu: Option<Duration>,
+}
+
+/// The first failure found with a given signature.
+#[derive(Clone, Debug)]
+pub struct ExplorationFailure {
+    /// The failure as first reported.
+    pub failure: Failure,
+    /// The candidate that reproduces the failure.
+    pub candidate: Candidate,
+    /// Its number among the runs, from 1.
+    pub run: u64,
+    /// The number of runs that failed with this signature.
+    pub count: u64,
+}
+
+/// The progress of an exploration.
+#[derive(Clone, Copy, Debug)]
+pub struct ExplorationProgress {
+    /// The number of runs so far.
+    pub runs: u64,
+    /// See [`Search::seen`].
+    pub states: usize,
+    /// The number of distinct signatures so far.
+    pub found: usize,
+    /// Wall time so far.
+    pub elapsed: Duration,
+}
+
+/// Runs an exploration, reporting its progress and all failures so far to `observer` after each batch. When
+/// `interrupted` is set, the batches that have begun still finish and are counted.
+pub fn explore(
+    exploration: &Exploration<'_>,
+    interrupted: &AtomicBool,
+    mut observer: impl FnMut(ExplorationProgress, &[ExplorationFailure]),
+) -> ExplorationReport {
+    let watch = Stopwatch::start();
+    let mut search =
+        Search::new(exploration.scenarios, exploration.strategy, exploration.seed).steering_after(exploration.plain);
+    let mut report = ExplorationReport::default();
+    let must_stop =
+        || interrupted.load(Ordering::Relaxed) || exploration.time.is_some_and(|limit| watch.elapsed() >= limit);
+    let is_done = |report: &ExplorationReport| {
+        exploration.runs.is_some_and(|limit| report.runs >= limit)
+            || (1..=report.found.len()).contains(&exploration.max_fail)
+    };
+    while !must_stop() && !is_done(&report) {
+        let mut left = exploration.runs.map_or(u64::MAX, |limit| limit - report.runs);
+        let mut batches = Vec::new();
+        while batches.len() < GENERATION && left > 0 {
+            let batch = search.propose().at_most(left);
+            left -= batch.0.len() as u64;
+            batches.push(batch);
+        }
+        run_all(exploration, &batches, &must_stop, |outcomes| {
+            for outcome in outcomes {
+                search.learn(&outcome);
+                report.fold(outcome);
+            }
+            report.states = search.seen();
+            let progress = ExplorationProgress {
+                runs: report.runs,
+                states: report.states,
+                found: report.found.len(),
+                elapsed: watch.elapsed(),
+            };
+            observer(progress, &report.found);
+            !is_done(&report)
+        });
+    }
+    report.interrupted = interrupted.load(Ordering::Relaxed);
+    report.wall = watch.elapsed();
+    report.cpu = watch.cpu();
+    report
+}
+
+/// Runs batches in parallel, and passes their outcomes to `goes_on` in order until it returns `false`. No batch starts
+/// once `must_stop` holds.
+fn run_all(
+    exploration: &Exploration<'_>,
+    batches: &[Batch],
+    must_stop: &(impl Fn() -> bool + Sync),
+    mut goes_on: impl FnMut(Vec<CandidateOutcome>) -> bool,
+) {
+    let next = AtomicUsize::new(0);
+    let (sender, receiver) = sync_channel(GENERATION);
+    let options = RunOptions {
+        bug: exploration.bug,
+        sightings: true,
+        ..RunOptions::default()
+    };
+    let work = |sender: &std::sync::mpsc::SyncSender<(usize, Vec<CandidateOutcome>)>| {
+        while !must_stop() {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(batch) = batches.get(index) else { return };
+            let ended = batch
+                .clone()
+                .run(&exploration.scenarios[batch.first().scenario], options);
+            if sender.send((index, ended)).is_err() {
+                return;
+            }
+        }
+    };
+    threads::spread(exploration.jobs, sender, &work, || {
+        let (mut ended, mut due) = (BTreeMap::new(), 0);
+        for (index, outcomes) in receiver {
+            ended.insert(index, outcomes);
+            while let Some(outcomes) = ended.remove(&due) {
+                due += 1;
+                if !goes_on(outcomes) {
+                    return;
+                }
+            }
+        }
+    });
+}
+
+/// Draws an item with a probability in proportion to its weight, or returns `None` if all weights are zero.
+fn weighted<T>(mut items: impl Iterator<Item = (T, u64)> + Clone, stream: &mut Stream) -> Option<T> {
+    let total: u64 = items.clone().map(|(_, weight)| weight).sum();
+    let (drawn, mut sum) = (stream.range(0, total.checked_sub(1)?), 0);
+    items.find_map(|(item, weight)| {
+        sum += weight;
+        (drawn < sum).then_some(item)
+    })
+}
+
+impl ExplorationReport {
+    fn fold(&mut self, outcome: CandidateOutcome) {
+        self.runs += 1;
+        self.events += outcome.events;
+        let candidate = outcome.candidate;
+        self.steered += u64::from(!candidate.is_plain());
+        let Some(failure) = outcome.failure else { return };
+        self.failed += 1;
+        let known = |found: &&mut ExplorationFailure| found.failure.signature == failure.signature;
+        match self.found.iter_mut().find(known) {
+            Some(found) => found.count += 1,
+            None => self.found.push(ExplorationFailure {
+                failure,
+                candidate,
+                run: self.runs,
+                count: 1,
+            }),
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Learns which ingredients of a pairwise swarm each situation needs.
+//!
+//! No branch can give a run a feature that its seed did not draw. So a search also starts runs that have what several
+//! rare situations need, all at once.
+
+use super::weighted;
+use simulator::Stream;
+use squall_engine::situations::Situation;
+use std::collections::BTreeMap;
+
+/// The most situations that one run is equipped for. With more, the ingredients keep each other from having an effect.
+const AIMS_MAX: u64 = 6;
+/// An ingredient whose excess is at most this many percent is never added.
+const NOISE: u64 = 15;
+/// An ingredient whose excess is above this many percent is always added.
+const CERTAIN: u64 = 70;
+
+/// How often each ingredient was present: in all runs, and in those that reached each situation.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Needs {
+    all: Presence,
+    given: BTreeMap<Situation, Presence>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Presence {
+    runs: u64,
+    /// The number of these runs with each ingredient.
+    with: BTreeMap<usize, u64>,
+}
+
+impl Presence {
+    fn add(&mut self, ingredients: &[usize]) {
+        self.runs += 1;
+        for ingredient in ingredients {
+            *self.with.entry(*ingredient).or_default() += 1;
+        }
+    }
+
+    fn percent(&self, ingredient: usize) -> u64 {
+        100 * self.with[&ingredient] / (self.runs + 1)
+    }
+}
+
+impl Needs {
+    /// Counts a run.
+    pub fn add(&mut self, ingredients: &[usize], reached: &[Situation]) {
+        self.all.add(ingredients);
+        for situation in reached {
+            self.given.entry(*situation).or_default().add(ingredients);
+        }
+    }
+
+    /// Draws ingredients for a few rare situations. An ingredient's chance grows with its *excess*: how many of
+    /// a situation's runs had it, beyond those that would have had it anyway.
+    pub fn draw(&self, stream: &mut Stream) -> Vec<usize> {
+        let mut ingredients = Vec::new();
+        for _ in 0..stream.range(2, AIMS_MAX) {
+            let rare = self.given.values().map(|given| (given, (1 << 32) / (given.runs + 2)));
+            let Some(given) = weighted(rare, stream) else { break };
+            for &ingredient in given.with.keys() {
+                let usual = self.all.percent(ingredient);
+                let excess = 100 * given.percent(ingredient).saturating_sub(usual) / (100 - usual);
+                if stream.range(NOISE, CERTAIN) < excess && !ingredients.contains(&ingredient) {
+                    ingredients.push(ingredient);
+                }
+            }
+        }
+        ingredients
+    }
+}

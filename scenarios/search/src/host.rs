@@ -1,0 +1,62 @@
+//! The host that runs a search: its name, its date, and the arbitrary seeds that it starts from.
+//!
+//! No decision in a run may depend on these: a fresh seed is printed before it is used, and the rest is only displayed.
+
+#![expect(
+    clippy::disallowed_types,
+    clippy::disallowed_methods,
+    reason = "the date never reaches a run"
+)]
+
+use chrono::{DateTime, Local, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone, Utc};
+use simulator::Stream;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// Returns the host name, or `None` if the OS does not report it.
+pub fn name() -> Option<String> {
+    #[cfg(unix)]
+    return Some(rustix::system::uname().nodename().to_string_lossy().into_owned());
+    #[cfg(not(unix))]
+    None
+}
+
+/// Returns an arbitrary seed: the nanoseconds since 1970 and the process ID, mixed so that all 64 bits vary.
+pub fn fresh_seed() -> u64 {
+    let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Stream::new(since_1970.as_nanos() as u64, "fresh-seed", std::process::id().into()).next_u64()
+}
+
+/// Returns the current UTC date and time in RFC 3339 format.
+pub fn now() -> String {
+    DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Secs, true)
+}
+
+/// Returns the duration until the local clock next shows `time`.
+pub fn until(time: NaiveTime) -> Duration {
+    between(&Local::now(), time)
+}
+
+fn between<Zone: TimeZone>(now: &DateTime<Zone>, time: NaiveTime) -> Duration {
+    let local = |at: NaiveDateTime| at.and_local_timezone(now.timezone()).earliest();
+    // The change to summer time skips an hour.
+    let on = |day: NaiveDate| local(day.and_time(time)).or_else(|| local(day.and_time(time) + TimeDelta::hours(1)));
+    let next = now.date_naive().iter_days().filter_map(on).find(|at| at > now);
+    next.and_then(|at| (at - now).to_std().ok()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_of_day_is_today_if_it_is_still_to_come_and_tomorrow_otherwise() {
+        let now = DateTime::parse_from_rfc3339("2026-03-01T22:30:00+02:00").unwrap();
+        let minutes = |hour| between(&now, NaiveTime::from_hms_opt(hour, 0, 0).unwrap()).as_secs() / 60;
+        assert_eq!([23, 7, 22].map(minutes), [30, 510, 1410]);
+    }
+
+    #[test]
+    fn fresh_seeds_differ() {
+        assert_ne!(fresh_seed(), fresh_seed());
+    }
+}

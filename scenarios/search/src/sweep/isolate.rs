@@ -1,0 +1,426 @@
+//! Executes runs in separate processes, so that a crash or hang loses only one run.
+//!
+//! Each sweep thread has a worker process that reads a job number, runs the job and replies with the outcome. If a
+//! worker dies or is killed for exceeding a limit, that run fails and a new worker takes over. Isolation does not
+//! change a run's counters.
+//!
+//! This module implements both ends of the pipe and maps a worker's death to a failure. The caller chooses the worker
+//! program.
+
+use super::journal::Early;
+use super::{JobOutcome, Sweep, Tally, job, split};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_base::clock::{Stopwatch, cpu_time_of};
+use squall_base::plain;
+use squall_base::threads;
+use squall_engine::run::RunReport;
+use squall_engine::setup::Parameters;
+use squall_engine::verdict::{Failure, FailureKind};
+use std::collections::VecDeque;
+use std::ffi::OsString;
+use std::fmt;
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// The property that a run's process neither dies nor has to be killed.
+pub const PROCESS: &str = "process";
+/// The rule of that property for a run whose process could not be started.
+pub const NOT_STARTED: &str = "not-started";
+/// The interval between checks of the time limit.
+const TICK: Duration = Duration::from_millis(100);
+/// The wall time limit as a multiple of the CPU time limit, since a run may have to wait for a CPU.
+const WAITING: u32 = 10;
+/// How many of the last lines of a worker's standard error are kept.
+const LINES: usize = 6;
+/// The maximum length of each kept line, in characters.
+const LINE_MAX: usize = 400;
+
+/// The resource limits for one run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Limits {
+    /// The CPU time limit for a run. The wall time limit is ten times this. Both double for a run that is executed
+    /// twice.
+    pub time: Duration,
+    /// Address space of a worker, in bytes.
+    pub memory: u64,
+}
+
+impl Limits {
+    /// The default limits: 60 s and 4 GiB.
+    pub const DEFAULT: Self = Self {
+        time: Duration::from_secs(60),
+        memory: 4 << 30,
+    };
+}
+
+impl fmt::Display for Limits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} and {} MiB for each run", self.time, self.memory >> 20)
+    }
+}
+
+/// How workers are started.
+#[derive(Clone, Debug)]
+pub struct Isolation {
+    /// The worker executable.
+    pub program: PathBuf,
+    /// The worker's command-line arguments.
+    pub arguments: Vec<OsString>,
+    /// The first line sent to a worker, which describes the sweep.
+    pub brief: String,
+    /// The resource limits for each run.
+    pub limits: Limits,
+}
+
+/// A worker's reply to a job number.
+#[derive(Serialize, Deserialize)]
+struct WorkerReply(Early);
+
+/// Runs the worker's side of the pipe: reads one job number per line and replies to each, until the input ends.
+///
+/// # Errors
+/// Returns an error if the other end has closed the pipe.
+pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, mut answers: impl Write + Send) -> io::Result<()> {
+    let (sender, receiver) = sync_channel::<io::Result<()>>(1);
+    let jobs = Mutex::new(Some(jobs));
+    let answers = Mutex::new(&mut answers);
+    // Run on a sweep thread to get the same stack size.
+    threads::spread(
+        1,
+        sender,
+        &|sender| {
+            let jobs = jobs.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let mut answers = answers.lock().unwrap_or_else(PoisonError::into_inner);
+            let done = jobs.map_or(Ok(()), |jobs| answer_all(sweep, jobs, &mut **answers));
+            let _ = sender.send(done);
+        },
+        || {},
+    );
+    receiver.recv().unwrap_or(Ok(()))
+}
+
+fn answer_all(sweep: &Sweep<'_>, jobs: impl BufRead, answers: &mut impl Write) -> io::Result<()> {
+    for line in jobs.lines() {
+        let index = line?.trim().parse().map_err(io::Error::other)?;
+        let answer = WorkerReply(Early::new(index, &job(sweep, index)));
+        let text = serde_json::to_string(&answer).map_err(io::Error::other)?;
+        // Start a new line, in case the code under test printed a partial one.
+        answers.write_all(format!("\n{text}\n").as_bytes())?;
+        answers.flush()?;
+    }
+    Ok(())
+}
+
+/// Runs the sweep's first job in a worker and returns its failure, if any.
+pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
+    let isolation = sweep.isolation?;
+    Isolated::new(sweep, isolation).job(0).failure
+}
+
+/// Executes one sweep thread's runs in that thread's worker.
+pub(super) struct Isolated<'a> {
+    sweep: &'a Sweep<'a>,
+    isolation: &'a Isolation,
+    worker: Option<Worker>,
+}
+
+impl<'a> Isolated<'a> {
+    pub fn new(sweep: &'a Sweep<'a>, isolation: &'a Isolation) -> Self {
+        Self {
+            sweep,
+            isolation,
+            worker: None,
+        }
+    }
+
+    /// Runs a job.
+    pub fn job(&mut self, index: u64) -> JobOutcome {
+        let (seed_index, _) = split(index, self.sweep.scenarios.len());
+        let twice = self.sweep.runs_twice(seed_index);
+        let limit = self.isolation.limits.time * if twice { 2 } else { 1 };
+        // A worker that died while idle is not this run's fault.
+        let was_idle = self.worker.as_mut().is_some_and(|worker| worker.put(index).is_err());
+        let started = match self.worker.take().filter(|_| !was_idle) {
+            Some(worker) => Ok(worker),
+            None => Worker::start(self.isolation).and_then(|mut worker| worker.put(index).map(|()| worker)),
+        };
+        let ended = match started {
+            Err(error) => WorkerExit::NotStarted(error.to_string()),
+            Ok(mut worker) => match worker.answer(index, limit) {
+                Ok(outcome) => {
+                    self.worker = Some(worker);
+                    return outcome;
+                }
+                Err(ended) => ended,
+            },
+        };
+        let (seed_index, scenario) = split(index, self.sweep.scenarios.len());
+        let (scenario, seed) = (&self.sweep.scenarios[scenario], self.sweep.seeds.at(seed_index));
+        let failure = ended.failure(self.isolation.limits);
+        let report = RunReport::without_events(seed, Parameters::new(scenario, seed), failure.clone());
+        let tally = Tally {
+            failed: 1,
+            ..Tally::of(&report)
+        };
+        JobOutcome {
+            tally,
+            failure: Some(failure),
+        }
+    }
+}
+
+/// How a worker ended in the middle of a run.
+#[derive(Debug)]
+enum WorkerExit {
+    /// The worker could not be started.
+    NotStarted(String),
+    /// The worker was killed for exceeding the time limit.
+    Late,
+    /// The worker exited or was killed externally. Includes the last lines of its standard error.
+    Died(ExitStatus, Vec<String>),
+}
+
+impl WorkerExit {
+    fn failure(&self, limits: Limits) -> Failure {
+        let (kind, place, what, lines): (_, _, _, &[String]) = match self {
+            Self::NotStarted(error) => {
+                let what = format!("no process could be started for this run: {error}");
+                (FailureKind::Inconclusive, NOT_STARTED, what, &[])
+            }
+            Self::Late => {
+                let what = format!(
+                    "the run did not end within {:?} of processor time, and its process was killed: it may never terminate",
+                    limits.time
+                );
+                (FailureKind::Liveness, "timeout", what, &[])
+            }
+            Self::Died(status, lines) => {
+                let (place, what) = cause(*status, lines, limits);
+                (FailureKind::Panic, place, what, lines)
+            }
+        };
+        let details = lines.iter().map(|line| format!("{line}\n")).collect();
+        Failure {
+            details,
+            ..Failure::new(kind, PROCESS, place, what)
+        }
+    }
+}
+
+/// Returns the rule name and message for a worker's death.
+fn cause(status: ExitStatus, lines: &[String], limits: Limits) -> (&'static str, String) {
+    let says = |text: &str| lines.iter().any(|line| line.contains(text));
+    let mebibytes = limits.memory >> 20;
+    if says("has overflowed its stack") {
+        return ("stack-overflow", "the code under test overflowed its stack".to_owned());
+    }
+    if says("memory allocation of") {
+        let message = format!("the run asked for more memory than its limit of {mebibytes} MiB");
+        return ("memory", message);
+    }
+    #[cfg(unix)]
+    if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
+        return match signal {
+            6 => ("aborted", "the run's process was aborted (SIGABRT)".to_owned()),
+            9 => (
+                "killed",
+                "the run's process was killed from outside (SIGKILL): perhaps the machine ran out of memory".to_owned(),
+            ),
+            _ => ("signal", format!("the run's process was ended by signal {signal}")),
+        };
+    }
+    let code = status.code().unwrap_or_default();
+    (
+        "exited",
+        format!("the code under test ended its process, with code {code}"),
+    )
+}
+
+struct Worker {
+    child: Child,
+    jobs: ChildStdin,
+    answers: Receiver<String>,
+    last_lines: Arc<Mutex<VecDeque<String>>>,
+    /// Signals the end of standard error.
+    read: Receiver<()>,
+    /// The worker's CPU time when it was sent its latest job.
+    used: Duration,
+}
+
+impl Worker {
+    fn start(isolation: &Isolation) -> io::Result<Self> {
+        let mut command = Command::new(&isolation.program);
+        command
+            .args(&isolation.arguments)
+            // Only the last lines of output are kept, and a backtrace would crowd out the message.
+            .env("RUST_BACKTRACE", "0")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+        // Terminal signals should reach only the sweep, which lets runs in progress finish.
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        let mut child = command.spawn()?;
+        let gone = || io::Error::other("a pipe is missing");
+        let mut jobs = child.stdin.take().ok_or_else(gone)?;
+        let (out, err) = (
+            child.stdout.take().ok_or_else(gone)?,
+            child.stderr.take().ok_or_else(gone)?,
+        );
+        let (sender, answers) = sync_channel(1);
+        std::thread::Builder::new().name("answers".to_owned()).spawn(move || {
+            for line in BufReader::new(out).lines() {
+                if !line.is_ok_and(|line| sender.send(line).is_ok()) {
+                    return;
+                }
+            }
+        })?;
+        let last_lines = Arc::default();
+        let kept = Arc::clone(&last_lines);
+        let (through, read) = sync_channel(1);
+        std::thread::Builder::new().name("errors".to_owned()).spawn(move || {
+            keep_last_lines(BufReader::new(err), &kept);
+            let _ = through.send(());
+        })?;
+        // If the worker is already dead, the first job will detect that.
+        let _ = writeln!(jobs, "{}", isolation.brief);
+        Ok(Self {
+            child,
+            jobs,
+            answers,
+            last_lines,
+            read,
+            used: Duration::ZERO,
+        })
+    }
+
+    /// Sends a job to the worker.
+    fn put(&mut self, index: u64) -> io::Result<()> {
+        self.used = cpu_time_of(self.child.id()).unwrap_or_default();
+        writeln!(self.jobs, "{index}")
+    }
+
+    /// Waits for the outcome of job `index`, subject to the time limit.
+    fn answer(&mut self, index: u64, limit: Duration) -> Result<JobOutcome, WorkerExit> {
+        let watch = Stopwatch::start();
+        let before = self.used;
+        let used = |child: &Child| cpu_time_of(child.id());
+        loop {
+            match self.answers.recv_timeout(TICK) {
+                Ok(line) => {
+                    let answer = serde_json::from_str::<WorkerReply>(&line).ok();
+                    let outcome = answer.and_then(|WorkerReply(early)| early.outcome());
+                    // Any other line is output from the code under test.
+                    if let Some((_, outcome)) = outcome.filter(|(answered, _)| *answered == index) {
+                        return Ok(outcome);
+                    }
+                }
+                Err(RecvTimeoutError::Disconnected) => return Err(self.died()),
+                Err(RecvTimeoutError::Timeout) => {
+                    let elapsed = watch.elapsed();
+                    let cpu = used(&self.child).map_or(elapsed, |now| now.saturating_sub(before));
+                    if cpu > limit || elapsed > limit * WAITING {
+                        self.end();
+                        return Err(WorkerExit::Late);
+                    }
+                }
+            }
+        }
+    }
+
+    fn end(&mut self) {
+        // Ignore errors: the worker may already have exited.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+
+    fn died(&mut self) -> WorkerExit {
+        // Standard output may close just before the process exits.
+        let _ = self.read.recv_timeout(Duration::from_secs(5));
+        let status = match self.child.try_wait() {
+            Ok(Some(status)) => Ok(status),
+            _ => {
+                let _ = self.child.kill();
+                self.child.wait()
+            }
+        };
+        let lines = self.last_lines.lock().unwrap_or_else(PoisonError::into_inner);
+        match status {
+            Ok(status) => WorkerExit::Died(status, lines.iter().cloned().collect()),
+            Err(error) => WorkerExit::NotStarted(error.to_string()),
+        }
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+fn keep_last_lines(mut err: impl BufRead, kept: &Mutex<VecDeque<String>>) {
+    let mut bytes = Vec::new();
+    while err.read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0) {
+        let text = String::from_utf8_lossy(&bytes);
+        let line: String = without_numbers(&plain::line(text.trim_end()))
+            .chars()
+            .take(LINE_MAX)
+            .collect();
+        bytes.clear();
+        let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+        if !line.is_empty() {
+            kept.push_back(line);
+        }
+        if kept.len() > LINES {
+            kept.pop_front();
+        }
+    }
+}
+
+/// Strips thread IDs such as ` (1234)`, which vary between runs.
+fn without_numbers(text: &str) -> String {
+    let mut out = String::new();
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once(" (") {
+        out.push_str(before);
+        match after.split_once(')') {
+            Some((number, after)) if number.bytes().all(|byte| byte.is_ascii_digit()) => rest = after,
+            _ => {
+                out.push_str(" (");
+                rest = after;
+            }
+        }
+    }
+    out + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_of_threads_are_left_out() {
+        assert_eq!(
+            without_numbers("thread 'sweep-0' (123) has overflowed its stack (really)"),
+            "thread 'sweep-0' has overflowed its stack (really)"
+        );
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn the_end_of_a_process_says_what_its_run_did() {
+        use std::os::unix::process::ExitStatusExt;
+        let place = |status, line: &str| cause(ExitStatus::from_raw(status), &[line.to_owned()], Limits::DEFAULT).0;
+        assert_eq!(place(6, ""), "aborted");
+        assert_eq!(place(6, "memory allocation of 8 bytes failed"), "memory");
+        assert_eq!(place(6, "thread 'a' has overflowed its stack"), "stack-overflow");
+        assert_eq!(place(9, ""), "killed");
+        assert_eq!(place(11, ""), "signal");
+        assert_eq!(place(3 << 8, ""), "exited");
+    }
+}

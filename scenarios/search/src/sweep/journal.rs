@@ -1,0 +1,469 @@
+//! The journal that lets a killed sweep be resumed.
+//!
+//! Records are deltas: [`Record::Progressed`] holds the results of a range of consecutive jobs, and [`Record::Early`]
+//! holds one out-of-order result. Applying them with [`SweepState::add`] restores the sweep's state. Jobs that were in
+//! progress run again, and since runs are deterministic, the final report matches that of an uninterrupted sweep.
+
+use super::{Group, JobOutcome, SweepReport, SweepState, Tally, is_enough};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use simulator::{Exposure, FaultClass};
+use squall_engine::pairs::Pairs;
+use squall_engine::situations::{Situation, Situations};
+use squall_engine::tally::Recoveries;
+use squall_engine::verdict::Failure;
+use std::collections::BTreeMap;
+
+/// One line of a journal.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Record {
+    /// The results of a range of consecutive jobs.
+    Progressed(Progressed),
+    /// A failed job, recorded out of order because it had to wait for earlier jobs.
+    Early(Box<Early>),
+    /// The sweep finished normally.
+    End(Took),
+}
+
+impl Record {
+    /// Returns whether the record contains a failure that is about to be reported.
+    pub fn is_finding(&self) -> bool {
+        match self {
+            Self::Progressed(stretch) => !stretch.first.is_empty(),
+            Self::Early(_) => true,
+            Self::End(_) => false,
+        }
+    }
+
+    /// Summarizes a whole sweep in one record. Sweep-wide findings are omitted because they follow from the counts.
+    pub fn of(report: &SweepReport) -> Self {
+        let ran = report.scenarios.iter().enumerate().filter(|(_, tally)| tally.runs > 0);
+        let found = || report.groups.iter().filter(|group| group.seed.is_some());
+        Self::Progressed(Progressed {
+            from: 0,
+            to: report.scenarios.iter().map(|tally| tally.runs).sum(),
+            tallies: ran.map(|(scenario, tally)| (scenario, Counted::of(tally))).collect(),
+            failed: found()
+                .map(|group| (group.failure.signature.clone(), group.count))
+                .collect(),
+            first: found().cloned().collect(),
+        })
+    }
+}
+
+impl Record {
+    /// Drops counters that this version does not know, so that a record from a different version remains usable.
+    #[must_use]
+    pub fn without_unknown_counters(mut self) -> Self {
+        if let Self::Progressed(stretch) = &mut self {
+            for (_, counted) in &mut stretch.tallies {
+                for counts in [&mut counted.faults, &mut counted.runs_with_fault] {
+                    counts.retain(|name, _| FaultClass::from_name(name).is_some());
+                }
+                for counts in [&mut counted.situations, &mut counted.runs_with_situation] {
+                    counts.retain(|name, _| Situation::from_name(name).is_some());
+                }
+            }
+        }
+        self
+    }
+}
+
+/// The time that a sweep took since it was started or resumed.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Took {
+    /// Wall time, in milliseconds.
+    pub wall_ms: u64,
+    /// CPU time, in milliseconds; null if the OS does not report it.
+    pub cpu_ms: Option<u64>,
+    /// Whether the times cover all runs, meaning that the sweep was never resumed.
+    pub is_whole: bool,
+}
+
+/// The results of a range of consecutive jobs.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Progressed {
+    /// The first job in the range.
+    from: u64,
+    /// The end of the range (exclusive).
+    to: u64,
+    /// The counters of each scenario that ran, by scenario index.
+    tallies: Vec<(usize, Counted)>,
+    /// How many runs failed, by signature.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    failed: BTreeMap<String, u64>,
+    /// The first failure with each new signature.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    first: Vec<Group>,
+}
+
+/// Accumulates the results of a range of jobs for the next record.
+#[derive(Debug, Default)]
+pub(super) struct Stretch {
+    from: u64,
+    tallies: BTreeMap<usize, Tally>,
+    failed: BTreeMap<String, u64>,
+    first: Vec<Group>,
+}
+
+impl Stretch {
+    /// Starts an empty range at `job`.
+    pub fn from(job: u64) -> Self {
+        Self {
+            from: job,
+            ..Self::default()
+        }
+    }
+
+    pub fn count(&mut self, scenario: usize, tally: &Tally) {
+        self.tallies.entry(scenario).or_default().merge(tally);
+    }
+
+    pub fn failed(&mut self, signature: &str) {
+        *self.failed.entry(signature.to_owned()).or_default() += 1;
+    }
+
+    pub fn found(&mut self, group: &Group) {
+        self.first.push(group.clone());
+    }
+
+    /// Returns the record for the jobs before `to` and starts a new range. Returns `None` if the range is empty.
+    pub fn take(&mut self, to: u64) -> Option<Record> {
+        if to == self.from {
+            return None;
+        }
+        let stretch = std::mem::replace(self, Self::from(to));
+        let counted = |(scenario, tally): (usize, Tally)| (scenario, Counted::of(&tally));
+        Some(Record::Progressed(Progressed {
+            from: stretch.from,
+            to,
+            tallies: stretch.tallies.into_iter().map(counted).collect(),
+            failed: stretch.failed,
+            first: stretch.first,
+        }))
+    }
+}
+
+/// The result of a job that finished out of order.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Early {
+    /// The job number.
+    index: u64,
+    /// The run's counters.
+    tally: Counted,
+    /// The run's failure, if any.
+    failure: Option<Failure>,
+}
+
+impl Early {
+    pub(super) fn new(index: u64, outcome: &JobOutcome) -> Self {
+        Self {
+            index,
+            tally: Counted::of(&outcome.tally),
+            failure: outcome.failure.clone(),
+        }
+    }
+
+    /// Returns the job number and outcome, or `None` if a counter is unknown to this version.
+    pub(super) fn outcome(self) -> Option<(u64, JobOutcome)> {
+        let outcome = JobOutcome {
+            tally: self.tally.tally()?,
+            failure: self.failure,
+        };
+        Some((self.index, outcome))
+    }
+}
+
+/// The serialized form of a [`Tally`]. Counters are keyed by name, and zeros are omitted.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+struct Counted {
+    runs: u64,
+    failed: u64,
+    verified: u64,
+    events: u64,
+    simulated_ns: u64,
+    operations: u64,
+    unknown_outcomes: u64,
+    committed: u64,
+    digests: u64,
+    faults: BTreeMap<String, u64>,
+    skipped: [u64; 2],
+    undetected: [u64; 2],
+    situations: BTreeMap<String, u64>,
+    slowest: [u64; 4],
+    #[serde(default)]
+    recoveries: [Recoveries; 4],
+    runs_with_fault: BTreeMap<String, u64>,
+    runs_with_situation: BTreeMap<String, u64>,
+    runs_with_effect: Vec<u64>,
+    // Older ledgers have a different table under `pairs`, which is ignored.
+    #[serde(default, rename = "pair_counts")]
+    pairs: Pairs,
+}
+
+fn faults(exposure: &Exposure) -> BTreeMap<String, u64> {
+    let fired = exposure.iter().filter(|(_, count)| *count > 0);
+    fired.map(|(class, count)| (class.name().to_owned(), count)).collect()
+}
+
+fn exposure(faults: &BTreeMap<String, u64>, skipped: u64, undetected: u64) -> Option<Exposure> {
+    let class = |(name, count): (&String, &u64)| Some((FaultClass::from_name(name)?, *count));
+    let counts: Option<Vec<_>> = faults.iter().map(class).collect();
+    Some(Exposure::of(counts?, skipped, undetected))
+}
+
+fn reached(situations: &Situations) -> BTreeMap<String, u64> {
+    let reached = situations.iter().filter(|(_, count)| *count > 0);
+    reached
+        .map(|(situation, count)| (situation.name().to_owned(), count))
+        .collect()
+}
+
+fn situations(reached: &BTreeMap<String, u64>) -> Option<Situations> {
+    let mut situations = Situations::default();
+    for (name, count) in reached {
+        situations.reached(Situation::from_name(name)?, *count);
+    }
+    Some(situations)
+}
+
+impl Counted {
+    fn of(tally: &Tally) -> Self {
+        Self {
+            runs: tally.runs,
+            failed: tally.failed,
+            verified: tally.verified,
+            events: tally.events,
+            simulated_ns: u64::try_from(tally.simulated_ns).unwrap_or(u64::MAX),
+            operations: tally.operations,
+            unknown_outcomes: tally.unknown_outcomes,
+            committed: tally.committed,
+            digests: tally.digests,
+            faults: faults(&tally.exposure),
+            skipped: [tally.exposure.skipped(), tally.runs_with_fault.skipped()],
+            undetected: [tally.exposure.undetected(), tally.runs_with_fault.undetected()],
+            situations: reached(&tally.situations),
+            slowest: tally.slowest,
+            recoveries: tally.recoveries,
+            runs_with_fault: faults(&tally.runs_with_fault),
+            runs_with_situation: reached(&tally.runs_with_situation),
+            runs_with_effect: tally.runs_with_effect.clone(),
+            pairs: tally.pairs.clone(),
+        }
+    }
+
+    /// `None` if a counter has a name that this version does not know.
+    fn tally(&self) -> Option<Tally> {
+        Some(Tally {
+            runs: self.runs,
+            failed: self.failed,
+            verified: self.verified,
+            events: self.events,
+            simulated_ns: self.simulated_ns.into(),
+            operations: self.operations,
+            unknown_outcomes: self.unknown_outcomes,
+            committed: self.committed,
+            digests: self.digests,
+            exposure: exposure(&self.faults, self.skipped[0], self.undetected[0])?,
+            situations: situations(&self.situations)?,
+            slowest: self.slowest,
+            recoveries: self.recoveries,
+            runs_with_fault: exposure(&self.runs_with_fault, self.skipped[1], self.undetected[1])?,
+            runs_with_situation: situations(&self.runs_with_situation)?,
+            runs_with_effect: self.runs_with_effect.clone(),
+            pairs: self.pairs.clone(),
+        })
+    }
+}
+
+/// The reason that a record cannot follow the previous ones.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Gap {
+    /// Jobs are missing or duplicated.
+    #[error("the record starts at run {from}, but the previous ones end at {next}")]
+    Jobs {
+        /// The job at which the record starts.
+        from: u64,
+        /// The job at which it should start.
+        next: u64,
+    },
+    /// The record has an index or name that is unknown to this sweep.
+    #[error("the record counts something unknown to this sweep")]
+    Unknown,
+}
+
+impl SweepState {
+    /// Applies a journal record.
+    ///
+    /// # Errors
+    /// Returns an error if the record does not follow the previous ones.
+    pub fn add(&mut self, record: Record) -> Result<(), Gap> {
+        match record {
+            Record::End(_) => Ok(()),
+            Record::Early(early) => {
+                let (index, outcome) = early.outcome().ok_or(Gap::Unknown)?;
+                // The job may already have been folded.
+                if index >= self.next {
+                    self.early.insert(index, outcome);
+                }
+                Ok(())
+            }
+            Record::Progressed(stretch) => self.progress(stretch),
+        }
+    }
+
+    fn progress(&mut self, stretch: Progressed) -> Result<(), Gap> {
+        if stretch.from != self.next || stretch.to <= stretch.from {
+            return Err(Gap::Jobs {
+                from: stretch.from,
+                next: self.next,
+            });
+        }
+        for (scenario, counted) in &stretch.tallies {
+            let tally = self.tallies.get_mut(*scenario).ok_or(Gap::Unknown)?;
+            tally.merge(&counted.tally().ok_or(Gap::Unknown)?);
+        }
+        for group in stretch.first {
+            if group.scenario >= self.tallies.len() {
+                return Err(Gap::Unknown);
+            }
+            self.groups.push(Group { count: 0, ..group });
+        }
+        for (signature, count) in stretch.failed {
+            let known = self
+                .groups
+                .iter_mut()
+                .find(|group| group.failure.signature == signature);
+            known.ok_or(Gap::Unknown)?.count += count;
+        }
+        self.next = stretch.to;
+        self.early.retain(|index, _| *index >= stretch.to);
+        Ok(())
+    }
+
+    /// Returns whether the failure limit has been reached.
+    pub fn is_over(&self, max_fail: usize) -> bool {
+        is_enough(self.groups.len(), max_fail)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sweep::{Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, resume, sweep};
+    use raft_kv::find;
+    use squall_engine::scenario::{Scenario, parse};
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    /// Saves records as text and interrupts the sweep after a given number of them.
+    struct Keeper<'a> {
+        lines: Vec<String>,
+        told: Vec<String>,
+        stop: (&'a AtomicBool, usize),
+    }
+
+    impl SweepObserver for Keeper<'_> {
+        fn progress(&mut self, _: &SweepProgress) {}
+        fn found(&mut self, group: &Group) {
+            self.told.push(group.failure.signature.clone());
+        }
+        fn keep(&mut self, record: &Record) {
+            self.lines.push(serde_json::to_string(record).unwrap());
+            self.stop.0.store(self.lines.len() >= self.stop.1, Ordering::Relaxed);
+        }
+    }
+
+    fn same(one: &SweepReport, other: &SweepReport) {
+        assert_eq!(format!("{:?}", one.scenarios), format!("{:?}", other.scenarios));
+        assert_eq!(one.groups, other.groups);
+        assert_eq!(one.stopped_early, other.stopped_early);
+    }
+
+    #[test]
+    fn a_sweep_that_goes_on_from_its_records_comes_to_the_same() {
+        let load = |name: &str| parse(name, find(name).unwrap().text, &[], &raft_kv::known()).unwrap();
+        let scenarios: [Scenario; 2] = [load("calm"), load("leader-isolation")];
+        let plan = Sweep {
+            scenarios: &scenarios,
+            seeds: Seeds::Range { first: 0, count: 4 },
+            bug: Some(raft_kv::bug("L2").unwrap()),
+            jobs: 2,
+            time: None,
+            max_fail: 0,
+            verify_every: 10,
+            isolation: None,
+        };
+        let never = AtomicBool::new(false);
+        let mut all = Keeper {
+            lines: Vec::new(),
+            told: Vec::new(),
+            stop: (&never, usize::MAX),
+        };
+        let whole = sweep(&plan, &never, &mut all);
+        assert!(!whole.groups.is_empty() && all.lines.len() > 1, "{:?}", all.lines);
+        for kept in 0..=all.lines.len() {
+            let mut begun = SweepState::new(2);
+            for line in &all.lines[..kept] {
+                begun.add(serde_json::from_str(line).unwrap()).unwrap();
+            }
+            same(
+                &whole,
+                &resume(
+                    &plan,
+                    begun,
+                    &never,
+                    &mut Keeper {
+                        lines: Vec::new(),
+                        told: Vec::new(),
+                        stop: (&never, usize::MAX),
+                    },
+                ),
+            );
+        }
+        // Record boundaries depend on the machine, but a later record is never valid on its own.
+        let alone = |line: &String| SweepState::new(2).add(serde_json::from_str(line).unwrap());
+        let gaps = all
+            .lines
+            .iter()
+            .filter(|line| matches!(alone(line), Err(Gap::Jobs { next: 0, .. })));
+        assert!(gaps.count() > 0, "{:#?}", all.lines);
+    }
+
+    #[test]
+    fn what_is_known_early_is_not_run_again_and_counts_in_its_turn() {
+        let scenarios = [parse("calm", find("calm").unwrap().text, &[], &raft_kv::known()).unwrap()];
+        let plan = Sweep {
+            scenarios: &scenarios,
+            seeds: Seeds::Range { first: 0, count: 6 },
+            bug: None,
+            jobs: 1,
+            time: None,
+            max_fail: 0,
+            verify_every: 0,
+            isolation: None,
+        };
+        // This failure is made up, so it can only come from the record.
+        let failure = Failure::new(squall_engine::verdict::FailureKind::Safety, "p", "q", String::new());
+        let outcome = JobOutcome {
+            tally: Tally {
+                runs: 1,
+                failed: 1,
+                ..Tally::default()
+            },
+            failure: Some(failure),
+        };
+        let mut begun = SweepState::new(1);
+        begun.add(Record::Early(Box::new(Early::new(4, &outcome)))).unwrap();
+        let never = AtomicBool::new(false);
+        let mut keeper = Keeper {
+            lines: Vec::new(),
+            told: Vec::new(),
+            stop: (&never, usize::MAX),
+        };
+        let report = resume(&plan, begun, &never, &mut keeper);
+        assert_eq!((report.scenarios[0].runs, report.scenarios[0].failed), (6, 1));
+        assert_eq!((report.groups.len(), report.groups[0].seed), (1, Some(4)));
+        assert_eq!(keeper.told, Vec::<String>::new(), "somebody was told before");
+    }
+}

@@ -1,0 +1,170 @@
+//! Merges sweeps of the same scenarios over different seeds, such as the shards of a sweep spread across machines.
+
+use super::journal::Took;
+use super::{Group, Seeds, SweepReport, SweepState, concluded, split};
+use squall_engine::scenario::Scenario;
+use std::time::Duration;
+
+/// One of the sweeps to merge.
+#[derive(Clone, Debug)]
+pub struct SweepPart {
+    /// The sweep's results.
+    pub begun: SweepState,
+    /// The sweep's timings, if it finished.
+    pub took: Option<Took>,
+}
+
+/// The sum of several sweeps, added in seed order.
+#[derive(Debug)]
+pub struct MergedSweep {
+    all: SweepState,
+    parts: usize,
+    /// The longest wall time and the total CPU time of the parts.
+    took: Took,
+}
+
+impl MergedSweep {
+    /// Creates an empty sum for a sweep of `scenarios` scenarios.
+    pub fn new(scenarios: usize) -> Self {
+        Self {
+            all: SweepState::new(scenarios),
+            parts: 0,
+            took: Took {
+                wall_ms: 0,
+                cpu_ms: Some(0),
+                is_whole: true,
+            },
+        }
+    }
+
+    /// Adds the part that ran `seeds`. If it was killed, the failures that it reported out of order also count.
+    pub fn add(&mut self, seeds: &Seeds, mut part: SweepPart) {
+        let took = part.took.unwrap_or_default();
+        self.parts += 1;
+        self.took = Took {
+            wall_ms: self.took.wall_ms.max(took.wall_ms),
+            cpu_ms: self.took.cpu_ms.zip(took.cpu_ms).map(|(all, more)| all + more),
+            is_whole: self.took.is_whole && took.is_whole,
+        };
+        let early = std::mem::take(&mut part.begun.early);
+        self.all.join(part.begun);
+        for (index, outcome) in early.into_iter().filter(|_| part.took.is_none()) {
+            let (seed_index, scenario) = split(index, self.all.tallies.len());
+            self.all.tallies[scenario].merge(&outcome.tally);
+            if let Some(failure) = outcome.failure {
+                self.all.count(Group {
+                    failure,
+                    count: 1,
+                    scenario,
+                    seed: Some(seeds.at(seed_index)),
+                });
+            }
+        }
+    }
+
+    /// Adds a failure from a discarded attempt as one extra run, unless its signature is already known. Returns whether
+    /// it was added. This preserves a machine-dependent failure when its shard is rerun.
+    pub fn rescue(&mut self, group: &Group) -> bool {
+        let is_known = self
+            .all
+            .groups
+            .iter()
+            .any(|known| known.failure.signature == group.failure.signature);
+        let Some(tally) = self.all.tallies.get_mut(group.scenario).filter(|_| !is_known) else {
+            return false;
+        };
+        tally.runs += 1;
+        tally.failed += 1;
+        self.all.groups.push(Group {
+            count: 1,
+            ..group.clone()
+        });
+        true
+    }
+
+    /// How many parts were added.
+    pub fn parts(&self) -> usize {
+        self.parts
+    }
+
+    /// Returns the merged report. Apart from timings, it equals the report of one sweep over all the seeds.
+    pub fn report(self, scenarios: &[Scenario]) -> SweepReport {
+        SweepReport {
+            wall: Duration::from_millis(self.took.wall_ms),
+            cpu: self.took.cpu_ms.map(Duration::from_millis),
+            is_time_whole: self.took.is_whole && self.parts > 0,
+            ..concluded(scenarios, self.all.tallies, self.all.groups)
+        }
+    }
+}
+
+/// Merges the reports of single-scenario sweeps that ran in sequence. Each is paired with its index in `scenarios`.
+pub fn in_turn(scenarios: &[Scenario], reports: Vec<(usize, SweepReport)>) -> SweepReport {
+    let mut all = SweepState::new(scenarios.len());
+    let (mut wall, mut cpu, mut interrupted) = (Duration::ZERO, Some(Duration::ZERO), false);
+    for (scenario, report) in reports {
+        wall += report.wall;
+        cpu = cpu.zip(report.cpu).map(|(all, more)| all + more);
+        interrupted |= report.interrupted;
+        let mut part = SweepState::new(scenarios.len());
+        part.tallies[scenario] = report.scenarios.into_iter().next().unwrap_or_default();
+        // Drop sweep-wide findings: an expectation missed in one part may be met in another.
+        let found = report.groups.into_iter().filter(|group| group.seed.is_some());
+        part.groups = found.map(|group| Group { scenario, ..group }).collect();
+        all.join(part);
+    }
+    SweepReport {
+        interrupted,
+        wall,
+        cpu,
+        ..concluded(scenarios, all.tallies, all.groups)
+    }
+}
+
+impl SweepState {
+    /// Adds the results of later seeds.
+    fn join(&mut self, later: Self) {
+        for (tally, more) in self.tallies.iter_mut().zip(&later.tallies) {
+            tally.merge(more);
+        }
+        later.groups.into_iter().for_each(|group| self.count(group));
+    }
+
+    fn count(&mut self, group: Group) {
+        let mut known = self.groups.iter_mut();
+        match known.find(|known| known.failure.signature == group.failure.signature) {
+            Some(known) => known.count += group.count,
+            None => self.groups.push(group),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sweep::{JobOutcome, Tally};
+    use squall_engine::verdict::{Failure, FailureKind};
+
+    #[test]
+    fn a_failure_that_a_killed_part_printed_ahead_of_its_turn_is_not_lost() {
+        let mut begun = SweepState::new(2);
+        let outcome = JobOutcome {
+            tally: Tally {
+                runs: 1,
+                failed: 1,
+                ..Tally::default()
+            },
+            failure: Some(Failure::new(FailureKind::Safety, "a", "b", String::new())),
+        };
+        begun.early.insert(7, outcome);
+        let mut merged = MergedSweep::new(2);
+        merged.add(&Seeds::Range { first: 100, count: 10 }, SweepPart { begun, took: None });
+        let found: Vec<_> = merged
+            .all
+            .groups
+            .iter()
+            .map(|group| (group.scenario, group.seed))
+            .collect();
+        assert_eq!((found, merged.all.tallies[1].failed), (vec![(1, Some(103))], 1));
+    }
+}

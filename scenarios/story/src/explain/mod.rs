@@ -1,0 +1,435 @@
+//! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
+//!
+//! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
+//! groups, `phrases` describes single events, `narrative` selects context beyond the causal chain, and `columns` shows
+//! each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
+//! the exports. `ingredients` says what each property adds to its explanation.
+
+mod columns;
+mod elections;
+mod evidence;
+mod folded;
+mod ingredients;
+mod narrative;
+mod past;
+mod phrases;
+mod progress;
+mod reads;
+mod steps;
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub use columns::{Columns, Line};
+pub use phrases::span;
+pub use steps::Sentence;
+pub use table::IngredientColumn;
+
+use crate::timeline::operations::{self, Operations, RefusalRole};
+use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
+use crate::timeline::{Row, Timeline, place, seconds};
+use checker::properties::PROPERTIES;
+use past::Past;
+use serde::Serialize;
+use simulator::TraceEvent;
+use simulator::trace::events::Violated;
+use squall_base::names;
+use steps::Steps;
+
+/// Selects what to explain in a trace.
+#[derive(Clone, Copy, Debug)]
+pub struct Question {
+    /// The sequence number of the event to explain. Defaults to the failure.
+    pub at: Option<u64>,
+    /// The number of recent events per node to show in the columns.
+    pub last: usize,
+}
+
+/// The trace has no event with the requested sequence number.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("the trace has no event {seq}: its events are numbered {first} to {last}")]
+pub struct NoSuchEvent {
+    /// The requested sequence number.
+    pub seq: u64,
+    /// The lowest sequence number in the trace.
+    pub first: u64,
+    /// The highest sequence number in the trace.
+    pub last: u64,
+}
+
+/// The output of `squall explain`: a prose account of a trace.
+#[derive(Clone, Debug, Serialize)]
+pub struct Explanation {
+    /// `squall-explain/1`.
+    pub schema: &'static str,
+    /// `pass`, the signature of the failure, or `cut-short`.
+    pub verdict: String,
+    /// A sentence saying where the trace ends, if it is truncated.
+    pub cut_short: Option<String>,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The seed, as written in the trace header.
+    pub seed: String,
+    /// The digest of all events.
+    pub digest: String,
+    /// The violated property, or null if the run passed.
+    pub property: Option<PropertyDescription>,
+    /// The failure message, in a sentence or two.
+    pub message: Option<String>,
+    /// The violating event and the nodes, entries and operations involved, or null if the failure is not tied to an
+    /// event.
+    pub violation: Option<Violated>,
+    /// For a client-visible failure, which operations contradict each other and why.
+    pub operations: Option<String>,
+    /// The planted bug that was enabled.
+    pub bug: Option<String>,
+    /// The event being explained, or null if the trace is empty.
+    pub moment: Option<Sentence>,
+    /// The kinds of state that the nodes report in this trace. The explanation omits the others.
+    pub tells: ReportedState,
+    /// Notable facts about that moment.
+    pub remarks: Vec<String>,
+    /// The state of every node at that moment.
+    pub nodes: Vec<NodeSummary>,
+    /// The state of every node that matters to the violated property, in the order of `nodes`.
+    pub ingredients: Vec<IngredientColumn>,
+    /// How it happened: the first cause, its consequences, and earlier state changes of the nodes involved.
+    pub story: Vec<Sentence>,
+    /// The number of earlier events omitted from `story`.
+    pub story_left_out: usize,
+    /// The causal chain alone, starting with the first cause.
+    pub chain: Vec<Sentence>,
+    /// The last events of each node.
+    pub columns: Columns,
+}
+
+/// The name and description of a property.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct PropertyDescription {
+    /// The name, as used in failure signatures.
+    pub name: String,
+    /// What the property guarantees.
+    pub about: Option<&'static str>,
+    /// The source that defines the property.
+    pub source: Option<&'static str>,
+}
+
+/// A node at one moment.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct NodeSummary {
+    /// The node's name, such as `n0`.
+    pub node: String,
+    /// The status: the system's own role name, a role such as `follower`, or `up`, `crashed` or `absent`.
+    pub stand: String,
+    /// Whether the node is paused.
+    pub paused: bool,
+    /// The term, ballot or view in which the node has that role, if the system reports one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub epoch: Option<u64>,
+    /// The election state, if the system reports it.
+    #[serde(flatten)]
+    pub elected: Option<ElectionSummary>,
+    /// The log state, if the system reports it.
+    #[serde(flatten)]
+    pub log: Option<LogSummary>,
+}
+
+/// A node's election state.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct ElectionSummary {
+    /// The current term.
+    pub term: u64,
+    /// The node it voted for in this term.
+    pub vote: Option<u64>,
+}
+
+/// A node's log state.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct LogSummary {
+    /// The commit index.
+    pub commit: u64,
+    /// The index of the last applied entry.
+    pub applied: u64,
+    /// The index of the last log entry.
+    pub last: u64,
+    /// The most recent terms in the log, each as (term, first index, last index).
+    #[serde(rename = "log")]
+    pub spans: Vec<(u64, u64, u64)>,
+}
+
+/// Explains a trace.
+///
+/// # Errors
+/// Fails if the requested event is not in the trace.
+pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
+    let scene = Scene::new(timeline);
+    let focus = match question.at {
+        // Include the event's immediate effects.
+        Some(seq) => Some(scene.units.end(scene.row_of(seq)?)),
+        None => scene.focus(),
+    };
+    let (header, footer) = (&timeline.trace.header, &timeline.trace.footer);
+    // A trace that is truncated after the violation still shows the verdict.
+    let verdict = match &scene.violated {
+        Some(violated) if footer.is_missing() => format!("{}/{}", violated.property, violated.rule),
+        _ => footer.verdict.clone(),
+    };
+    let told = match focus {
+        // When a cluster fails to recover, the last event is no more to blame than any other.
+        Some(row) if question.at.is_none() && is_liveness(&verdict) => narrative::select_for_recovery(&scene, row),
+        Some(row) => narrative::select(&scene, row),
+        None => narrative::Narrative::default(),
+    };
+    let short = |text: &str| phrases::plain(text);
+    Ok(Explanation {
+        schema: "squall-explain/1",
+        verdict: short(&verdict),
+        cut_short: timeline.cut_short(),
+        scenario: short(&header.scenario),
+        seed: short(&header.seed),
+        digest: short(&footer.digest),
+        property: timeline.failed().then(|| property(&verdict)),
+        message: scene.message(),
+        violation: scene.violated.clone(),
+        operations: scene.contradiction(),
+        bug: scene.bug(),
+        moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
+        tells: scene.tells,
+        remarks: focus
+            .map(|row| narrative::remarks(&scene, row, &told))
+            .unwrap_or_default(),
+        ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
+        nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
+        chain: focus
+            .filter(|_| told.has_cause)
+            .map(|row| scene.chain(row, false).0)
+            .unwrap_or_default(),
+        columns: columns::columns(&scene, focus, &told.units, question.last),
+        story: match focus {
+            Some(focus) => scene.story(&told, focus, &verdict),
+            None => Vec::new(),
+        },
+        story_left_out: told.left_out,
+    })
+}
+
+/// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
+///
+/// # Errors
+/// Fails if the event is not in the trace.
+pub fn why(timeline: &Timeline<'_>, seq: u64) -> Result<(Vec<Sentence>, bool), NoSuchEvent> {
+    let scene = Scene::new(timeline);
+    Ok(scene.chain(scene.row_of(seq)?, true))
+}
+
+/// Returns the true time of the failure in nanoseconds, or `None` if the run passed or has no events.
+pub fn failed_at(timeline: &Timeline<'_>) -> Option<u64> {
+    let focus = Scene::new(timeline).focus().filter(|_| timeline.failed())?;
+    Some(timeline.events[focus].t)
+}
+
+/// Describes the state changes and faults in the true-time interval `(after, until]`, in nanoseconds. If there are
+/// none, describes every step in the interval.
+pub fn between(timeline: &Timeline<'_>, after: u64, until: u64) -> Vec<Sentence> {
+    let units = Steps::new(timeline);
+    let inside = |row: &Row| (after.saturating_add(1)..=until).contains(&timeline.events[*row].t);
+    let mut told: Vec<Row> = columns::changes(timeline, &units).into_iter().filter(inside).collect();
+    if told.is_empty() {
+        let begins = |row: &Row| place(timeline.events[*row]).is_some() && units.root(*row) == *row;
+        told = (0..timeline.events.len()).filter(begins).filter(inside).collect();
+    }
+    units.sentences(&told)
+}
+
+fn is_liveness(signature: &str) -> bool {
+    let name = signature.split('/').next();
+    name == Some(names::RECOVERS) || name == Some("runs-on")
+}
+
+fn property(signature: &str) -> PropertyDescription {
+    let name = signature.split('/').next().unwrap_or(signature);
+    let known = PROPERTIES.iter().find(|property| property.name == name);
+    let about = match name {
+        names::LINEARIZABLE => Some("clients see what a single copy of the data would have shown them"),
+        names::MUST_NOT_HAPPEN => Some("no situation that the scenario's `[expect] never` names is reached"),
+        names::RECOVERS => Some("after the faults the cluster recovers and serves every client again within a bound"),
+        _ => known.map(|property| property.about),
+    };
+    PropertyDescription {
+        name: phrases::plain(name),
+        about,
+        source: known.map(|property| property.source),
+    }
+}
+
+/// Replaces control characters other than newlines with spaces.
+fn printable(text: &str) -> String {
+    text.chars()
+        .map(|c| if c.is_control() && c != '\n' { ' ' } else { c })
+        .collect()
+}
+
+/// A trace and the data derived from it.
+#[derive(Debug)]
+struct Scene<'t, 'a> {
+    timeline: &'t Timeline<'a>,
+    units: Steps<'t, 'a>,
+    lives: Vec<NodeLife>,
+    tells: ReportedState,
+    operations: Operations,
+    violated: Option<Violated>,
+}
+
+impl<'t, 'a> Scene<'t, 'a> {
+    fn new(timeline: &'t Timeline<'a>) -> Self {
+        Self {
+            timeline,
+            units: Steps::new(timeline),
+            lives: state::lives(timeline),
+            tells: ReportedState::of(timeline),
+            operations: operations::operations(timeline),
+            violated: timeline.violated(),
+        }
+    }
+
+    fn row_of(&self, seq: u64) -> Result<Row, NoSuchEvent> {
+        let events = &self.timeline.events;
+        let found = events.iter().position(|event| event.seq == seq);
+        let numbers = || events.iter().map(|event| event.seq);
+        found.ok_or_else(|| NoSuchEvent {
+            seq,
+            first: numbers().min().unwrap_or(0),
+            last: numbers().max().unwrap_or(0),
+        })
+    }
+
+    /// Returns the violating event, else the impossible response, else the last event.
+    fn focus(&self) -> Option<Row> {
+        let stuck = || {
+            let stuck = self.operations.list.iter().find(|one| one.part == RefusalRole::Stuck)?;
+            stuck.returned
+        };
+        let is_told = |event: &&TraceEvent| !matches!(&*event.kind, "verdict" | "history" | "violation");
+        let last = || self.timeline.events.iter().rposition(is_told);
+        self.timeline.failing().or_else(stuck).or_else(last)
+    }
+
+    /// Returns the failure message that the run recorded.
+    fn message(&self) -> Option<String> {
+        let noted = self
+            .timeline
+            .events
+            .iter()
+            .rev()
+            .find(|event| matches!(&*event.kind, "violation" | "verdict"));
+        let message = noted.and_then(|event| event.fields.get("message")?.as_str());
+        let refusal = || self.operations.refusal.as_ref().map(|(sentence, _)| sentence.as_str());
+        message.or_else(refusal).map(printable)
+    }
+
+    /// Returns the run's account of which operations contradict each other.
+    fn contradiction(&self) -> Option<String> {
+        let found = self.operations.refusal.as_ref().map(|(_, whole)| whole.as_str());
+        let mut verdicts = self
+            .timeline
+            .events
+            .iter()
+            .rev()
+            .filter(|event| event.kind == "verdict");
+        let noted = || {
+            verdicts
+                .find_map(|event| event.fields.get("details")?.as_str())
+                .filter(|text| !text.is_empty())
+        };
+        found.or_else(noted).map(printable)
+    }
+
+    fn bug(&self) -> Option<String> {
+        let id = self.timeline.trace.header.run.as_ref()?.get("bug")?.as_str()?;
+        let about = names::describe_bug(id);
+        Some(match about {
+            Some(about) => format!("{}: {about}", phrases::plain(id)),
+            None => phrases::plain(id),
+        })
+    }
+
+    /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
+    fn story(&self, told: &narrative::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
+        let mut sentences = self.units.story(&told.units, focus);
+        for &root in &told.units {
+            let seq = self.timeline.events[root].seq;
+            if let Some(note) = progress::step_down(self.past(focus), root)
+                && let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq)
+            {
+                sentence.text += &format!("; {note}");
+            }
+        }
+        for (root, round) in &told.rounds {
+            let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
+            if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
+                let what = match round.steps {
+                    1 => "this happens".to_owned(),
+                    steps => format!("these {steps} steps happen"),
+                };
+                sentence.text += &format!("; {what} {} times, the last at {}", round.times, seconds(last));
+            }
+        }
+        let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
+        if let Some(last) = sentences
+            .last_mut()
+            .filter(|_| is_last && verdict.starts_with("panic/"))
+        {
+            last.text += ", and panics";
+        }
+        sentences
+    }
+
+    fn past(&self, focus: Row) -> Past<'_> {
+        Past { scene: self, focus }
+    }
+
+    /// Returns a node's state just after an event.
+    fn state(&self, node: usize, row: Row) -> NodeState {
+        self.lives[node].state_at(row)
+    }
+
+    fn nodes(&self, row: Row) -> Vec<NodeSummary> {
+        let then = |node: usize| {
+            let state = self.state(node, row);
+            NodeSummary {
+                node: self.timeline.lanes[node].to_string(),
+                stand: state.name().to_owned(),
+                paused: state.paused,
+                epoch: state.own.filter(|_| self.tells.epochs).map(|own| own.epoch),
+                elected: self.tells.roles.then_some(ElectionSummary {
+                    term: state.term,
+                    vote: state.vote,
+                }),
+                log: self.tells.log.then(|| LogSummary {
+                    commit: state.commit,
+                    applied: state.applied,
+                    last: state.last,
+                    spans: self.log(node, row),
+                }),
+            }
+        };
+        (0..self.lives.len()).map(then).collect()
+    }
+
+    /// Returns the most recent terms in a node's log, each as (term, first index, last index).
+    fn log(&self, node: usize, row: Row) -> Vec<(u64, u64, u64)> {
+        const TERMS: usize = 3;
+        let Some(log) = self.lives[node].log_at(row) else {
+            return Vec::new();
+        };
+        let starts = std::iter::once(log.start.index).chain(log.terms.iter().map(|(_, last)| *last));
+        let all = starts.zip(&log.terms);
+        let all = all.map(|(before, (term, last))| (*term, before.saturating_add(1), *last));
+        all.skip(log.terms.len().saturating_sub(TERMS)).collect()
+    }
+
+    fn chain(&self, row: Row, whole: bool) -> (Vec<Sentence>, bool) {
+        let (roots, more) = self.units.chain(row, whole);
+        (self.units.sentences(&roots), more)
+    }
+}

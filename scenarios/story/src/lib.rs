@@ -1,0 +1,12 @@
+//! What a trace shows: its [`timeline`], and from that its explanation ([`mod@explain`]), its page ([`view`]) and the
+//! formats of other tools ([`export`]).
+//!
+//! This crate cannot see the engine, so it knows of a run only what the trace says. Programs use it through the package
+//! `squall`.
+
+#![warn(unreachable_pub)]
+
+pub mod explain;
+pub mod export;
+pub mod timeline;
+pub mod view;

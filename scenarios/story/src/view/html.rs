@@ -1,0 +1,279 @@
+//! Assembles the page's HTML: the content security policy, a no-script summary, the data, the style and the scripts.
+
+use super::columns::{Contents, shortened};
+use crate::explain::{self, Question, Sentence};
+use crate::timeline::place;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+use squall_base::plain;
+
+const TEMPLATE: &str = include_str!("page/page.html");
+const STYLE: &str = include_str!("page/style.css");
+/// The scripts, in dependency order.
+const SCRIPTS: &[&str] = &[
+    include_str!("page/data.js"),
+    include_str!("page/theme.js"),
+    include_str!("page/view.js"),
+    include_str!("page/link.js"),
+    include_str!("page/axis.js"),
+    include_str!("page/faults.js"),
+    include_str!("page/tracks.js"),
+    include_str!("page/lives.js"),
+    include_str!("page/messages.js"),
+    include_str!("page/density.js"),
+    include_str!("page/diagram.js"),
+    include_str!("page/clients.js"),
+    include_str!("page/overview.js"),
+    include_str!("page/range.js"),
+    include_str!("page/marks.js"),
+    include_str!("page/play.js"),
+    include_str!("page/moments.js"),
+    include_str!("page/panels.js"),
+    include_str!("page/toolbar.js"),
+    include_str!("page/keys.js"),
+    include_str!("page/mouse.js"),
+    include_str!("page/main.js"),
+];
+/// The maximum size of a story sentence, in bytes.
+const STEP_MAX: usize = 1_000;
+/// The maximum size of the scenario or any other text in the page header, in bytes.
+const TEXT_MAX: usize = 64 << 10;
+
+/// A page without its event data.
+#[derive(Debug)]
+pub struct Frame {
+    head: Value,
+    title: String,
+    summary: String,
+}
+
+impl Frame {
+    /// Builds the frame for one trace.
+    pub fn new(contents: &Contents<'_>) -> Self {
+        let (header, footer) = (&contents.timeline.trace.header, &contents.timeline.trace.footer);
+        let short = |text: &str| shortened(text.to_owned(), 2_000);
+        let cut_short = contents.timeline.cut_short();
+        let verdict = match (contents.timeline.passed(), &cut_short) {
+            (true, _) => "PASS",
+            (false, Some(_)) => "CUT SHORT",
+            (false, None) => "FAIL",
+        };
+        let run = header.run.as_ref();
+        let said = |name: &str| run.and_then(|run| run.get(name)).and_then(Value::as_str);
+        let counts: Vec<_> = footer
+            .counts
+            .iter()
+            .take(200)
+            .map(|(name, count)| json!([short(name), count]))
+            .collect();
+        let head = json!({
+            "verdict": verdict,
+            "signature": short(cut_short.as_ref().unwrap_or(&footer.verdict)),
+            "message": contents.message().map(|text| shortened(text, TEXT_MAX)),
+            "scenario": short(&header.scenario),
+            "seed": short(&header.seed),
+            "digest": short(&footer.digest),
+            "tool": short(&header.tool),
+            "bug": said("bug").map(short),
+            "replay": contents.replay().map(|line| short(&line)),
+            "toml": said("toml").map(|toml| shortened(toml.to_owned(), TEXT_MAX)),
+            "counts": counts,
+            "story": story(contents),
+        });
+        let title = format!("{verdict} {} {} · Squall", short(&header.scenario), short(&header.seed));
+        let summary = contents.summary();
+        Self { head, title, summary }
+    }
+
+    /// Builds the frame for two traces from the first one's frame and the `compared` summary.
+    pub fn comparing(contents: &Contents<'_>, compared: Value) -> Self {
+        let mut frame = Self::new(contents);
+        frame.head["compared"] = compared;
+        frame
+    }
+
+    /// Returns the size of the page without its data, in bytes.
+    pub fn size(&self) -> usize {
+        self.page("", usize::MAX).len()
+    }
+
+    /// Renders the complete HTML file.
+    pub fn page(&self, data: &str, shown: usize) -> String {
+        let script = format!("(() => {{\n\"use strict\";\n{}}})();\n", SCRIPTS.concat());
+        let policy = format!(
+            "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; img-src data:; base-uri 'none'; form-action 'none'",
+            hash_of(&script),
+            hash_of(STYLE)
+        );
+        let mut head = self.head.clone();
+        make_harmless(&mut head);
+        head["shown"] = shown.into();
+        let parts: [(&str, &str); 7] = [
+            ("policy", &policy),
+            ("title", &escaped(&plain::line(&self.title))),
+            ("style", STYLE),
+            ("summary", &escaped(&plain::block(&self.summary))),
+            ("head", &json_in_html(&head)),
+            ("data", data),
+            ("script", &script),
+        ];
+        filled(TEMPLATE, &parts)
+    }
+}
+
+/// Returns the failure's story as in `squall explain`, or nothing if the run passed.
+fn story(contents: &Contents<'_>) -> Vec<Value> {
+    if contents.timeline.passed() {
+        return Vec::new();
+    }
+    let told = explain::explain(contents.timeline, Question { at: None, last: 0 });
+    let steps = told.map(|told| told.story).unwrap_or_default();
+    let step = |step: &Sentence| {
+        let text = shortened(step.text.clone(), STEP_MAX);
+        json!({ "seq": step.seq, "t": step.t, "place": step.place, "text": text })
+    };
+    steps.iter().map(step).collect()
+}
+
+/// Replaces each `{{name}}` in the template. Substituted text is not scanned again.
+fn filled(template: &str, parts: &[(&str, &str)]) -> String {
+    let mut page = String::with_capacity(template.len() + parts.iter().map(|(_, text)| text.len()).sum::<usize>());
+    let mut rest = template;
+    while let Some((before, after)) = rest.split_once("{{") {
+        let (name, after) = after.split_once("}}").expect("the template closes its braces");
+        let part = parts
+            .iter()
+            .find(|(part, _)| *part == name)
+            .expect("the template names its parts");
+        page.push_str(before);
+        page.push_str(part.1);
+        rest = after;
+    }
+    page.push_str(rest);
+    page
+}
+
+/// Returns the hash that identifies a script or style in a content security policy.
+#[doc(hidden)]
+pub fn hash_of(text: &str) -> String {
+    STANDARD.encode(Sha256::digest(text))
+}
+
+/// Escapes text for HTML.
+#[doc(hidden)]
+pub fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            '\'' => out.push_str("&#39;"),
+            c => out.push(c),
+        }
+    }
+    out
+}
+
+/// Makes visible any characters that could reverse or hide parts of the document's strings.
+fn make_harmless(value: &mut Value) {
+    match value {
+        Value::String(text) => *text = plain::block(text).into_owned(),
+        Value::Array(items) => items.iter_mut().for_each(make_harmless),
+        Value::Object(fields) => fields.values_mut().for_each(make_harmless),
+        _ => {}
+    }
+}
+
+/// Serializes JSON for a script element, escaping anything that could close the element or open a comment.
+fn json_in_html(value: &Value) -> String {
+    value
+        .to_string()
+        .replace('<', "\\u003c")
+        .replace('>', "\\u003e")
+        .replace('&', "\\u0026")
+}
+
+impl Contents<'_> {
+    /// Returns the failure message.
+    fn message(&self) -> Option<String> {
+        let events = self.timeline.events.iter().rev();
+        let noted = events
+            .filter(|event| matches!(&*event.kind, "violation" | "verdict"))
+            .find_map(|event| Some(event.fields.get("message")?.as_str()?.to_owned()));
+        let refusal = self.operations.refusal.as_ref().map(|(sentence, _)| sentence.clone());
+        let message = refusal.or(noted);
+        if !self.timeline.trace.header.is_first_schema() {
+            return message;
+        }
+        let before = message.map_or_else(String::new, |message| message + " ");
+        Some(format!("{before}({})", crate::timeline::first_schema::CAVEAT))
+    }
+
+    /// Returns the command that reproduces the run, if the header has enough information.
+    fn replay(&self) -> Option<String> {
+        let header = &self.timeline.trace.header;
+        let run = header.run.as_ref()?;
+        let quoted = |text: &str| {
+            let plain = |c: char| c.is_ascii_alphanumeric() || "._/:=-".contains(c);
+            if !text.is_empty() && text.chars().all(plain) {
+                text.to_owned()
+            } else {
+                format!("'{}'", text.replace('\'', r"'\''"))
+            }
+        };
+        let program = quoted(run.get("program").and_then(Value::as_str).unwrap_or("squall"));
+        // No seed reproduces a capsule's run.
+        if run.get("capsule").is_some() {
+            let file = run.get("file")?.as_str()?;
+            return Some(format!("{program} replay {}", quoted(file)));
+        }
+        let name = run.get("name")?.as_str()?;
+        let mut line = format!("{program} run {} --seed {}", quoted(name), quoted(&header.seed));
+        for pair in run.get("set").and_then(Value::as_array).into_iter().flatten() {
+            let (key, value) = (pair.get(0)?.as_str()?, pair.get(1)?.as_str()?);
+            line.push_str(&format!(" --set {}", quoted(&format!("{key}={value}"))));
+        }
+        if let Some(bug) = run.get("bug").and_then(Value::as_str) {
+            line.push_str(&format!(" --bug {}", quoted(bug)));
+        }
+        if let Some(system) = run.get("system").and_then(Value::as_str) {
+            line.push_str(&format!(" --system {}", quoted(system)));
+        }
+        Some(line)
+    }
+
+    /// Returns the summary that is shown when scripts are disabled.
+    fn summary(&self) -> String {
+        let (header, footer) = (&self.timeline.trace.header, &self.timeline.trace.footer);
+        let mut lines = vec![
+            format!(
+                "verdict   {}",
+                self.timeline.cut_short().unwrap_or_else(|| footer.verdict.clone())
+            ),
+            format!("scenario  {}", header.scenario),
+            format!("seed      {}", header.seed),
+            format!("digest    {}", footer.digest),
+            format!("events    {}", self.timeline.events.len()),
+        ];
+        lines.extend(self.replay().map(|line| format!("replay    {line}")));
+        lines.extend(self.message().map(|message| format!("\n{message}")));
+        let chain = std::iter::successors(self.focus(), |row| self.timeline.causes[*row]);
+        let chain: Vec<String> = chain
+            .take(40)
+            .map(|row| {
+                let event = self.timeline.events[row];
+                let sort = event.fields.get("type").and_then(Value::as_str).unwrap_or("");
+                let at = place(event).map_or_else(String::new, |place| place.to_string());
+                format!("{:>10}  {:>16} ns  {at:<4}  {} {sort}", event.seq, event.t, event.kind)
+            })
+            .collect();
+        if !chain.is_empty() {
+            lines.push(format!("\nHow it happened, latest first:\n{}", chain.join("\n")));
+        }
+        shortened(lines.join("\n"), TEXT_MAX)
+    }
+}

@@ -1,0 +1,86 @@
+//! The trace viewer: one self-contained HTML page that needs no network and no installation.
+//!
+//! This module turns a [`Timeline`] into HTML. `columns` encodes the events, `cut` trims them to the size limit, and
+//! `html` assembles the file. The viewer itself is plain JavaScript in `page/`.
+//!
+//! Traces are untrusted, so their strings are never treated as markup. Most are embedded as compressed JSON in base64,
+//! and the rest are escaped. The scripts put them only into text nodes, and the content security policy allows only our
+//! own script, by hash.
+
+mod columns;
+mod compare;
+mod cut;
+mod html;
+
+#[doc(hidden)]
+pub use html::{escaped, hash_of};
+
+use crate::timeline::Timeline;
+use simulator::trace::format::Trace;
+
+/// The default size limit of a page, in bytes.
+pub const SIZE_MAX: usize = 5_000_000;
+/// The smallest allowed size limit, in bytes. It leaves room for the page's own scripts.
+pub const SIZE_LEAST: usize = 300_000;
+
+/// A rendered trace viewer page.
+#[derive(Clone, Debug)]
+pub struct Page {
+    /// The complete HTML file.
+    pub html: String,
+    /// The number of events in the trace.
+    pub events: usize,
+    /// The number of events that fit on the page.
+    pub shown: usize,
+}
+
+/// Renders a trace as a page of at most `size_max` bytes. A limit below [`SIZE_LEAST`] is raised to it.
+pub fn page(trace: &Trace, size_max: usize) -> Page {
+    let timeline = Timeline::new(trace);
+    let contents = columns::Contents::new(&timeline);
+    let around = html::Frame::new(&contents);
+    let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
+    let (data, keep) = cut::fit(&contents, room);
+    let shown = kept(&keep);
+    Page {
+        html: around.page(&data, shown),
+        events: timeline.events.len(),
+        shown,
+    }
+}
+
+fn kept(keep: &[bool]) -> usize {
+    keep.iter().filter(|keep| **keep).count()
+}
+
+/// Renders two traces on one page that opens where they diverge. The size limit works as in [`page`].
+pub fn comparison(a: &Trace, b: &Trace, size_max: usize) -> Page {
+    let (one, other) = (Timeline::new(a), Timeline::new(b));
+    let contents = [&one, &other].map(columns::Contents::new);
+    let divergence = compare::divergence(a, b);
+    let around = html::Frame::comparing(&contents[0], compare::head(a, b, divergence));
+    let room = size_max.max(SIZE_LEAST).saturating_sub(around.size());
+    let mut each = room / 2;
+    loop {
+        let [keep_a, keep_b] = [0, 1].map(|side: usize| cut::fit(&contents[side], each).1);
+        let data = cut::packed(&compare::data(
+            &contents[0],
+            &contents[1],
+            [&keep_a, &keep_b],
+            divergence,
+        ));
+        let shown = kept(&keep_a) + kept(&keep_b);
+        // Each trace fits in half of the space, but merging adds some overhead.
+        if data.len() <= room || shown == 0 || each < 1_000 {
+            return Page {
+                html: around.page(&data, shown),
+                events: one.events.len() + other.events.len(),
+                shown,
+            };
+        }
+        each = each / 10 * 8;
+    }
+}
+
+#[cfg(test)]
+mod tests;
