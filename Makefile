@@ -108,7 +108,7 @@ bugs-table: ## measure how soon the planted bugs are found and write docs/measur
 
 MUTANTS = cargo run --manifest-path tools/mutants/Cargo.toml --target-dir target/apart --
 
-mutants: ## test all automatic mutants of the core and the service, and rewrite docs/mutants.md (ARGS=--help for options)
+mutants: ## test all automatic mutants of the core and the service, and rewrite docs/measurements/mutants.md (ARGS=--help for options)
 	$(MUTANTS) $(ARGS)
 
 mutants-slice: ## check that a twentieth of the killed mutants still die

@@ -33,7 +33,11 @@ use trials::SEEDS;
 
 const KILLS: &str = "tools/mutants/kills.tsv";
 const SURVIVORS: &str = "tools/mutants/survivors.toml";
-const DOCUMENT: &str = "docs/mutants.md";
+const DOCUMENT: &str = "docs/measurements/mutants.md";
+const RESULTS: &str = "tools/mutants/RESULTS.md";
+/// What stands in [`RESULTS`] above the table by file and the survivors.
+const RESULTS_HEAD: &str = "# Mutants by file, and the survivors\n\n\
+    Written by `make mutants`. [Method and score](../../docs/measurements/mutants.md).\n\n";
 /// The heading in [`DOCUMENT`] after which everything is generated.
 const GENERATED: &str = "## The last pass\n";
 
@@ -58,7 +62,7 @@ struct Arguments {
     /// Number of mutants to test in parallel; defaults to the number of CPUs
     #[arg(long)]
     jobs: Option<NonZeroUsize>,
-    /// Test only the K-th of N random parts, and print the report instead of writing docs/mutants.md
+    /// Test only the K-th of N random parts, and print the report instead of writing docs/measurements/mutants.md
     #[arg(long, value_name = "K/N", value_parser = part)]
     part: Option<(u64, u64)>,
     /// The seed that divides the mutants into parts
@@ -160,11 +164,8 @@ fn publish(pass: &Pass<'_>, arguments: &Arguments, root: &Path) -> Result<()> {
     fs::write(root.join(KILLS), pass.kills().text(pass.scenarios)).context(KILLS)?;
     let document = fs::read_to_string(root.join(DOCUMENT)).context(DOCUMENT)?;
     let head = document.split(GENERATED).next().unwrap_or_default();
-    fs::write(
-        root.join(DOCUMENT),
-        format!("{head}{GENERATED}\n{summary}\n{}", report.details()),
-    )
-    .context(DOCUMENT)
+    fs::write(root.join(DOCUMENT), format!("{head}{GENERATED}\n{summary}")).context(DOCUMENT)?;
+    fs::write(root.join(RESULTS), format!("{RESULTS_HEAD}{}", report.details())).context(RESULTS)
 }
 
 #[cfg(test)]
