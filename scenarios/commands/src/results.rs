@@ -5,6 +5,7 @@ use super::output::{BAD, GOOD, fitted, grouped, indented, labelled, span, width,
 use super::seed;
 use super::subject::Subject;
 use schemars::JsonSchema;
+use serde::Serialize;
 use serde::ser::{SerializeMap, Serializer};
 use serde_json::Value;
 use simulator::Exposure;
@@ -15,7 +16,6 @@ use squall_engine::run::RunReport;
 use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
 use squall_engine::setup::Parameters;
 use squall_engine::situations::Situations;
-use squall_engine::swarm;
 use squall_engine::swarm;
 use squall_engine::system;
 use squall_engine::verdict::{Failure, FailureKind};
