@@ -83,3 +83,7 @@ pub mod models;
 pub mod properties;
 mod text;
 pub mod transactions;
+
+/// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
+#[doc(hidden)]
+pub const SOURCE: &str = file!();

@@ -77,3 +77,7 @@ pub use step::{Halt, SkipReason, Step, StepKind};
 pub use time::{Duration, LocalTime, Time};
 pub use trace::{EventLine, Fields, TraceEvent, TraceSink};
 pub use world::World;
+
+/// The path of this file, from which the engine tells a panic in this crate from one in the code under test.
+#[doc(hidden)]
+pub const SOURCE: &str = file!();

@@ -15,6 +15,7 @@ mod isolate;
 mod kept;
 mod list;
 mod newcomer;
+#[cfg(feature = "queue")]
 mod queue;
 mod run;
 mod shards;

@@ -225,6 +225,7 @@ pages! {
     stories "docs/guide/stories.md";
     capsules "docs/guide/capsules.md";
     long_sweeps "docs/guide/long-sweeps.md";
+    #[cfg_attr(not(feature = "queue"), ignore = "needs the feature `queue`: `make test-queue` runs it")]
     fleets "docs/guide/fleets.md";
     small_scopes "docs/guide/small-scopes.md";
     determinism "docs/guide/determinism.md";

@@ -1,195 +1,168 @@
-//! Checks the dependency structure: four independent base crates, an engine that uses two of them and no system, and
-//! systems that are independent of each other.
+//! Holds the workspace to its layers. Cargo keeps a crate from using what it does not depend on; this table keeps the
+//! dependencies from growing unnoticed.
 
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::Command;
 
-/// The names that a workspace member depends on, development dependencies included.
-fn dependencies(metadata: &Value, member: &str) -> Vec<(String, bool)> {
-    let packages = metadata["packages"].as_array().expect("packages");
-    let package = packages
-        .iter()
-        .find(|package| package["name"] == member)
-        .expect("a member of the workspace");
-    let entries = package["dependencies"].as_array().expect("dependencies");
-    let name = |entry: &Value| entry["name"].as_str().expect("a name").to_owned();
-    let needed = |entry: &Value| entry["kind"].is_null() && entry["optional"] == false;
-    entries.iter().map(|entry| (name(entry), needed(entry))).collect()
+/// Each library, and the packages of this workspace that it may use outside its tests.
+const LAYERS: [(&str, &[&str]); 17] = [
+    ("raft-core", &[]),
+    ("simulator", &[]),
+    ("checker", &[]),
+    ("exhaust", &[]),
+    ("squall-queue", &[]),
+    ("squall-base", &[]),
+    ("squall-scenario", &["squall-base", "simulator"]),
+    (
+        "squall-engine",
+        &["squall-base", "squall-scenario", "simulator", "checker"],
+    ),
+    // Without the engine, a story knows only what the trace says.
+    ("squall-story", &["squall-base", "simulator", "checker"]),
+    (
+        "squall-search",
+        &["squall-base", "squall-engine", "simulator", "checker"],
+    ),
+    (
+        "squall-report",
+        &[
+            "squall-base",
+            "squall-engine",
+            "squall-search",
+            "squall-story",
+            "simulator",
+            "checker",
+        ],
+    ),
+    (
+        "squall-commands",
+        &[
+            "squall-base",
+            "squall-engine",
+            "squall-search",
+            "squall-story",
+            "squall-report",
+            "squall-queue",
+            "simulator",
+            "checker",
+        ],
+    ),
+    (
+        "squall",
+        &[
+            "squall-base",
+            "squall-engine",
+            "squall-search",
+            "squall-story",
+            "squall-commands",
+            "simulator",
+            "checker",
+        ],
+    ),
+    (
+        "raft-kv",
+        &["squall-engine", "raft-core", "simulator", "checker", "exhaust"],
+    ),
+    ("abd-register", &["squall"]),
+    ("paxos", &["squall"]),
+    ("primary-backup", &["squall"]),
+];
+
+fn root() -> &'static Path {
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
 }
 
-fn metadata() -> Value {
-    let output = Command::new(env!("CARGO"))
-        .args(["metadata", "--format-version", "1", "--no-deps", "--manifest-path"])
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../Cargo.toml"))
+/// Runs Cargo on the workspace and returns what it printed.
+fn cargo(arguments: &str) -> String {
+    let mut cargo = Command::new(env!("CARGO"));
+    let output = cargo
+        .args(arguments.split(' '))
+        .current_dir(root())
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).expect("cargo metadata prints JSON")
+    String::from_utf8(output.stdout).expect("cargo prints text")
 }
 
-#[test]
-fn the_pillars_do_not_depend_on_each_other() {
-    const MEMBERS: [&str; 5] = ["raft-core", "simulator", "checker", "exhaust", "squall"];
-    let metadata = metadata();
-    for pillar in &MEMBERS[..4] {
-        for (dependency, _) in dependencies(&metadata, pillar) {
-            assert!(
-                !MEMBERS.contains(&dependency.as_str()),
-                "{pillar} must not depend on {dependency}"
-            );
-        }
-    }
-    let of_engine: Vec<String> = needed(&metadata, "squall");
-    for pillar in ["simulator", "checker"] {
-        assert!(
-            of_engine.iter().any(|name| name == pillar),
-            "the engine stands on {pillar}"
-        );
-    }
-}
-
-/// Returns a member's dependencies, excluding those needed only for its tests.
-fn needed(metadata: &Value, member: &str) -> Vec<String> {
-    let dependencies = dependencies(metadata, member).into_iter();
-    dependencies
-        .filter(|(_, needed)| *needed)
-        .map(|(name, _)| name)
-        .collect()
-}
-
-/// The packages under `systems/`.
-fn systems(metadata: &Value) -> Vec<String> {
-    let packages = metadata["packages"].as_array().expect("packages").iter();
-    let is_system = |package: &&Value| {
-        package["manifest_path"]
-            .as_str()
-            .is_some_and(|path| path.contains("/systems/"))
-    };
-    packages
-        .filter(is_system)
-        .map(|package| package["name"].as_str().expect("a name").to_owned())
+/// Returns the names of all crates that `cargo tree` lists for these arguments.
+fn compiled_for(arguments: &str) -> BTreeSet<String> {
+    let tree = cargo(&format!("tree --prefix none {arguments}"));
+    tree.lines()
+        .filter_map(|line| Some(line.split_once(' ')?.0.to_owned()))
         .collect()
 }
 
 #[test]
-fn the_engine_knows_no_system_and_no_system_knows_another() {
-    let metadata = metadata();
-    let systems = systems(&metadata);
-    assert!(systems.contains(&"raft-kv".to_owned()), "{systems:?}");
-    for member in systems
-        .iter()
-        .map(String::as_str)
-        .chain(["squall", "simulator", "checker", "exhaust", "raft-core"])
-    {
-        for dependency in needed(&metadata, member) {
-            assert!(
-                !systems.contains(&dependency),
-                "{member} must not depend on the system {dependency}"
-            );
-            let is_core = dependency == "raft-core";
-            assert!(
-                !is_core || member == "raft-kv",
-                "{member} must not depend on a consensus core"
-            );
-        }
-    }
-}
-
-/// The engine must not mention a system's crate, types or vocabulary, except in test code.
-#[test]
-fn the_sources_of_the_engine_name_no_system() {
-    fn walk(folder: &std::path::Path, found: &mut Vec<String>) {
-        for entry in std::fs::read_dir(folder).expect("a folder of sources") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                walk(&path, found);
-            } else if path.extension().is_some_and(|extension| extension == "rs") && !path.ends_with("tests.rs") {
-                let text = std::fs::read_to_string(&path).expect("a source");
-                let code = text.split("#[cfg(test)]").next().unwrap_or_default();
-                let names = ["raft_core", "raft_kv", "KvNode", "systems::"];
-                found.extend(
-                    names
-                        .iter()
-                        .filter(|name| code.contains(*name))
-                        .map(|name| format!("{}: {name}", path.display())),
-                );
-            }
-        }
-    }
-    let mut found = Vec::new();
-    walk(
-        std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/src")),
-        &mut found,
-    );
-    found.retain(|found| !found.contains("/tests/"));
-    assert_eq!(found, Vec::<String>::new());
-}
-
-#[test]
-fn the_core_needs_nothing() {
-    let needed: Vec<_> = dependencies(&metadata(), "raft-core")
-        .into_iter()
-        .filter(|(_, needed)| *needed)
-        .collect();
-    assert_eq!(needed, [], "raft-core has no dependency that is not optional");
-}
-
-/// Collects the dependencies between the engine's modules, excluding tests.
-fn uses(folder: &std::path::Path, top: Option<&str>, graph: &mut BTreeMap<String, BTreeSet<String>>) {
-    for entry in std::fs::read_dir(folder).expect("a folder of sources") {
-        let path = entry.expect("an entry").path();
-        let stem = path.file_stem().expect("a name").to_string_lossy().into_owned();
-        if ["tests", "lib", "prelude"].contains(&&*stem) {
+fn each_library_uses_only_the_layers_below_it() {
+    let metadata: Value = serde_json::from_str(&cargo("metadata --format-version 1 --no-deps")).unwrap();
+    let mut checked = 0;
+    for package in metadata["packages"].as_array().unwrap() {
+        let name = package["name"].as_str().unwrap();
+        let Some((_, allowed)) = LAYERS.iter().find(|(library, _)| *library == name) else {
+            let folder = Path::new(package["manifest_path"].as_str().unwrap()).parent().unwrap();
+            let is_library = folder
+                .parent()
+                .is_some_and(|above| above.ends_with("scenarios") || above.ends_with("systems"));
+            assert!(!is_library, "add {name} to the table");
             continue;
-        }
-        let module = top.unwrap_or(&stem).to_owned();
-        if path.is_dir() {
-            uses(&path, Some(&module), graph);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let text = std::fs::read_to_string(&path).expect("a source");
-            let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
-            let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
-            for line in lines.filter(|line| line.contains("crate::")) {
-                let names = line.split("crate::").skip(1);
-                let name = |rest: &str| -> String {
-                    rest.chars()
-                        .take_while(|c| c.is_ascii_lowercase() || *c == '_')
-                        .collect()
-                };
-                graph
-                    .entry(module.clone())
-                    .or_default()
-                    .extend(names.map(name).filter(|name| *name != module));
+        };
+        checked += 1;
+        for dependency in package["dependencies"].as_array().unwrap() {
+            let used = dependency["name"].as_str().unwrap();
+            if dependency["kind"] == "dev" {
+                continue;
             }
+            assert!(
+                dependency["path"].is_null() || allowed.contains(&used),
+                "{name} must not depend on {used}"
+            );
+            assert!(
+                name != "raft-core" || dependency["optional"] == true,
+                "raft-core must do without {used}"
+            );
+            // The facade re-exports `clap` for custom commands.
+            let is_terminal =
+                ["clap", "indicatif", "signal-hook"].contains(&used) && (name, used) != ("squall", "clap");
+            assert!(
+                !is_terminal || name == "squall-commands",
+                "{name} must leave {used} to the commands"
+            );
         }
     }
+    assert_eq!(checked, LAYERS.len(), "the table names a package that is gone");
 }
 
-/// The engine's module graph is acyclic.
 #[test]
-fn the_modules_of_the_engine_go_in_no_circle() {
-    let mut graph = BTreeMap::new();
-    let sources = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/src"));
-    uses(sources, None, &mut graph);
-    assert!(graph.len() > 20 && graph["run"].contains("setup"), "{graph:?}");
-    // Repeatedly remove modules that have no remaining dependencies.
-    loop {
-        let left: BTreeSet<String> = graph.keys().cloned().collect();
-        graph.retain(|_, used| used.iter().any(|name| left.contains(name)));
-        if graph.len() == left.len() {
-            break;
-        }
+fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argument_parser() {
+    let crates = compiled_for("-p squall-engine -e normal");
+    assert!(crates.contains("simulator"), "{crates:?}");
+    for heavy in ["clap", "chrono", "flate2", "ruzstd", "schemars", "sha2", "squall-story"] {
+        assert!(!crates.contains(heavy), "the engine must do without {heavy}");
     }
-    // Any remaining module is in a cycle or depends on one.
-    assert_eq!(graph.keys().collect::<Vec<_>>(), Vec::<&String>::new());
+    let tree = cargo("tree -p squall-engine -e normal --prefix none --format {p}|{f}");
+    let checker = tree.lines().find(|line| line.starts_with("checker ")).unwrap();
+    assert!(
+        checker.ends_with('|'),
+        "the engine must ask for no feature of {checker}"
+    );
+}
+
+#[test]
+fn the_tests_build_no_database() {
+    let crates = compiled_for("--workspace --exclude squall-queue -e normal,dev");
+    assert!(crates.contains("proptest"), "{crates:?}");
+    for heavy in ["sqlx", "ring", "rustls", "tokio"] {
+        assert!(!crates.contains(heavy), "`make test` must do without {heavy}");
+    }
 }
 
 /// Stable `rustfmt` does not wrap comments. Table rows and example lines cannot be wrapped, so they are exempt.
 #[test]
 fn comments_keep_within_the_width_of_the_code() {
     const WIDTH: usize = 120;
-    let mut paths = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..")];
+    let mut paths = vec![root().to_owned()];
     let mut wide = Vec::new();
     while let Some(path) = paths.pop() {
         let name = path.file_name().unwrap_or_default().to_string_lossy();

@@ -38,7 +38,7 @@ pub(super) const WINDOW_FILLED: Sometimes = Sometimes {
     about: "a follower's window of in-flight appends was full (counted once per node incarnation)",
 };
 pub(super) const COMPACTED: Sometimes = Sometimes {
-    name: "log-compacted",
+    name: squall::scenario::log::COMPACTED,
     about: "a node discarded entries that its snapshot covers",
 };
 

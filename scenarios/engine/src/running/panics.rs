@@ -14,10 +14,8 @@ pub const PANIC: &str = "panic";
 /// The property name under which harness panics are reported.
 pub const HARNESS: &str = "harness-panic";
 
-/// The path prefix of code under test that is compiled into this crate's unit tests.
-const UNDER_TEST: &str = "scenarios/src/../../systems/";
-/// The path prefixes of the harness crates.
-const JUDGES: [&str; 3] = ["scenarios/src/", "simulator/src/", "checker/src/"];
+/// The crates of the harness whose folders differ from the engine's only in this word.
+const SIBLINGS: [&str; 7] = ["base", "scenario", "engine", "story", "search", "report", "commands"];
 
 thread_local! {
     static DEPTH: Cell<u32> = const { Cell::new(0) };
@@ -77,14 +75,33 @@ pub(crate) fn file_and_text<'a>(signature: &'a str, message: &'a str) -> Option<
     Some((place.rsplit_once(':')?.0, message.split_once(&format!("{place}: "))?.1))
 }
 
-/// Returns whether a location is in the harness. Paths are anchored at this file's workspace, so a project under test
-/// may use the same directory names.
+/// Returns whether a location is in the harness.
+///
+/// The folders come from the paths that this build gave to the harness's own files. They therefore hold for a checkout,
+/// a git dependency and a package alike, and a project under test may use the same directory names.
 fn is_ours(place: &str) -> bool {
-    let root = file!().strip_suffix("scenarios/src/panics.rs").unwrap_or_default();
-    let Some(place) = place.strip_prefix(root) else {
+    let mut pillars = [simulator::SOURCE, checker::SOURCE]
+        .into_iter()
+        .filter_map(crate_folder);
+    crate_folder(place).is_some_and(|folder| {
+        pillars.any(|pillar| pillar == folder) || crate_folder(file!()).is_some_and(|engine| is_sibling(folder, engine))
+    })
+}
+
+/// Returns the folder of the crate that a source file belongs to.
+fn crate_folder(file: &str) -> Option<&str> {
+    let file = portable(file);
+    Some(&file[..file.rfind("/src/").or_else(|| file.rfind("\\src\\"))?])
+}
+
+/// Returns whether `folder` is one of the [`SIBLINGS`] of the `engine` folder: `scenarios/story` beside
+/// `scenarios/engine` in a checkout, or `squall-story-0.1.0` beside `squall-engine-0.1.0` among packages.
+fn is_sibling(folder: &str, engine: &str) -> bool {
+    let Some((before, after)) = engine.rsplit_once("engine") else {
         return false;
     };
-    JUDGES.iter().any(|judge| place.starts_with(judge)) && !place.starts_with(UNDER_TEST)
+    let word = folder.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
+    word.is_some_and(|word| SIBLINGS.contains(&word))
 }
 
 fn message(info: &PanicHookInfo<'_>) -> String {
@@ -110,7 +127,9 @@ mod tests {
         let failure = caught(|| panic!("index {} out of bounds", 7)).unwrap_err();
         assert_eq!(failure.kind, FailureKind::Harness);
         assert!(
-            failure.signature.starts_with("harness-panic/scenarios/src/panics.rs:"),
+            failure
+                .signature
+                .starts_with("harness-panic/scenarios/engine/src/running/panics.rs:"),
             "{}",
             failure.signature
         );
@@ -129,13 +148,14 @@ mod tests {
         let under_test = [
             "raft-core/src/raft.rs:7",
             "systems/raft-kv/src/node.rs:7",
-            "scenarios/src/../../systems/raft-kv/src/node.rs:7",
+            "/home/me/mine/scenarios/engine/src/node.rs:7",
+            "scenarios/engine/tests/suite/fork.rs:7",
             "bytes-1.1/src/a.rs:7",
             "src/mine.rs:7",
         ];
         let ours = [
             "simulator/src/world.rs:7",
-            "scenarios/src/workloads/client.rs:7",
+            "scenarios/engine/src/running/workloads/client.rs:7",
             "checker/src/models/mod.rs:7",
         ];
         for place in under_test {
@@ -153,6 +173,36 @@ mod tests {
             );
             assert!(!failure.message.contains("the code under test panicked"));
         }
+    }
+
+    #[test]
+    fn a_panic_in_any_crate_of_the_harness_is_blamed_on_the_harness() {
+        let in_scenario = caught(|| crate::scenario::Builtin::new("broken", "not TOML")).unwrap_err();
+        assert_eq!(in_scenario.kind, FailureKind::Harness, "{}", in_scenario.message);
+
+        // A crate that is added beside the engine must be added to `SIBLINGS`.
+        let beside = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).unwrap();
+        let beside = beside.map(|entry| entry.unwrap().path());
+        let crates: Vec<_> = beside.filter(|path| path.join("Cargo.toml").exists()).collect();
+        assert_eq!(crates.len(), SIBLINGS.len(), "{crates:?}");
+        for path in crates {
+            let place = format!("scenarios/{}/src/lib.rs:7", path.file_name().unwrap().display());
+            assert_eq!(failure_at(&place, "oops").kind, FailureKind::Harness, "{place}");
+        }
+    }
+
+    #[test]
+    fn the_harness_is_recognised_among_packages_and_in_a_git_checkout() {
+        let registry = "/home/me/.cargo/registry/src/index-1";
+        let engine = format!("{registry}/squall-engine-0.1.0/src/running/panics.rs");
+        let engine = crate_folder(&engine).unwrap();
+        assert!(is_sibling("squall-story-0.1.0", engine));
+        assert!(!is_sibling("squall-raft-kv-0.1.0", engine));
+        assert!(is_sibling(
+            "/engine/git/1a2b/scenarios/base",
+            "/engine/git/1a2b/scenarios/engine"
+        ));
+        assert!(!is_sibling("scenarios/base", "/engine/git/1a2b/scenarios/engine"));
     }
 
     #[test]

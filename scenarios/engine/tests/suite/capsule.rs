@@ -1,9 +1,17 @@
 //! A capsule must reproduce its seed's run, survive a round trip through its file, and report how a replay differs.
 
 use raft_kv::find;
+use simulator::DecisionSource;
 use simulator::TraceEvent;
 use squall_engine::capsule::*;
+use squall_engine::run::{RunOptions, RunReport, guarded};
+use squall_engine::scenario::{self, Scenario};
+use squall_engine::setup::Parameters;
+use squall_engine::swarm;
+use squall_engine::system::PlantedBug;
+use squall_engine::verdict::Failure;
 use squall_engine::verdict::FailureKind;
+use std::sync::Arc;
 
 fn scenario(name: &str, settings: &[(&str, &str)]) -> Scenario {
     let text = find(name).unwrap().text;
@@ -12,6 +20,10 @@ fn scenario(name: &str, settings: &[(&str, &str)]) -> Scenario {
         .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
         .collect();
     scenario::parse(name, text, &settings, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn signature(report: &RunReport) -> Option<&str> {
+    report.failure.as_ref().map(|failure| failure.signature.as_str())
 }
 
 fn capsule(name: &str, seed: u64, settings: &[(&str, &str)]) -> Capsule {
@@ -154,7 +166,7 @@ fn nothing_is_left_to_be_drawn_from_the_scenario_of_a_capsule() {
             ..Parameters::new(scenario, seed)
         };
         let first = drawn(&scenario, 0);
-        let explicit = explicit(scenario, &first);
+        let explicit = fix_choices(scenario, &first);
         for seed in 1..30 {
             assert_eq!(drawn(&explicit, seed), first, "{} {seed}", builtin.name);
         }

@@ -2,7 +2,11 @@
 
 use raft_kv::find;
 use squall_engine::expectation::*;
+use squall_engine::scenario::Scenario;
 use squall_engine::scenario::parse;
+use squall_engine::situations::Situation;
+use squall_engine::tally::Tally;
+use squall_engine::verdict::{Failure, FailureKind};
 
 fn scenario(overrides: &[(&str, &str)]) -> Scenario {
     let overrides: Vec<_> = overrides

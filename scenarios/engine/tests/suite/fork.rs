@@ -1,7 +1,11 @@
 //! A paused run continues as the whole run would, or in other ways.
 
+use simulator::Time;
 use squall_engine::run::run;
 use squall_engine::run::*;
+use squall_engine::scenario::Scenario;
+use squall_engine::setup::Parameters;
+use squall_engine::system::PlantedBug;
 use squall_engine::{scenario, swarm};
 
 const SEED: u64 = 1;

@@ -23,7 +23,6 @@ fn within_the_usual_bounds_nothing_is_missed() {
     assert_eq!(failure("power-loss", &[SHORT]), None);
 }
 
-#[cfg(feature = "bugs")]
 #[test]
 fn a_milestone_that_is_not_come_to_is_missed_by_its_name() {
     let gusts = find("gusts").unwrap();

@@ -1,8 +1,10 @@
 //! Tests that a shrunk capsule fails as before, is smaller, and is the same on every machine.
 
 use raft_kv::find;
+use squall_engine::capsule::Capsule;
 use squall_engine::scenario::parse;
 use squall_engine::shrink::*;
+use std::sync::atomic::AtomicBool;
 
 fn failing(name: &str, seed: u64, bug: &str) -> Capsule {
     let scenario =
@@ -97,7 +99,7 @@ fn a_node_that_goes_takes_what_is_about_it_along_and_the_others_close_up() {
         },
     };
     capsule.run_plan.faults = vec![strike(1), strike(2)];
-    let without = change::without_node(&capsule, 1).unwrap();
+    let without = edits::without_node(&capsule, 1).unwrap();
     assert_eq!(without.run_plan.faults, [strike(1)]);
     let nodes = capsule.scenario.cluster.nodes.largest();
     assert_eq!(without.scenario.cluster.nodes.options(), [nodes - 1]);
@@ -123,7 +125,7 @@ fn an_excerpt_keeps_the_last_faults_in_order_and_closes_the_gaps() {
     let mut capsule = failing("calm", 0, "E4");
     capsule.scenario.time.chaos_ns = 9_000 * MS;
     capsule.run_plan.faults = [(1_000, 0), (5_000, 1), (5_010, 2), (8_000, 0)].map(fault).into();
-    let excerpt = excerpt::excerpt(&capsule, 5_000 * MS, 400 * MS, 500 * MS);
+    let excerpt = edits::excerpt(&capsule, 5_000 * MS, 400 * MS, 500 * MS);
     assert_eq!(excerpt.run_plan.faults, [(400, 1), (410, 2), (910, 0)].map(fault));
     assert_eq!(excerpt.scenario.time.chaos_ns, 1_410 * MS);
 }
@@ -183,7 +185,7 @@ fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
         tasks(vec![task(10, "a"), task(30, "d")]),
         tasks(vec![task(20, "b"), task(5, "c")]),
     ];
-    let merged = &change::merged_clients(&capsule)[0];
+    let merged = &edits::merged_clients(&capsule)[0];
     assert_eq!(merged.size().clients, 1);
     let all = vec![task(10, "a"), task(10, "b"), task(5, "c"), task(15, "d")];
     assert_eq!(merged.run_plan.clients, [tasks(all)]);
@@ -192,7 +194,7 @@ fn one_client_takes_over_the_work_of_another_in_the_order_of_its_time() {
 #[test]
 fn settings_that_are_tried_are_ones_that_a_file_may_have() {
     let capsule = failing("stale-node", 0, "S1");
-    let tried = [settings::sooner_snapshots, settings::quieter, settings::plainer].map(|of| of(&capsule));
+    let tried = [edits::sooner_snapshots, edits::quieter, edits::plainer].map(|of| of(&capsule));
     assert!(tried.iter().all(|some| !some.is_empty()));
     for candidate in tried.iter().flatten() {
         let text = candidate.scenario.to_toml();

@@ -1,14 +1,18 @@
 //! The `[cluster]` settings common to leader-based replicated logs. Any such system can adopt them.
 //!
-//! A system lists the ones it supports in [`System::settings`](squall_engine::system::System::settings). These are the only
-//! settings that the engine knows by name, because they constrain each other both in swarm draws (`swarm/masks.rs`) and
-//! in validation (`feasible.rs`, `read_cluster.rs`).
+//! A system lists the ones it supports in `System::settings`. These are the only settings that the engine knows by
+//! name, because they constrain each other both in swarm draws (`swarm/masks.rs`) and in validation (`feasible.rs`,
+//! `read/cluster.rs`).
 
 use super::read::{KIB, MIB, MILLISECOND, MINUTE, WHOLE};
 use super::setting::{Setting, SettingValue, Settings};
 use super::{KnownNames, NodeOverrides, Scenario, node_overrides};
 
 const BOTH: &[SettingValue] = &[SettingValue::Flag(false), SettingValue::Flag(true)];
+
+/// The name under which a system may declare the situation that a node discarded entries that its snapshot covers.
+/// The swarm classes `fresh-write` and `tail-rot` aim faults at it.
+pub const COMPACTED: &str = "log-compacted";
 
 /// Whether a node holds a pre-vote before incrementing its term (Raft thesis, section 9.6).
 pub const PRE_VOTE: Setting = Setting::flag(

@@ -1,8 +1,15 @@
 //! Every key is described.
 
 use raft_kv::known;
-use squall_engine::scenario::*;
 use squall_engine::scenario::{keys, parse};
+
+const TABLE: &str = include_str!("../../src/format/descriptions.txt");
+
+/// Returns whether the table's `path`, in which `fault.*` stands for every kind of fault, names `key`.
+fn names(path: &str, key: &str) -> bool {
+    let of_any_kind = key.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
+    key == path || of_any_kind.is_some_and(|(_, name)| path.strip_prefix("fault.*.") == Some(name))
+}
 
 #[test]
 fn every_key_has_a_sentence_and_every_sentence_a_key() {
@@ -12,8 +19,7 @@ fn every_key_has_a_sentence_and_every_sentence_a_key() {
     }
     for line in TABLE.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let path = line.split([':', ' ']).next().unwrap();
-        let matches = |key: &str| key == path || for_every_kind(key).as_deref() == Some(path);
-        assert!(keys.iter().any(|key| matches(&key.path)), "there is no key {path}");
+        assert!(keys.iter().any(|key| names(path, &key.path)), "there is no key {path}");
     }
 }
 
@@ -33,7 +39,8 @@ fn writing_out_a_default_changes_nothing() {
         "disk.sync",
     ];
     for key in keys(&known()) {
-        let is_literal = !key.default.is_empty() && default(&key.path).is_none();
+        let mut in_words = TABLE.lines().filter_map(|line| line.split_once(" = "));
+        let is_literal = !key.default.is_empty() && !in_words.any(|(path, _)| names(path, &key.path));
         if is_literal && !skipped.iter().any(|prefix| key.path.starts_with(prefix)) {
             assert_eq!(read(&[(key.path.clone(), key.default)]), read(&[]), "{}", key.path);
         }

@@ -25,7 +25,7 @@ fn rates(scenario: &Scenario) -> Vec<(&str, Option<Rate>)> {
 }
 
 fn millionths(of: u32) -> Option<Rate> {
-    Some(Rate { of, runs: WHOLE })
+    Some(Rate { of, runs: 1_000_000 })
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The JSON Schema describes what the reader accepts.
 
 use raft_kv::builtin;
+use serde_json::Value;
 use squall_engine::scenario::*;
 
 /// Checks a value against the few keywords that our schemas use. This is not a general validator.
@@ -51,7 +52,7 @@ fn every_built_in_scenario_fits_the_schema_and_a_stray_key_does_not() {
 fn every_key_that_is_written_is_in_the_schema() {
     let schema = json_schema(&raft_kv::known());
     for builtin in builtin() {
-        let scenario = squall_engine::scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+        let scenario = parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
         assert!(fits(&schema, &document(&scenario.to_toml())), "{}", builtin.name);
     }
 }

@@ -1,8 +1,10 @@
 //! Tests that drawn scenarios are valid, determined by the seed, varied and overridable.
 
 use raft_kv::find;
+use squall_engine::scenario::{self, FaultKind, Flip, Operator, Scenario, SettingValue, log};
 use squall_engine::scenario::{Choice, parse};
 use squall_engine::swarm::*;
+use squall_engine::verdict::RECOVERS;
 
 fn swarm(overrides: &[(&str, &str)]) -> Scenario {
     builtin("swarm", overrides)

@@ -1,5 +1,7 @@
 //! What each property is about. A property's ingredients add columns to the node table (`table`), steps to the story
 //! (`evidence`), remarks (`reads`, `progress`) and detail to sentences (`phrases`).
+//!
+//! The properties named here are those of `checker` and the engine, which serve any replicated log.
 
 use crate::timeline::Timeline;
 use crate::timeline::state::ReportedState;
@@ -63,4 +65,27 @@ pub fn of_property(name: &str) -> &'static [Ingredient] {
         "recovers" | "runs-on" => &[Acks, Silence, Members, Logs, Disks],
         _ => &[],
     }
+}
+
+/// Properties for which it matters only that a leader was elected, not how.
+pub(super) const UNRELATED_TO_ELECTIONS: [&str; 14] = [
+    "apply-order",
+    "bounded-catch-up",
+    "check-quorum",
+    "committed-durable",
+    "committed-immutable",
+    "configuration-of-log",
+    "exactly-once",
+    "index-order",
+    "leader-progress",
+    "leads-until-removed",
+    "log-matching",
+    "one-change-at-a-time",
+    "state-determinism",
+    "transfer-holds-writes",
+];
+
+/// Returns whether the story of a property follows the election of its leader. That of an unknown property does.
+pub(super) fn needs_elections(name: &str) -> bool {
+    !UNRELATED_TO_ELECTIONS.contains(&name)
 }

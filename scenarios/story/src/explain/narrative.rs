@@ -5,7 +5,7 @@
 use super::elections::elections;
 use super::evidence;
 use super::folded::{Round, fold};
-use super::ingredients::Ingredient;
+use super::ingredients::{self, Ingredient};
 use super::phrases::{self, span};
 use super::steps::{Steps, listed};
 use super::{Row, Scene};
@@ -24,23 +24,6 @@ const STORY_STEPS_MAX: usize = 36;
 const FAULTS_MAX: usize = 6;
 /// The number of causal hops reported for a node's role change.
 const ROLE_HOPS: usize = 4;
-/// Properties for which it matters only that a leader was elected, not how.
-const UNRELATED_TO_ELECTIONS: [&str; 14] = [
-    "apply-order",
-    "bounded-catch-up",
-    "check-quorum",
-    "committed-durable",
-    "committed-immutable",
-    "configuration-of-log",
-    "exactly-once",
-    "index-order",
-    "leader-progress",
-    "leads-until-removed",
-    "log-matching",
-    "one-change-at-a-time",
-    "state-determinism",
-    "transfer-holds-writes",
-];
 /// The maximum number of log entries to follow.
 const ENTRIES_MAX: usize = 3;
 
@@ -204,7 +187,7 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
         return Vec::new();
     };
     let (chain, _) = scene.units.chain(*row, false);
-    let is_elected = |violated: &Violated| !UNRELATED_TO_ELECTIONS.contains(&&*violated.property);
+    let is_elected = |violated: &Violated| ingredients::needs_elections(&violated.property);
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
         _ if now.leads() => ROLE_HOPS,

@@ -212,7 +212,7 @@ impl Capsule {
             return Err(CaptureError::NoRunPlan(why));
         };
         let mut capsule = Self {
-            scenario: explicit(resolved, &report.draw),
+            scenario: fix_choices(resolved, &report.draw),
             origin: Origin {
                 tool: squall_base::TOOL.to_owned(),
                 scenario: name.to_owned(),
@@ -339,7 +339,8 @@ fn signature(report: &RunReport) -> Option<&str> {
 }
 
 /// Fixes all random choices in a scenario and drops its coverage expectations, since a capsule records its own outcome.
-fn explicit(mut scenario: Scenario, draw: &Parameters) -> Scenario {
+#[doc(hidden)]
+pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
     scenario.faults.clear();
     scenario.swarm = None;

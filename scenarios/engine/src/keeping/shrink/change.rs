@@ -130,7 +130,7 @@ pub(super) fn without_client(capsule: &Capsule, client: u16) -> Option<Capsule> 
 }
 
 /// Returns a candidate for each pair of clients, in which one does the work of both.
-pub(super) fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
+pub fn merged_clients(capsule: &Capsule) -> Vec<Capsule> {
     let clients = Parameters::new(&capsule.scenario, 0).clients;
     let pairs = (0..clients).flat_map(|to| (0..clients).rev().map(move |from| (from, to)));
     pairs
@@ -175,7 +175,7 @@ fn interleaved(one: &Tasks, other: &Tasks) -> Tasks {
 ///
 /// Returns `None` if the removal itself could cause a failure: when some nodes are lost permanently, or when a majority
 /// of the remaining nodes could lose their data.
-pub(super) fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
+pub fn without_node(capsule: &Capsule, node: u16) -> Option<Capsule> {
     let draw = Parameters::new(&capsule.scenario, 0);
     if draw.all_nodes() <= 1 || !capsule.run_plan.losses.is_empty() {
         return None;

@@ -51,7 +51,7 @@ pub(super) fn excerpts(capsule: &Capsule) -> Vec<Excerpt> {
 
 /// Keeps the faults from the time `from` on. The first comes at `lead` at the latest, and no two are more than `gap`
 /// apart. The operator speeds up too. Times are in nanoseconds.
-pub(super) fn excerpt(capsule: &Capsule, from: u64, lead: u64, gap: u64) -> Capsule {
+pub fn excerpt(capsule: &Capsule, from: u64, lead: u64, gap: u64) -> Capsule {
     let times = capsule.run_plan.faults.iter().map(|fault| fault.at.0);
     let times: BTreeSet<u64> = times.filter(|at| *at >= from).collect();
     let moved = |time: u64| {

@@ -24,6 +24,14 @@ mod settings;
 
 use crate::capsule::{Capsule, Size};
 pub(crate) use cost::cost;
+
+/// Single edits of a capsule, for this crate's tests, which need a system and therefore stand outside it.
+#[doc(hidden)]
+pub mod edits {
+    pub use super::change::{merged_clients, without_node};
+    pub use super::excerpt::excerpt;
+    pub use super::settings::{plainer, quieter, sooner_snapshots};
+}
 use cuts::Cuts;
 use effort::Effort;
 use excerpt::{Excerpt, excerpts};

@@ -8,7 +8,7 @@ use crate::shrink::change::with_decisions;
 use simulator::{DecisionScope, Endpoint, Topic};
 
 /// Lowers the snapshot threshold and the retained tail, so that the run reaches a snapshot sooner.
-pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
+pub fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
     let entries = |setting| match capsule.scenario.setting(setting) {
         SettingValue::Number(entries) => entries,
         _ => 0,
@@ -38,7 +38,7 @@ pub(super) fn sooner_snapshots(capsule: &Capsule) -> Vec<Capsule> {
 const FAR: u64 = 50_000_000;
 
 /// Raises client latency so that refused clients retry less often, or makes heartbeats as rare as elections allow.
-pub(super) fn quieter(capsule: &Capsule) -> Vec<Capsule> {
+pub fn quieter(capsule: &Capsule) -> Vec<Capsule> {
     let mut candidates = Vec::new();
     if capsule.scenario.network.client_latency.max_ns < FAR {
         let is_of_client = |party| matches!(party, Endpoint::Client(_));
@@ -62,7 +62,7 @@ pub(super) fn quieter(capsule: &Capsule) -> Vec<Capsule> {
 }
 
 /// Resets settings to their default or simplest values.
-pub(super) fn plainer(capsule: &Capsule) -> Vec<Capsule> {
+pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
     let end = end_of(capsule);
     let changes: &[&dyn Fn(&mut Scenario)] = &[
         &|scenario| scenario.workload.keys = Choice::one(1),

@@ -11,7 +11,8 @@ use crate::format::{KnownNames, Swarm};
 
 /// A feature or a fault class.
 #[derive(Clone, Debug)]
-pub(super) struct Ingredient {
+pub struct Ingredient {
+    /// The name of the feature or the class.
     pub name: String,
     /// `None` for a fault class.
     pub feature: Option<Feature>,
@@ -46,7 +47,7 @@ const NEEDS: [(&[&str], &str); 8] = [
 ];
 
 /// Returns everything that a swarm chooses from.
-pub(super) fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
+pub fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
     // These overrides apply last, and would be refused with another data type.
     let is_of_strings =
         |(path, _): &(String, String)| path.starts_with("workload.mix") || path == "workload.value_bytes";
@@ -68,7 +69,7 @@ pub(super) fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
 }
 
 /// Returns the ingredients of `seed`, with those at the indexes `added`.
-pub(super) fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usize]) -> Vec<&'a Ingredient> {
+pub fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usize]) -> Vec<&'a Ingredient> {
     let mut chosen = Vec::new();
     for index in added.iter().copied().chain(design::block(all.len(), seed)) {
         add(&mut chosen, &all[index]);
@@ -93,12 +94,12 @@ pub(super) fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added:
     chosen
 }
 
-pub(super) fn has_any(chosen: &[&Ingredient], names: &[&str]) -> bool {
+pub fn has_any(chosen: &[&Ingredient], names: &[&str]) -> bool {
     chosen.iter().any(|one| names.contains(&one.name.as_str()))
 }
 
 /// Returns whether two ingredients are never drawn together.
-pub(super) fn conflict(one: &str, other: &str) -> bool {
+pub fn conflict(one: &str, other: &str) -> bool {
     // The class `clock-drift` knows no bound. Leases meet drift within their bound through `clock-offset`.
     let excludes = |one, other| exclusion(one, other).is_some() || (one, other) == ("lease on", "clock-drift");
     excludes(one, other) || excludes(other, one)

@@ -16,7 +16,8 @@
 mod classes;
 mod design;
 mod draws;
-mod ingredients;
+#[doc(hidden)]
+pub mod ingredients;
 mod masks;
 mod pairwise;
 #[doc(hidden)]

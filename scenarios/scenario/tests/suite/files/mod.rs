@@ -81,7 +81,7 @@ fn read(text: &str) -> Scenario {
     parse("mine.toml", text, &[], &KNOWN).unwrap_or_else(|error| panic!("{error}"))
 }
 
-pub(super) fn overridden(text: &str, overrides: &[(&str, &str)]) -> std::result::Result<Scenario, ScenarioError> {
+pub(super) fn overridden(text: &str, overrides: &[(&str, &str)]) -> Result<Scenario, ScenarioError> {
     let overrides: Vec<_> = overrides
         .iter()
         .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))

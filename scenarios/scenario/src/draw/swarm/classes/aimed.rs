@@ -3,7 +3,7 @@
 
 use super::{Class, add_repeating};
 use crate::format::{
-    Direction, DiskKind, DurationRange, Fault, FaultKind, Fires, RotForm, Scenario, Side, Target, Trigger, When,
+    Direction, DiskKind, DurationRange, Fault, FaultKind, Fires, RotForm, Scenario, Side, Target, Trigger, When, log,
 };
 use crate::swarm::draws::Draws;
 use crate::swarm::scales::{Scales, around, within};
@@ -12,7 +12,7 @@ use crate::swarm::scales::{Scales, around, within};
 const WRITES: [&str; 5] = [
     "entries-truncated",
     "snapshot-installed",
-    "log-compacted",
+    log::COMPACTED,
     "joint-configuration",
     "term-not-durable",
 ];
@@ -29,7 +29,8 @@ const TURNS: [&str; 6] = [
 
 /// The number of situations that `ambush` waits for. Most never occur in a given run.
 const AMBUSHES: usize = 8;
-/// `ambush` draws from a system's first situations only, so that one added to `raft-kv` does not change its seeds.
+/// `ambush` draws from a system's first situations only. The number is part of what a seed means, for every system: a
+/// larger one would change the runs of those that have more.
 const AMBUSHED_MAX: usize = 103;
 
 pub(super) const LATE_MESSAGES: Class = Class {
