@@ -1,5 +1,5 @@
-//! Checks majorities against two independent oracles: another implementation's data-driven cases, if present, and the
-//! definition itself, evaluated on every subset of the members.
+//! Checks majorities against two independent oracles: another implementation's data-driven cases, in
+//! `$SQUALL_PUBLIC/conformance/quorum`, and the definition itself, evaluated on every subset of the members.
 //!
 //! One semantic difference remains. In the other implementation, a configuration without voters decides everything,
 //! which makes the empty half of a joint one neutral. Here, [`Configuration::outgoing`] is neutral when empty, and a
@@ -117,12 +117,12 @@ impl Case {
 }
 
 #[test]
-fn the_cases_of_another_implementation_come_out_the_same() {
-    let folder = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/conformance/quorum"));
-    let Ok(files) = std::fs::read_dir(folder) else {
-        println!("skipped: {} is not there", folder.display());
-        return;
-    };
+#[ignore = "it needs etcd/raft's quorum/testdata, which is not ours to copy: set SQUALL_PUBLIC"]
+fn public_cases_of_another_implementation_come_out_the_same() {
+    let public =
+        std::env::var_os("SQUALL_PUBLIC").expect("set SQUALL_PUBLIC to the folder that holds `conformance/quorum`");
+    let folder = Path::new(&public).join("conformance/quorum");
+    let files = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     let mut paths: Vec<_> = files.map(|file| file.expect("a readable folder").path()).collect();
     paths.sort();
     let (mut compared, mut translated) = (0, 0);

@@ -12,13 +12,10 @@ fn check(test: &str, lines: &[&str], args: &[&str]) -> Called {
     squall(&[&["check", path][..], args].concat())
 }
 
-/// Checks a case from the shared directory next to the checkout, if it exists.
-fn case(name: &str, args: &[&str]) -> Option<Called> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-        .join("../../shared/cases")
-        .join(name);
-    let path = path.exists().then_some(path)?;
-    Some(squall(&[&["check", path.to_str().unwrap()][..], args].concat()))
+/// Checks a case of `tests/cases`.
+fn case(name: &str, args: &[&str]) -> Called {
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/cases").join(name);
+    squall(&[&["check", path.to_str().unwrap()][..], args].concat())
 }
 
 fn verdict(called: &Called) -> (Option<i32>, String) {
@@ -357,7 +354,7 @@ fn a_read_that_nobody_wrote_is_refused_among_300_lost_writes() {
 }
 
 #[test]
-fn the_cases_beside_the_checkout_have_their_right_answers() {
+fn the_kept_cases_have_their_right_answers() {
     let bank = r#"[[0,10],[1,0]]"#;
     let expected: [(&str, &[&str], i32, &str); 23] = [
         (
@@ -445,20 +442,16 @@ fn the_cases_beside_the_checkout_have_their_right_answers() {
         ("53-core-is-possible-stack.jsonl", &["--model", "stack"], 100, "minimal"),
     ];
     for (name, args, code, said) in expected {
-        let Some(found) = case(name, args) else {
-            eprintln!("skipped: no cases beside the checkout");
-            return;
-        };
+        let found = case(name, args);
         let out = found.out.replace("\n    ", " ").replace('\n', " ");
         assert!(found.code == Some(code) && out.contains(said), "{name}: {found:?}");
     }
-    let auto = case("01-independent-cas.edn", &["--model", "auto"]).unwrap();
+    let auto = case("01-independent-cas.edn", &["--model", "auto"]);
     assert_eq!(auto.code, Some(0), "{auto:?}");
     let heap = case(
         "52-core-is-possible-priority-queue.jsonl",
         &["--model", "priority-queue"],
-    )
-    .unwrap();
+    );
     assert_eq!(heap.code, Some(100), "{heap:?}");
 }
 

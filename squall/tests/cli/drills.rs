@@ -117,9 +117,12 @@ fn a_small_file_system_that_is_full() {
     let at = folder("drill-full");
     let disk = at.to_str().unwrap();
     let mounted = shell(r#"mount -t tmpfs -o size=64k none "$1""#, &[disk]);
-    if mounted.code != Some(0) {
-        return println!("no small file system can be mounted here: {}", mounted.err.trim());
-    }
+    assert_eq!(
+        mounted.code,
+        Some(0),
+        "no tmpfs can be mounted: {}; run this drill as a user who may mount, or leave it out with `--skip a_small_file_system`",
+        mounted.err.trim()
+    );
     let all: [(&[&str], i32); 4] = [
         (
             &[

@@ -283,6 +283,10 @@ fn at_any_call_of_every_command(how: &str) {
         println!("{how:>5}  {:<20} {calls:>4} calls", drill.name);
         total += calls;
     }
+    assert!(
+        total > 0,
+        "no fault was injected; DRILLS_FROM={first:?} must name a command"
+    );
     println!("{how}: {total} faults, and verdict, seed and code survived each, and every old file was whole");
 }
 

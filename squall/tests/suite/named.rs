@@ -166,8 +166,8 @@ fn a_run_breaks_off_where_what_must_not_happen_does() {
 }
 
 #[test]
-fn the_kept_scenarios_that_others_wrote_run() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/cases");
+fn the_kept_scenarios_run() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases");
     let names = [
         "31-lists",
         "32-named-groups",
@@ -175,9 +175,8 @@ fn the_kept_scenarios_that_others_wrote_run() {
         "38-scripted-change",
     ];
     for name in names {
-        let Ok(text) = std::fs::read_to_string(folder.join(name).with_extension("toml")) else {
-            continue;
-        };
+        let path = folder.join(name).with_extension("toml");
+        let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let scenario = parse(name, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"));
         for seed in 0..3 {
             assert_eq!(

@@ -1,5 +1,5 @@
 //! Regression tests for wrong verdicts: that a healthy cluster did not recover, that a fault was survived when it never
-//! fired, or that the code under test panicked when the harness did. More inputs are stored next to the workspace.
+//! fired, or that the code under test panicked when the harness did. The longer inputs are in `tests/cases`.
 
 use raft_kv::find;
 use squall::expectation::coverage;
@@ -39,14 +39,11 @@ fn signatures(report: &SweepReport) -> Vec<&str> {
         .collect()
 }
 
-/// Loads a scenario stored next to the workspace, if it exists.
-fn case(file: &str) -> Option<Scenario> {
-    let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/cases")).join(file);
-    let Ok(text) = std::fs::read_to_string(&path) else {
-        eprintln!("skipped: no {}", path.display());
-        return None;
-    };
-    Some(parse(file, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}")))
+/// Loads a scenario of `tests/cases`.
+fn case(file: &str) -> Scenario {
+    let path = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases")).join(file);
+    let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    parse(file, &text, &[], &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn changed(name: &str, settings: &[(&str, &str)]) -> Scenario {
@@ -71,16 +68,15 @@ fn passes(scenario: &Scenario, seeds: u64) {
 
 #[test]
 fn a_fault_that_waits_for_what_never_comes_fails_a_sweep() {
-    if let Some(scenario) = case("30-fault-never-fires.toml") {
-        let report = swept(&scenario, 30);
-        assert_eq!(signatures(&report), ["fault-never-fired/fault-0"]);
-        assert_eq!(report.gravest(), Some(FailureKind::Inconclusive));
-        let message = &report.groups[0].failure.message;
-        assert!(
-            message.contains("joint-leader-crashed") && message.contains("[operator]"),
-            "{message}"
-        );
-    }
+    let scenario = case("30-fault-never-fires.toml");
+    let report = swept(&scenario, 30);
+    assert_eq!(signatures(&report), ["fault-never-fired/fault-0"]);
+    assert_eq!(report.gravest(), Some(FailureKind::Inconclusive));
+    let message = &report.groups[0].failure.message;
+    assert!(
+        message.contains("joint-leader-crashed") && message.contains("[operator]"),
+        "{message}"
+    );
 }
 
 #[test]
@@ -128,9 +124,8 @@ fn a_class_of_faults_that_has_died_is_noticed_within_a_hundred_runs() {
 
 #[test]
 fn clients_that_are_quicker_than_their_answers_recover() {
-    if let Some(scenario) = case("54-false-liveness-short-timeouts.toml") {
-        passes(&scenario, 10);
-    }
+    let scenario = case("54-false-liveness-short-timeouts.toml");
+    passes(&scenario, 10);
     let hasty = [
         ("workload.timeout", "4ms"),
         ("workload.clients", "20"),
@@ -142,9 +137,8 @@ fn clients_that_are_quicker_than_their_answers_recover() {
 
 #[test]
 fn a_client_that_waits_long_for_nodes_that_are_no_members_recovers() {
-    if let Some(scenario) = case("55-false-liveness-sticky-operator.toml") {
-        passes(&scenario, 10);
-    }
+    let scenario = case("55-false-liveness-sticky-operator.toml");
+    passes(&scenario, 10);
 }
 
 #[test]
@@ -216,16 +210,13 @@ fn a_flood_of_old_answers_neither_panics_nor_starves_a_client() {
         assert!(report.operations > 0);
         report
     };
-    if let Some(scenario) = case("56-panic-redirect-counter.toml") {
-        let mut short = scenario;
-        short.time.chaos_ns = 3_000_000_000;
-        flooded(&short);
-    }
+    let mut short = case("56-panic-redirect-counter.toml");
+    short.time.chaos_ns = 3_000_000_000;
+    flooded(&short);
 }
 
 #[test]
 fn holds_that_follow_one_another_cost_no_more_for_each_message() {
-    if let Some(scenario) = case("57-slow-swizzle-clog.toml") {
-        passes(&scenario, 1);
-    }
+    let scenario = case("57-slow-swizzle-clog.toml");
+    passes(&scenario, 1);
 }

@@ -56,7 +56,9 @@ fn links_and_modes_stay_and_devices_are_written_to() {
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o640);
     write(Path::new("/dev/null"), b"x").unwrap();
     assert!(!fs::metadata("/dev/null").unwrap().is_file());
-    if Path::new("/dev/full").exists() {
+    // Other systems have no such device.
+    if cfg!(target_os = "linux") {
+        assert!(Path::new("/dev/full").exists());
         assert!(write(Path::new("/dev/full"), b"x").is_err());
     }
 }
