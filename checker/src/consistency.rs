@@ -21,6 +21,7 @@ use crate::budget::Budget;
 use crate::history::{Atom, History, Op, OperationId};
 use crate::linearizability::{Guide, Options, Spent, Verdict, check_guided};
 use crate::models::{self, Compiled, Model, ModelError, ModelMismatch, Specification, Visitor};
+use crate::sort;
 
 /// Returns whether `op` is read-only regardless of its response.
 fn is_read(op: Op<Atom>) -> bool {
@@ -208,16 +209,17 @@ pub fn check_sequential_history(
 
 /// Merges per-key orders, sorting each operation by the latest call so far in its own order.
 fn by_time<'o>(history: &History, orders: impl Iterator<Item = &'o [OperationId]>) -> Vec<OperationId> {
-    let mut merged: Vec<(u64, usize, usize, OperationId)> = Vec::new();
-    for (key, order) in orders.enumerate() {
+    let mut merged: Vec<(u64, OperationId)> = Vec::new();
+    for order in orders {
         let mut latest = 0;
-        for (place, &id) in order.iter().enumerate() {
+        for &id in order {
             latest = latest.max(history.operation(id).call);
-            merged.push((latest, key, place, id));
+            merged.push((latest, id));
         }
     }
-    merged.sort_unstable();
-    merged.into_iter().map(|(.., id)| id).collect()
+    // The sort is stable, so equal times stay in the order of their keys and places.
+    sort::by_key(&mut merged, |&(latest, _)| latest);
+    merged.into_iter().map(|(_, id)| id).collect()
 }
 
 /// Returns whether `order` places no operation after a later completed operation of the same client.
@@ -334,7 +336,9 @@ impl<S: Specification> InterleavingSearch<S> {
     fn new(history: &History, compile: &Compile<'_, S>, ids: &[OperationId]) -> Result<Self, ModelMismatch> {
         let operation = |id: OperationId| history.operation(id);
         let mut by_key: Vec<OperationId> = ids.to_vec();
-        by_key.sort_by_key(|&id| operation(id).op.key());
+        sort::by(&mut by_key, &|&one, &other| {
+            history.keys()[history.key_place(one) as usize].cmp(&history.keys()[history.key_place(other) as usize])
+        });
         let mut objects = Vec::new();
         let mut all: Vec<CompiledOp<S::Step>> = Vec::with_capacity(ids.len());
         for of_key in by_key.chunk_by(|&one, &other| operation(one).op.key() == operation(other).op.key()) {
@@ -348,7 +352,10 @@ impl<S: Specification> InterleavingSearch<S> {
                     .map(|(&id, step)| CompiledOp { id, object, step }),
             );
         }
-        all.sort_by_key(|step| (operation(step.id).client, operation(step.id).call, step.id));
+        sort::by_key(&mut all, |step| step.id.index() as u64);
+        sort::by_key(&mut all, |step| {
+            (u64::from(operation(step.id).client), history.call(step.id))
+        });
         let (mut clients, mut lost) = (Vec::new(), Vec::new());
         let mut last = None;
         for step in all {

@@ -81,6 +81,7 @@ pub mod history;
 pub mod linearizability;
 pub mod models;
 pub mod properties;
+mod sort;
 mod text;
 pub mod transactions;
 

@@ -120,7 +120,12 @@ macro_rules! operations {
 
             /// Applies `map` to the key and each argument.
             pub fn map<W>(self, mut map: impl FnMut(V) -> W) -> Op<W> {
-                self.try_map(|value| Some(map(value))).expect("no value is refused")
+                match self {
+                    $(Op::$variant { key, $($argument),* } => Op::$variant {
+                        key: map(key),
+                        $($argument: map($argument),)*
+                    },)*
+                }
             }
 
             pub(super) fn try_map<W>(self, mut map: impl FnMut(V) -> Option<W>) -> Option<Op<W>> {

@@ -4,6 +4,7 @@ use super::search::bits::Bits;
 use super::search::erased::AnyModel;
 use crate::history::{Atom, History, OperationId};
 use crate::models::Model;
+use crate::sort;
 
 /// For each key, an order of its operations that the model accepts and that respects real time. Operations of unknown
 /// outcome that need not have happened are omitted.
@@ -138,7 +139,7 @@ impl<'a> Replay<'a> {
 
     /// Checks the global conditions: no key has two orders, and no completed operation is missing.
     pub(super) fn finish(mut self) -> Result<(), WitnessError> {
-        self.keys.sort_unstable();
+        sort::by(&mut self.keys, &Ord::cmp);
         if let Some(pair) = self.keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             return Err(WitnessError::Misplaced { id: pair[1].1 });
         }

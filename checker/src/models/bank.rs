@@ -4,10 +4,11 @@
 //! the money, then `confirm` credits the destination or `cancel` refunds the source. In between, the money is in *no*
 //! account, and reads must reflect that. The specification allows no other intermediate state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{Accounts, Entry, Kind, Sequential};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output, OwnedValue, Value};
+use crate::sort;
 
 /// A set of accounts with initial balances. Balances never fall below zero unless [overdrafts are
 /// allowed](Bank::with_overdraft).
@@ -16,7 +17,8 @@ pub struct Bank {
     /// Every account and its initial balance, sorted by account.
     accounts: Vec<(OwnedValue, i64)>,
     /// Sagas that are reserved only once. The state can forget them once they settle, since no operation could tell.
-    begun_once: BTreeSet<OwnedValue>,
+    /// Sorted.
+    begun_once: Vec<OwnedValue>,
     may_overdraw: bool,
 }
 
@@ -77,7 +79,7 @@ impl Bank {
             .into_iter()
             .map(|(account, balance)| (account.into(), balance))
             .collect();
-        accounts.sort();
+        sort::by(&mut accounts, &Ord::cmp);
         let total = |sum: i64, &(_, balance): &(_, i64)| sum.checked_add(balance.checked_abs()?);
         accounts.iter().try_fold(0, total).ok_or(what)?;
         if accounts.windows(2).any(|pair| pair[0].0 == pair[1].0) {
@@ -85,7 +87,7 @@ impl Bank {
         }
         Ok(Bank {
             accounts,
-            begun_once: BTreeSet::new(),
+            begun_once: Vec::new(),
             may_overdraw: true,
         })
     }
@@ -149,7 +151,7 @@ impl Bank {
             BankRequest::Settle(saga, confirmed) => match state.sagas.get_mut(&saga).and_then(Option::take) {
                 Some(Transfer { from, to, amount }) => {
                     state.balances[if confirmed { to } else { from }] += i128::from(amount);
-                    if self.begun_once.contains(&saga) {
+                    if self.begun_once.binary_search(&saga).is_ok() {
                         state.sagas.remove(&saga);
                     }
                     true
@@ -380,17 +382,18 @@ impl Sequential for Bank {
     }
 
     fn among(&self, history: &History, ids: &[OperationId]) -> Self {
-        let mut begun: BTreeMap<OwnedValue, bool> = BTreeMap::new();
+        let mut begun: Vec<OwnedValue> = Vec::new();
         for &id in ids {
             if let Some(BankRequest::Reserve(saga, _)) = self.request(history, history.operation(id).op) {
-                begun.entry(saga).and_modify(|once| *once = false).or_insert(true);
+                begun.push(saga);
             }
         }
+        sort::by(&mut begun, &Ord::cmp);
+        let once = begun
+            .chunk_by(|one, other| one == other)
+            .filter(|equal| equal.len() == 1);
         Bank {
-            begun_once: begun
-                .into_iter()
-                .filter_map(|(saga, once)| once.then_some(saga))
-                .collect(),
+            begun_once: once.map(|equal| equal[0].clone()).collect(),
             ..self.clone()
         }
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use super::{Kind, Sequential};
 use crate::history::{Atom, History, Op, Output, OwnedValue, Value};
+use crate::sort;
 
 /// A database of registers and lists. A transaction is a list of `["r", register]`, `["w", register, value]` and
 /// `["append", register, item]`, and its response lists the results of its reads in order. An aborted transaction
@@ -15,7 +16,8 @@ use crate::history::{Atom, History, Op, Output, OwnedValue, Value};
 /// starts a new list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transactions {
-    initial: BTreeMap<OwnedValue, OwnedValue>,
+    /// Sorted by register.
+    initial: Vec<(OwnedValue, OwnedValue)>,
 }
 
 /// The contents of a modified register.
@@ -104,13 +106,15 @@ impl Transactions {
                 Err(WHAT)
             };
         };
-        let mut registers = BTreeMap::new();
+        let mut registers = Vec::with_capacity(pairs.len());
         for pair in pairs {
             let OwnedValue::List(pair) = pair else { return Err(WHAT) };
             let [register, value] = &pair[..] else { return Err(WHAT) };
-            if registers.insert(register.clone(), value.clone()).is_some() {
-                return Err(WHAT);
-            }
+            registers.push((register.clone(), value.clone()));
+        }
+        sort::by(&mut registers, &Ord::cmp);
+        if registers.windows(2).any(|pair| pair[0].0 == pair[1].0) {
+            return Err(WHAT);
         }
         Ok(Transactions { initial: registers })
     }
@@ -120,7 +124,8 @@ impl Transactions {
             return Value::Null;
         }
         let register = OwnedValue::from(history.value(register));
-        self.initial.get(&register).map_or(Value::Null, OwnedValue::as_value)
+        let place = self.initial.binary_search_by(|(other, _)| other.cmp(&register));
+        place.map_or(Value::Null, |place| self.initial[place].1.as_value())
     }
 
     /// Whether a read of `register` that finds `held` may return `read`.
@@ -242,10 +247,7 @@ impl Sequential for Transactions {
     }
 
     fn registers(&self) -> Vec<(OwnedValue, OwnedValue)> {
-        let registers = self.initial.iter();
-        registers
-            .map(|(register, value)| (register.clone(), value.clone()))
-            .collect()
+        self.initial.clone()
     }
 
     fn show(&self, state: &Self::State, history: &History) -> String {
@@ -263,7 +265,7 @@ impl Sequential for Transactions {
             .iter()
             .map(|(&register, held)| (history.value(register).to_string(), shown(held)));
         let mut registers: Vec<(String, String)> = begun.chain(now).collect();
-        registers.sort();
+        sort::by(&mut registers, &Ord::cmp);
         super::joined(
             registers
                 .into_iter()

@@ -4,17 +4,29 @@
 //! orders two writes, and puts the readers of the earlier one before the later one. At snapshot isolation and above,
 //! the replaced value also counts as read, so no other write can come in between.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
 
 use super::database::{Database, START, Unanalyzable, WriteHint, Writer};
 use super::graph::Edge;
 use super::infer::{Dependency, Inferred, View, several};
 use super::level::Level;
 use super::report::{DirectAnomaly, DirectKind};
+use crate::history::Atom;
 use crate::models::Hint;
+use crate::sort;
 
-/// Writes that are known to follow each other: the key, the earlier transaction and the later one.
-type Successions = BTreeSet<(u32, u32, u32)>;
+/// Writes that are known to follow each other: the key, the earlier transaction and the later one. Complete
+/// lists are ascending and have no duplicates.
+type Successions = Vec<(u32, u32, u32)>;
+
+fn normalize(mut successions: Successions) -> Successions {
+    sort::by_key(&mut successions, |&(key, earlier, later)| {
+        (u64::from(key) << 32 | u64::from(earlier), u64::from(later))
+    });
+    successions.dedup();
+    successions
+}
 
 /// Adds the dependencies that hints imply. The views must already be complete.
 pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred) -> Result<(), Unanalyzable> {
@@ -22,7 +34,7 @@ pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred
         return Ok(());
     }
     let (replacements, revisions) = (by_previous(database, inferred)?, by_revision(database)?);
-    let mut successions = &replacements | &revisions;
+    let mut successions = [&replacements[..], &revisions].concat();
     for &(key, writer, txn) in &replacements {
         // Any write that follows a version cannot precede the write that replaced it.
         let later = after(&revisions, key, writer).filter(|later| *later != writer);
@@ -37,6 +49,7 @@ pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred
         }
     }
     successions.retain(|(_, earlier, later)| earlier != later);
+    let successions = normalize(successions);
     for &(key, earlier, later) in &successions {
         inferred
             .dependencies
@@ -54,13 +67,16 @@ pub(super) fn add(database: &Database<'_>, level: Level, inferred: &mut Inferred
 
 /// The transactions that are known to have written `key` after `writer`.
 fn after(successions: &Successions, key: u32, writer: u32) -> impl Iterator<Item = u32> {
-    successions
-        .range((key, writer, 0)..=(key, writer, u32::MAX))
+    let first = successions.partition_point(|&succession| succession < (key, writer, 0));
+    successions[first..]
+        .iter()
+        .take_while(move |&&(of, earlier, _)| (of, earlier) == (key, writer))
         .map(|(.., later)| *later)
 }
 
 fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Successions, Unanalyzable> {
-    let (mut successions, mut replaced_by) = (Successions::new(), BTreeMap::new());
+    let mut successions = Successions::new();
+    let mut replaced_by: HashMap<(u32, Atom), u32, FxBuildHasher> = HashMap::default();
     for &WriteHint { txn, key, step, hint } in &database.hints {
         let Hint::Previous(value) = hint else { continue };
         let own = database.writes(txn, key).take_while(|(other, _)| *other < step).last();
@@ -94,9 +110,9 @@ fn by_previous(database: &Database<'_>, inferred: &mut Inferred) -> Result<Succe
             direct(DirectKind::ReplacedTwice, Some(other));
         }
         inferred.is_committed[earlier as usize] = true;
-        successions.insert((key, earlier, txn));
+        successions.push((key, earlier, txn));
     }
-    Ok(successions)
+    Ok(normalize(successions))
 }
 
 fn by_revision(database: &Database<'_>) -> Result<Successions, Unanalyzable> {
@@ -104,7 +120,9 @@ fn by_revision(database: &Database<'_>) -> Result<Successions, Unanalyzable> {
         Hint::Revision(revision) => Some((key, revision, txn, step)),
         Hint::Previous(_) => None,
     };
-    let writes: BTreeSet<_> = database.hints.iter().filter_map(revision).collect();
+    let mut writes: Vec<_> = database.hints.iter().filter_map(revision).collect();
+    sort::by(&mut writes, &Ord::cmp);
+    writes.dedup();
     let (mut successions, mut last) = (Successions::new(), None);
     for (key, revision, txn, step) in writes {
         let earlier = match last.replace((key, revision, txn, step)) {
@@ -119,7 +137,7 @@ fn by_revision(database: &Database<'_>) -> Result<Successions, Unanalyzable> {
             Some((of, _, earlier, _)) if of == key => earlier,
             _ => START,
         };
-        successions.insert((key, earlier, txn));
+        successions.push((key, earlier, txn));
     }
-    Ok(successions)
+    Ok(normalize(successions))
 }

@@ -10,6 +10,7 @@ use super::level::Level;
 use super::lists::{self, LongestRead, Version};
 use super::report::{DirectAnomaly, DirectKind};
 use crate::history::Atom;
+use crate::sort;
 
 /// An external read: a version that a transaction read but did not write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,9 +102,9 @@ pub(super) fn infer(database: &Database<'_>, level: Level) -> Result<Inferred, U
     lists::order_unread(database, &mut inferred);
     // One bad read conflicts with all the others. Sort those conflicts last, so that they do not crowd out the root
     // cause.
-    inferred
-        .direct
-        .sort_by_key(|direct| direct.kind == DirectKind::Orders && direct.value.is_none());
+    sort::by_key(&mut inferred.direct, |direct| {
+        u64::from(direct.kind == DirectKind::Orders && direct.value.is_none())
+    });
     Ok(inferred)
 }
 

@@ -1,14 +1,18 @@
 //! The isolation levels, their requirements, and the dependency graph that decides each.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BinaryHeap;
 use std::fmt;
 use std::str::FromStr;
+
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
 
 use super::database::{Database, START, Txn};
 use super::graph::{Edge, Edges};
 use super::infer::{Dependency, Inferred, View};
 use super::visibility;
+use crate::sort;
 
 /// An isolation level, ordered from weakest to strongest. Each level forbids everything that the earlier ones do,
 /// except that only [`Causal`](Self::Causal) and the `strong-session` levels consider session order.
@@ -207,7 +211,7 @@ pub(super) fn graph<G: Edges>(database: &Database<'_>, inferred: &Inferred, leve
 /// Visits the transactions in invocation order, each with its client's previous one or [`START`]. A transaction of
 /// unknown outcome is never a predecessor.
 pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut visit: impl FnMut(u32, u32)) {
-    let mut last = BTreeMap::new();
+    let mut last: HashMap<u32, u32, FxBuildHasher> = HashMap::default();
     for txn in by_call(database, inferred) {
         let Txn { client, returned, .. } = database.txns[txn as usize];
         let last = last.entry(client).or_insert(START);
@@ -220,7 +224,7 @@ pub(super) fn sessions(database: &Database<'_>, inferred: &Inferred, mut visit: 
 
 fn by_call(database: &Database<'_>, inferred: &Inferred) -> Vec<u32> {
     let mut order: Vec<u32> = committed(inferred).collect();
-    order.sort_by_key(|&txn| {
+    sort::by_key(&mut order, |&txn| {
         let txn = &database.txns[txn as usize];
         (txn.call, txn.returned.unwrap_or(u64::MAX))
     });

@@ -46,6 +46,7 @@ mod visibility;
 use crate::budget::Budget;
 use crate::history::{History, Operation, OperationId, OwnedValue};
 use crate::models::{ModelMismatch, Sequential, Transactions};
+use crate::sort;
 
 pub use level::{Level, UnknownLevel};
 #[cfg(feature = "pictures")]
@@ -226,7 +227,9 @@ fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: N
         report::anomaly_of(database, &cycle, is_shortest)
     };
     let mut anomalies: Vec<Anomaly> = components.iter().take(ANOMALIES_MAX).map(anomaly).collect();
-    anomalies.sort_by_key(|anomaly| (anomaly.name, anomaly.cycle.len()));
+    sort::by(&mut anomalies, &|one, other| {
+        (one.name, one.cycle.len()).cmp(&(other.name, other.cycle.len()))
+    });
     Resolution::Impossible(anomalies)
 }
 
@@ -234,7 +237,7 @@ fn acyclic(database: &Database<'_>, inferred: &Inferred, graph: &Graph, nodes: N
 fn guess_unread(database: &Database<'_>, inferred: &Inferred, graph: &mut UnlabeledGraph, nodes: Nodes) {
     for (key, unread) in (0..).zip(&inferred.unread) {
         let mut order = unread.clone();
-        order.sort_by_key(|&txn| {
+        sort::by_key(&mut order, |&txn| {
             let txn = &database.txns[txn as usize];
             (txn.returned.unwrap_or(u64::MAX), txn.call)
         });

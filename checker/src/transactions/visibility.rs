@@ -10,6 +10,7 @@ use super::database::{Database, START};
 use super::graph::{Edge, Edges, UnlabeledGraph};
 use super::infer::{Inferred, View};
 use super::level::sessions;
+use crate::sort;
 
 /// The maximum total size of the vector clocks for causal consistency, at one entry per transaction and client.
 const CLOCKS_MAX: usize = 1 << 27;
@@ -126,7 +127,9 @@ fn writes_by_session(database: &Database<'_>, inferred: &Inferred, turns: &[Turn
         }
     }
     for of_key in &mut writes {
-        of_key.sort_unstable_by_key(|write| (write.turn.session, write.turn.number));
+        sort::by_key(of_key, |write| {
+            u64::from(write.turn.session) << 32 | u64::from(write.turn.number)
+        });
         for of_session in of_key.chunk_by_mut(|one, other| one.turn.session == other.turn.session) {
             (1..)
                 .zip(of_session.iter_mut().rev())

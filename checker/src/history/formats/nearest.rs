@@ -4,7 +4,7 @@
 pub(crate) fn nearest<'n>(word: &str, names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
     let most = word.chars().count() / 3;
     let letters = |word: &str| {
-        let mut letters: Vec<char> = word.chars().collect();
+        let mut letters: Vec<u32> = word.chars().map(u32::from).collect();
         letters.sort_unstable();
         letters
     };

@@ -24,8 +24,6 @@ pub(super) mod excerpt;
 pub(super) mod interference;
 pub(super) mod relevance;
 
-use std::collections::BTreeSet;
-
 use super::methods::set::set_sweep::{SetOutcome, sweep};
 use super::methods::set::sets::Sets;
 use super::search::Outcome;
@@ -34,6 +32,7 @@ use super::search::timeline::Item;
 use crate::budget::SharedBudget;
 use crate::history::{Atom, History, OperationId, Output};
 use crate::models::{Action, Kind, ModelMismatch};
+use crate::sort;
 use crate::transactions::strict_order;
 use excerpt::{Cut, Excerpt, set_free};
 use relevance::{RelevantOps, relevant_ops};
@@ -128,7 +127,7 @@ impl CoreSearch<'_> {
     fn widen(&mut self) -> Result<CoreOutcome, ModelMismatch> {
         let mut called: Vec<OperationId> = self.ids.to_vec();
         called.retain(|&id| self.cut.was_called(self.history, id));
-        called.sort_by_key(|&id| self.history.call(id));
+        sort::by_key(&mut called, |&id| self.history.call(id));
         let mut size = self.window;
         loop {
             let is_everything = size >= called.len();
@@ -226,8 +225,8 @@ struct CoreShrinker<'a> {
     /// For collections: whether each operation is a removal.
     removes: Vec<bool>,
     /// For collections: the operations on elements that the hint does not mention. Omitting them leaves a history of
-    /// the same type.
-    aside: BTreeSet<usize>,
+    /// the same type. Ascending.
+    aside: Vec<usize>,
     kind: Kind,
     /// The steps taken so far; `end` is the limit.
     spent: u64,
@@ -258,13 +257,14 @@ impl<'a> CoreShrinker<'a> {
             kind,
             Kind::Queue | Kind::Stack | Kind::PriorityQueue | Kind::LeastPriorityQueue
         );
-        let (mut removes, mut aside) = (Vec::new(), BTreeSet::new());
+        let (mut removes, mut aside) = (Vec::new(), Vec::new());
         if is_collection {
             let element = |place: usize| match model.action(&excerpt.history, &excerpt.operation(place)) {
                 Some(Action::Insert(value) | Action::Remove(Some(value))) => Some(value),
                 _ => None,
             };
-            let of_hint: BTreeSet<Atom> = places(hint).into_iter().filter_map(element).collect();
+            let mut of_hint: Vec<Atom> = places(hint).into_iter().filter_map(element).collect();
+            of_hint.sort_unstable();
             let inserts = |place: usize| {
                 matches!(
                     model.action(&excerpt.history, &excerpt.operation(place)),
@@ -273,7 +273,8 @@ impl<'a> CoreShrinker<'a> {
             };
             removes = (0..excerpt.of.len()).map(|place| !inserts(place)).collect();
             if !of_hint.is_empty() {
-                let is_aside = |&place: &usize| element(place).is_some_and(|value| !of_hint.contains(&value));
+                let is_aside =
+                    |&place: &usize| element(place).is_some_and(|value| of_hint.binary_search(&value).is_err());
                 aside = (0..excerpt.of.len()).filter(is_aside).collect();
             }
         }
@@ -316,7 +317,7 @@ impl<'a> CoreShrinker<'a> {
                 kept = returned;
             }
         }
-        kept.sort_by_key(|&place| self.excerpt.operation(place).call);
+        sort::by_key(&mut kept, |&place| self.excerpt.operation(place).call);
         let core = self.delete(kept, &mut is_minimal, |shrink, rest| {
             let most = left(shrink);
             Ok(match shrink.ask(rest, None, most)? {
@@ -326,7 +327,7 @@ impl<'a> CoreShrinker<'a> {
             })
         })?;
         // The context consists of the operations used by the orders that explain the rest of the core.
-        let mut context: BTreeSet<usize> = BTreeSet::new();
+        let mut is_used = vec![false; self.excerpt.of.len()];
         let mut is_closed = true;
         for &one in &core {
             if self.is_spent() {
@@ -336,19 +337,21 @@ impl<'a> CoreShrinker<'a> {
             let rest: Vec<usize> = core.iter().copied().filter(|&place| place != one).collect();
             let most = left(&self);
             match self.ask(&rest, None, most)? {
-                Feasibility::Possible(order) => context.extend(order),
+                Feasibility::Possible(order) => order.into_iter().for_each(|place| is_used[place] = true),
                 Feasibility::Impossible | Feasibility::Unknown => (is_minimal, is_closed) = (false, false),
             }
         }
-        let mut context: Vec<usize> = context.into_iter().filter(|place| !core.contains(place)).collect();
+        let mut context: Vec<usize> = (0..is_used.len())
+            .filter(|place| is_used[*place] && !core.contains(place))
+            .collect();
         if context.len() > CONTEXT_MAX {
             (is_minimal, is_closed) = (false, false);
         }
         if is_closed {
             // Failed operations make poor explanations, so try to delete them first.
-            context.sort_by_key(|&place| {
+            sort::by_key(&mut context, |&place| {
                 let operation = self.excerpt.operation(place);
-                (operation.output != Some(Output::Done(false)), operation.call)
+                (u64::from(operation.output != Some(Output::Done(false))), operation.call)
             });
             context = self.delete(context, &mut is_minimal, |shrink, rest| {
                 for &one in &core {
@@ -368,7 +371,7 @@ impl<'a> CoreShrinker<'a> {
             context.clear();
         }
         let ids = |mut places: Vec<usize>| {
-            places.sort_by_key(|&place| (self.excerpt.operation(place).call, place));
+            sort::by_key(&mut places, |&place| (self.excerpt.operation(place).call, place as u64));
             places.into_iter().map(|place| self.excerpt.of[place]).collect()
         };
         Ok(Core {
@@ -423,20 +426,21 @@ impl<'a> CoreShrinker<'a> {
         }
         let mut all: Vec<usize> = self.candidate.iter().chain(&self.free).copied().collect();
         all.sort_unstable();
-        if kept.iter().any(|place| self.aside.contains(place)) {
+        if kept.iter().any(|place| self.aside.binary_search(place).is_ok()) {
             // Omitting the other elements makes the search smaller, and a contradiction without them is still a
             // contradiction.
             let near: Vec<usize> = all
                 .iter()
                 .copied()
                 .filter(|place| {
-                    !self.aside.contains(place) || self.removes[*place] && kept.binary_search(place).is_err()
+                    self.aside.binary_search(place).is_err()
+                        || self.removes[*place] && kept.binary_search(place).is_err()
                 })
                 .collect();
             let rest: Vec<usize> = kept
                 .iter()
                 .copied()
-                .filter(|place| !self.aside.contains(place))
+                .filter(|place| self.aside.binary_search(place).is_err())
                 .collect();
             if self.search(&rest, &near, false, most)? == Feasibility::Impossible {
                 return Ok(Feasibility::Impossible);
@@ -558,7 +562,7 @@ impl<'a> CoreShrinker<'a> {
         let order = self.without_interference(order)?;
         let excerpt = &self.excerpt;
         let (mut state, mut latest_call) = (self.model.start(&excerpt.history), 0);
-        let mut placed = BTreeSet::new();
+        let mut is_placed = vec![false; excerpt.of.len()];
         for &place in &order {
             let operation = excerpt.operation(place);
             latest_call = operation.call.max(latest_call);
@@ -568,11 +572,11 @@ impl<'a> CoreShrinker<'a> {
             } else {
                 set_free(operation)
             };
-            if is_late || !placed.insert(place) || !state.apply(&operation) {
+            if is_late || std::mem::replace(&mut is_placed[place], true) || !state.apply(&operation) {
                 return None;
             }
         }
-        let is_explained = |place: &usize| placed.contains(place) || excerpt.operation(*place).returned.is_none();
+        let is_explained = |place: &usize| is_placed[*place] || excerpt.operation(*place).returned.is_none();
         kept.iter().all(is_explained).then_some(order)
     }
 

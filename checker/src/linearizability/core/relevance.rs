@@ -20,12 +20,16 @@
 //! For any other type, all operations are kept. This module only selects; it runs no search.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::BinaryHeap;
+
+use hashbrown::HashSet;
+use rustc_hash::FxBuildHasher;
 
 use super::excerpt::{Cut, set_free};
 use crate::history::{Atom, History, Op, Operation, OperationId, Output};
 use crate::linearizability::methods::lowering::NEVER;
 use crate::models::{Access, Action, DataType, Kind, accesses};
+use crate::sort;
 
 /// The maximum number of writes of unobserved values that are searched individually.
 const ELSEWHERE_SEARCHED_MAX: usize = 32;
@@ -169,30 +173,31 @@ impl Scan<'_> {
     }
 
     fn collection(&self) -> Option<RelevantOps> {
-        // The number of times that the core removes each of its elements.
-        let mut taken: BTreeMap<Atom, usize> = BTreeMap::new();
+        // The elements that the core removes, each as often as it does.
+        let mut taken: Vec<Atom> = Vec::new();
         let mut inserted = 0;
         let mut first_insert = NEVER;
         for operation in self.of_core() {
             match self.model.action(self.history, &operation)? {
-                Action::Insert(value) => {
-                    taken.entry(value).or_default();
+                Action::Insert(_) => {
                     inserted += 1;
                     first_insert = first_insert.min(operation.call);
                 }
-                Action::Remove(Some(value)) => *taken.entry(value).or_default() += 1,
+                Action::Remove(Some(value)) => taken.push(value),
                 Action::Remove(None) | Action::RemoveNothing | Action::Nothing => {}
                 _ => return None,
             }
         }
-        let mut inserts: BTreeMap<Atom, Vec<Interval>> = BTreeMap::new();
+        taken.sort_unstable();
+        // The free insertions of each element, at its first place in `taken`.
+        let mut inserts: Vec<Vec<Interval>> = vec![Vec::new(); taken.len()];
         let mut removes = Vec::new();
         for (id, operation) in self.others() {
             let interval = (operation.call, operation.returned.unwrap_or(NEVER), id);
             match self.model.action(self.history, &set_free(operation))? {
                 // An element that the core does not remove need not be inserted, and then blocks nothing.
-                Action::Insert(value) if taken.get(&value).is_some_and(|&count| count > 0) => {
-                    inserts.entry(value).or_default().push(interval);
+                Action::Insert(value) if taken.binary_search(&value).is_ok() => {
+                    inserts[taken.partition_point(|&other| other < value)].push(interval);
                 }
                 // A removal that precedes all of the core's insertions cannot take any of its elements.
                 Action::Remove(None) if interval.1 >= first_insert => removes.push(interval),
@@ -201,8 +206,10 @@ impl Scan<'_> {
             }
         }
         let mut free = uncovered(removes, inserted);
-        for (value, inserts) in inserts {
-            free.extend(uncovered(inserts, taken[&value]));
+        let mut first = 0;
+        for equal in taken.chunk_by(|one, other| one == other) {
+            free.extend(uncovered(std::mem::take(&mut inserts[first]), equal.len()));
+            first += equal.len();
         }
         Some(RelevantOps {
             free,
@@ -251,8 +258,9 @@ impl Scan<'_> {
         mentioned.sort_unstable();
         mentioned.dedup();
         let start = self.start();
-        let mut before: BTreeMap<Atom, OperationId> = BTreeMap::new();
-        let mut changes: BTreeMap<(Atom, bool), Vec<Interval>> = BTreeMap::new();
+        // For each mentioned element: an addition before the start, and the later removals and additions.
+        let mut before: Vec<Option<OperationId>> = vec![None; mentioned.len()];
+        let mut changes: Vec<Vec<Interval>> = vec![Vec::new(); 2 * mentioned.len()];
         for (id, operation) in self.others() {
             let (value, is_added) = match operation.op {
                 Op::Add { value, .. } => (value, true),
@@ -260,29 +268,32 @@ impl Scan<'_> {
                 Op::Contains { .. } | Op::Read { .. } => continue,
                 _ => return None,
             };
-            if mentioned.binary_search(&value).is_err() {
+            let Ok(element) = mentioned.binary_search(&value) else {
                 continue;
-            }
+            };
             let returned = operation.returned.unwrap_or(NEVER);
             if returned >= start {
                 let interval = (operation.call.max(start), returned, id);
-                changes.entry((value, is_added)).or_default().push(interval);
+                changes[2 * element + usize::from(is_added)].push(interval);
             } else if is_added {
-                before.insert(value, id);
+                before[element] = Some(id);
             }
         }
         let most = self.core.len() + 1;
-        let changes = changes.into_values().flat_map(|changes| uncovered(changes, most));
+        let mut free: Vec<OperationId> = before.into_iter().flatten().collect();
+        for changes in changes {
+            free.extend(uncovered(changes, most));
+        }
         Some(RelevantOps {
-            free: before.into_values().chain(changes).collect(),
+            free,
             elsewhere: Vec::new(),
         })
     }
 
     fn transactions(&self) -> Option<RelevantOps> {
         // The registers that the core read, and the values and list items that it saw.
-        let mut read: BTreeSet<Atom> = BTreeSet::new();
-        let mut shown: BTreeSet<(Atom, Atom)> = BTreeSet::new();
+        let mut read: Vec<Atom> = Vec::new();
+        let mut shown: HashSet<(Atom, Atom), FxBuildHasher> = HashSet::default();
         for operation in self.of_core() {
             let Op::Txn { value, .. } = operation.op else {
                 return None;
@@ -294,19 +305,20 @@ impl Scan<'_> {
             for access in accesses(self.history, value)? {
                 let Access::Read(register) = access else { continue };
                 let &seen = answer.next()?;
-                read.insert(register);
+                read.push(register);
                 shown.insert((register, seen));
                 if let Atom::List(items) = seen {
                     shown.extend(self.history.list(items).iter().map(|&item| (register, item)));
                 }
             }
         }
+        read.sort_unstable();
         let matters = |access: Access| match access {
             Access::Read(_) => false,
             Access::Append(register, item) => shown.contains(&(register, item)),
             // Other transactions may append to null or to any list.
             Access::Write(register, value @ (Atom::Null | Atom::List(_))) => {
-                read.contains(&register) || shown.contains(&(register, value))
+                read.binary_search(&register).is_ok() || shown.contains(&(register, value))
             }
             Access::Write(register, value) => shown.contains(&(register, value)),
         };
@@ -329,9 +341,10 @@ impl Scan<'_> {
 /// Given free operations with the same effect, returns those whose interval is not contained in the intervals of `most`
 /// others.
 fn uncovered(mut operations: Vec<Interval>, most: usize) -> Vec<OperationId> {
-    operations.sort_unstable_by_key(|&(call, returned, id)| (call, Reverse(returned), id));
+    // The sort is stable, and equal intervals come in the order of their IDs.
+    sort::by_key(&mut operations, |&(call, returned, _)| (call, u64::MAX - returned));
     // A min-heap of the latest returns so far.
-    let mut latest: BinaryHeap<Reverse<u64>> = BinaryHeap::with_capacity(most + 1);
+    let mut latest: BinaryHeap<Reverse<u64>> = BinaryHeap::new();
     let mut kept = Vec::new();
     for (_, returned, id) in operations {
         let is_full = latest.len() >= most;

@@ -8,6 +8,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, Operation};
+use crate::sort;
 
 /// The return of an operation that never returned.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -57,12 +58,15 @@ pub(crate) trait Lowered: Sized {
     /// Returns the operations, sorted by call.
     fn ops(&self) -> &[Timed<Self::Effect>];
 
-    /// The moments at which operations returned, in order.
-    fn moments(&self) -> Vec<Moment> {
-        let moments = self.ops().iter().map(Timed::moment);
-        let mut moments: Vec<Moment> = moments.filter(|&(returned, _)| returned != NEVER).collect();
-        moments.sort_unstable();
-        moments
+    /// The moments at which operations returned, in the order of their calls.
+    fn returns(&self) -> Vec<Moment> {
+        let mut returns = Vec::with_capacity(self.ops().len());
+        for op in self.ops() {
+            if op.returned != NEVER {
+                returns.push(op.moment());
+            }
+        }
+        returns
     }
 }
 
@@ -97,9 +101,10 @@ pub(crate) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
     let (least, greatest) = ended.fold((NEVER, 0), |(least, greatest), time| {
         (least.min(time), greatest.max(time))
     });
+    let sort = |indices: &mut [u32]| sort::by_key(indices, |&index| time(index));
     if count < BUCKETS_MIN || least > greatest {
         let mut sorted: Vec<u32> = (0..count).collect();
-        sorted.sort_by_key(|&index| time(index));
+        sort(&mut sorted);
         return sorted;
     }
     // Use at most one bucket per index, plus one for `NEVER`.
@@ -126,18 +131,26 @@ pub(crate) fn by_time(count: u32, time: impl Fn(u32) -> u64) -> Vec<u32> {
     let mut start = 0;
     for end in ends.into_iter().take(last) {
         if end - start > 1 {
-            sorted[start as usize..end as usize].sort_by_key(|&index| time(index));
+            sort(&mut sorted[start as usize..end as usize]);
         }
         start = end;
     }
     sorted
 }
 
-/// Sorts `ops` by call unless they are already sorted.
-pub(crate) fn by_call<W>(mut ops: Vec<Timed<W>>) -> Vec<Timed<W>> {
-    if !ops.is_sorted_by_key(|op| op.call) {
-        ops.sort_by_key(|op| op.call);
+/// Returns the completed operations among `ops`, sorted by return, with ties in history order.
+pub(crate) fn by_return<W>(ops: &[Timed<W>]) -> Vec<u32> {
+    let mut order = by_time(ops.len() as u32, |op| ops[op as usize].returned);
+    order.truncate(order.partition_point(|&op| ops[op as usize].returned != NEVER));
+    for equal in order.chunk_by_mut(|&one, &other| ops[one as usize].returned == ops[other as usize].returned) {
+        sort::by_key(equal, |&op| u64::from(ops[op as usize].at));
     }
+    order
+}
+
+/// Sorts `ops` by call.
+pub(crate) fn by_call<W>(mut ops: Vec<Timed<W>>) -> Vec<Timed<W>> {
+    sort::by_key(&mut ops, |op| op.call);
     ops
 }
 

@@ -34,7 +34,7 @@ use super::collection::lists::ListOps;
 use super::decision::{Contradiction, Decision};
 use super::dependencies::Dependencies;
 use super::ledger::ledgers::Ledger;
-use super::lowering::{Lowered, Moment, NEVER, Timed};
+use super::lowering::{Lowered, Moment};
 use super::register::cells::Cells;
 use super::register::{just_in_time, zones};
 use super::set::sets::Sets;
@@ -254,13 +254,30 @@ fn ask<L: Lowered>(
     lower: impl Fn(Option<Moment>) -> Option<L>,
     mut method: impl FnMut(&L) -> (Method, Decision),
 ) -> Option<(Method, Decided)> {
-    let id = |op: u32| ids[op as usize];
     let at = match question {
         Question::At(moment) => Some(moment),
         Question::First | Question::After(_) => None,
     };
     let known = lower(at)?;
-    let (by, contradiction) = match method(&known) {
+    let answer = method(&known);
+    let mut ask_at = |moment| Some(method(&lower(Some(moment))?));
+    conclude(ids, question, answer, &|| known.returns(), &mut ask_at)
+}
+
+/// Asks a method about the partition as it was known at a moment. Returns `None` if it cannot be lowered.
+type AskAt<'a> = dyn FnMut(Moment) -> Option<(Method, Decision)> + 'a;
+
+/// The part of [`ask`] that is the same for every method, and so is compiled once. `returns` lists the partition's
+/// returns in any order.
+fn conclude(
+    ids: &[OperationId],
+    question: Question<'_>,
+    answer: (Method, Decision),
+    returns: &dyn Fn() -> Vec<Moment>,
+    ask_at: &mut AskAt<'_>,
+) -> Option<(Method, Decided)> {
+    let id = |op: u32| ids[op as usize];
+    let (by, contradiction) = match answer {
         (by, Decision::Order(order)) => return Some((by, Decided::Order(order.into_iter().map(id).collect()))),
         (_, Decision::Undecided) => return None,
         (by, Decision::Impossible(contradiction)) => (by, contradiction),
@@ -272,9 +289,13 @@ fn ask<L: Lowered>(
         prefix: Vec::new(),
         is_proven: false,
     };
-    let moments = || known.moments();
+    let moments = || {
+        let mut moments = returns();
+        moments.sort_unstable();
+        moments
+    };
     let mut is_located = true;
-    if at.is_some() {
+    if matches!(question, Question::At(_)) {
         earliest.is_proven = true;
     } else if let Question::After(from) = question {
         let moments = moments();
@@ -285,12 +306,12 @@ fn ask<L: Lowered>(
         earliest.prefix = prefix
             .filter_map(|id| ids.binary_search(id).ok().map(|at| at as u32))
             .collect();
-        earliest.approach(&moments, (place, moments.len()), hint, &lower, &mut method)?;
+        earliest.approach(&moments, (place, moments.len()), hint, ask_at)?;
     } else if let Some(prefix) = earliest.contradiction.before.take() {
         earliest.prefix = prefix;
-    } else if let Some(before) = last_before(&known, earliest.stuck) {
+    } else if let Some(before) = returns().into_iter().filter(|&other| other < earliest.stuck).max() {
         // Usually everything earlier can be explained.
-        match method(&lower(Some(before))?) {
+        match ask_at(before)? {
             (_, Decision::Order(prefix)) => earliest.prefix = prefix,
             (_, Decision::Undecided) => is_located = false,
             (by, Decision::Impossible(contradiction)) => {
@@ -298,10 +319,7 @@ fn ask<L: Lowered>(
                 let rank = |last: Moment| moments.partition_point(|&moment| moment <= last);
                 let (impossible, hint) = (rank(before), rank(contradiction.latest()));
                 (earliest.by, earliest.contradiction) = (by, contradiction);
-                if earliest
-                    .approach(&moments, (0, impossible), hint, &lower, &mut method)
-                    .is_none()
-                {
+                if earliest.approach(&moments, (0, impossible), hint, ask_at).is_none() {
                     (earliest.stuck, is_located) = (earliest.contradiction.latest(), false);
                 }
             }
@@ -330,12 +348,6 @@ fn ask<L: Lowered>(
     Some((by, decided(impossible)))
 }
 
-/// The last return before `moment`.
-fn last_before<L: Lowered>(known: &L, moment: Moment) -> Option<Moment> {
-    let returns = known.ops().iter().map(Timed::moment);
-    returns.filter(|&other| other.0 != NEVER && other < moment).max()
-}
-
 /// The earliest return found impossible so far, its contradiction, and an order of the operations completed up to some
 /// earlier return.
 struct Earliest {
@@ -351,13 +363,12 @@ impl Earliest {
     /// Narrows down the moment at which the partition became impossible. The first `possible` of `moments` can be
     /// explained, and the first `impossible` cannot. Tries `hint`, which comes from the last contradiction and is
     /// usually right, then gallops, and then bisects.
-    fn approach<L: Lowered>(
+    fn approach(
         &mut self,
         moments: &[Moment],
         (mut possible, mut impossible): (usize, usize),
         mut hint: usize,
-        lower: &impl Fn(Option<Moment>) -> Option<L>,
-        method: &mut impl FnMut(&L) -> (Method, Decision),
+        ask_at: &mut AskAt<'_>,
     ) -> Option<()> {
         let rank = |last: Moment| moments.partition_point(|&moment| moment <= last);
         let (mut back, mut ahead) = (1, 1);
@@ -373,7 +384,7 @@ impl Earliest {
                 impossible.saturating_sub(back).max(middle)
             };
             is_hinted = !is_hinted;
-            match method(&lower(Some(moments[next - 1]))?) {
+            match ask_at(moments[next - 1])? {
                 (_, Decision::Order(order)) => {
                     self.prefix = order;
                     possible = next;

@@ -9,9 +9,10 @@
 //! The checker keeps the history for that purpose, along with every state that an in-flight operation may still have
 //! seen.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
-use crate::history::{Atom, History, Op, OperationId, Output, Value};
+use super::per_key::PerKey;
+use crate::history::{History, Op, OperationId, Output, Value};
 use crate::models::Model;
 
 /// A position in the order: a log index, and `true` for a read of the state after the command at that index.
@@ -61,7 +62,7 @@ pub struct InOrder<M: Model> {
     model: M,
     history: History,
     known: Vec<OpPosition>,
-    keys: BTreeMap<Atom, Versions<M::State>>,
+    keys: PerKey<Versions<M::State>>,
 }
 
 impl<M: Model> InOrder<M> {
@@ -71,7 +72,7 @@ impl<M: Model> InOrder<M> {
             model,
             history: History::new(),
             known: Vec::new(),
-            keys: BTreeMap::new(),
+            keys: PerKey::new(),
         }
     }
 
@@ -87,7 +88,7 @@ impl<M: Model> InOrder<M> {
 
     /// Returns the number of states retained across all keys.
     pub fn states(&self) -> usize {
-        self.keys.values().map(|versions| versions.states.len()).sum()
+        self.keys.values().iter().map(|versions| versions.states.len()).sum()
     }
 
     /// Records an invocation at `time`, which must not precede any earlier event.
@@ -104,7 +105,7 @@ impl<M: Model> InOrder<M> {
             latest: (0, (0, false)),
             open: Vec::new(),
         };
-        let versions = self.keys.entry(key).or_insert_with(initial);
+        let versions = self.keys.get_or_add(key, initial);
         versions.pass(time);
         versions.open.push(id);
         self.known.push(OpPosition {
@@ -122,7 +123,7 @@ impl<M: Model> InOrder<M> {
     /// Fails if the command cannot take effect at that index.
     pub fn take_effect(&mut self, id: OperationId, index: u64) -> Result<(), OutOfOrder> {
         let operation = self.history.operation(id);
-        let versions = self.keys.get_mut(&operation.op.key()).expect("it was called");
+        let versions = self.keys.get_mut(operation.op.key());
         let (last, state) = versions.states.back().expect("the latest state is kept");
         if index <= *last {
             return Err(OutOfOrder::Late(id));
@@ -165,7 +166,7 @@ impl<M: Model> InOrder<M> {
         self.history.complete(id, time, output);
         let known = self.known[id.index()];
         let operation = self.history.operation(id);
-        let versions = self.keys.get_mut(&operation.op.key()).expect("it was called");
+        let versions = self.keys.get_mut(operation.op.key());
         versions.pass(time);
         let place = match asked_at {
             Some(index) => (index, true),
@@ -191,7 +192,7 @@ impl<M: Model> InOrder<M> {
     /// Records that `id` will never return. It may still take effect.
     pub fn lose(&mut self, id: OperationId) {
         let key = self.history.operation(id).op.key();
-        let versions = self.keys.get_mut(&key).expect("it was called");
+        let versions = self.keys.get_mut(key);
         versions.close(id, &self.known);
     }
 }

@@ -12,11 +12,11 @@
 //! [`check`](super::check). [`InOrder`](super::InOrder) is cheaper if the order of effects is known.
 
 pub(super) mod in_order;
-
-use std::collections::BTreeMap;
+mod per_key;
 
 use crate::history::{Atom, History, Op, Operation, Output, Value};
 use crate::models::Model;
+use per_key::PerKey;
 
 /// Identifies an in-flight operation of an [`OnlineCheck`]. An ID is reused once its operation has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -95,7 +95,7 @@ pub struct OnlineCheck<M: Model> {
     values: History,
     calls: Vec<Option<Open>>,
     vacant: Vec<CallId>,
-    objects: BTreeMap<Atom, Object<M::State>>,
+    objects: PerKey<Object<M::State>>,
     /// Returns at the current time. They are deferred because calls at the same time are concurrent with them.
     returning: Vec<(CallId, Output<Atom>)>,
     now: u64,
@@ -118,7 +118,7 @@ impl<M: Model> OnlineCheck<M> {
             values: History::new(),
             calls: Vec::new(),
             vacant: Vec::new(),
-            objects: BTreeMap::new(),
+            objects: PerKey::new(),
             returning: Vec::new(),
             now: 0,
             events: 0,
@@ -161,7 +161,7 @@ impl<M: Model> OnlineCheck<M> {
             }],
             open: Vec::new(),
         };
-        self.objects.entry(op.key()).or_insert_with(initial).open.push(call);
+        self.objects.get_or_add(op.key(), initial).open.push(call);
         call
     }
 
@@ -185,7 +185,7 @@ impl<M: Model> OnlineCheck<M> {
     pub fn lose(&mut self, call: CallId) {
         let open = self.calls[call.0 as usize].as_mut().expect("what is lost is in flight");
         open.is_lost = true;
-        let object = self.objects.get_mut(&open.operation.op.key()).expect("it was called");
+        let object = self.objects.get_mut(open.operation.op.key());
         for configuration in &mut object.configurations {
             if let Some(place) = configuration.placed.iter().position(|&(placed, _)| placed == call) {
                 configuration.placed.remove(place);
@@ -211,7 +211,11 @@ impl<M: Model> OnlineCheck<M> {
 
     /// Returns the number of configurations across all keys.
     pub fn configurations(&self) -> usize {
-        self.objects.values().map(|object| object.configurations.len()).sum()
+        self.objects
+            .values()
+            .iter()
+            .map(|object| object.configurations.len())
+            .sum()
     }
 
     /// Returns the number of operations that are in flight or of unknown outcome.
@@ -225,12 +229,13 @@ impl<M: Model> OnlineCheck<M> {
             .operation;
         (due.returned, due.output) = (Some(self.now), Some(output));
         let key = due.op.key();
-        let mut object = self.objects.remove(&key).expect("it was called");
-        let was_given_up = object.configurations.is_empty();
+        let Object { configurations, open } = self.objects.get_mut(key);
+        let (configurations, mut open) = (std::mem::take(configurations), std::mem::take(open));
+        let was_given_up = configurations.is_empty();
         let mut kept: Vec<OnlineConfig<M::State>> = Vec::new();
         let mut steps = 64 * self.configurations_max;
         let mut is_overfull = false;
-        for mut configuration in std::mem::take(&mut object.configurations) {
+        for mut configuration in configurations {
             match configuration.placed.iter().position(|&(placed, _)| placed == call) {
                 Some(place) => {
                     let (_, mut found) = configuration.placed.remove(place);
@@ -238,7 +243,7 @@ impl<M: Model> OnlineCheck<M> {
                         keep(&mut kept, configuration);
                     }
                 }
-                None => is_overfull |= !self.place(configuration, (call, &due), &object.open, &mut kept, &mut steps),
+                None => is_overfull |= !self.place(configuration, (call, &due), &open, &mut kept, &mut steps),
             }
             is_overfull |= kept.len() > self.configurations_max;
             if is_overfull {
@@ -252,10 +257,12 @@ impl<M: Model> OnlineCheck<M> {
             let event = self.events;
             self.verdict = OnlineVerdict::Impossible { call, event };
         }
-        object.configurations = kept;
-        object.open.retain(|&other| other != call);
-        let lost: Vec<CallId> = object.open.iter().copied().filter(|&call| self.is_lost(call)).collect();
-        self.objects.insert(key, object);
+        open.retain(|&other| other != call);
+        let lost: Vec<CallId> = open.iter().copied().filter(|&call| self.is_lost(call)).collect();
+        *self.objects.get_mut(key) = Object {
+            configurations: kept,
+            open,
+        };
         self.free(call);
         lost.into_iter().for_each(|call| self.forget_used(call));
     }
@@ -344,7 +351,7 @@ impl<M: Model> OnlineCheck<M> {
     /// Forgets a lost operation that has taken effect in every configuration.
     fn forget_used(&mut self, call: CallId) {
         let open = self.calls[call.0 as usize].expect("what is lost is open");
-        let object = self.objects.get_mut(&open.operation.op.key()).expect("it was called");
+        let object = self.objects.get_mut(open.operation.op.key());
         let is_used = |configuration: &OnlineConfig<M::State>| configuration.used.binary_search(&call).is_ok();
         if object.configurations.is_empty() || object.configurations.iter().all(is_used) {
             for configuration in &mut object.configurations {

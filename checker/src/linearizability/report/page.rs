@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::history::{Clock, History, Operation, OperationId};
 use crate::linearizability::{Report, Verdict};
+use crate::sort;
 
 /// The maximum number of operations on a page. A refusal shows those leading up to the impossible return; other
 /// verdicts show the first ones.
@@ -51,7 +52,7 @@ struct Data {
 pub fn page(history: &History, report: &Report, title: &str) -> String {
     let refusal = report.refusal();
     let mut ids: Vec<OperationId> = history.ids().collect();
-    ids.sort_by_key(|&id| (history.call(id), id));
+    sort::by_key(&mut ids, |&id| history.call(id));
     if ids.len() > PAGE_OPERATIONS_MAX {
         let until = refusal.and_then(|refusal| refusal.stuck.returned);
         // Include some later operations too.
@@ -139,7 +140,7 @@ fn lanes(history: &History, ids: &[OperationId]) -> (Vec<String>, BTreeMap<u32, 
         .iter()
         .map(|(&client, &(from, until))| (from, client, until))
         .collect();
-    clients.sort_unstable();
+    sort::by(&mut clients, &Ord::cmp);
     let (mut free_from, mut names): (Vec<u64>, Vec<String>) = (Vec::new(), Vec::new());
     let mut of_client = BTreeMap::new();
     for (from, client, until) in clients {

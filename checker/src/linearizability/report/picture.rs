@@ -8,6 +8,7 @@ use std::fmt::Write as _;
 
 use super::refusal::Refusal;
 use crate::history::{Disturbance, History, OperationId};
+use crate::sort;
 use crate::text::{escaped, wrapped};
 
 /// The maximum number of operations in a picture. Core and context come first, then the operations just before the
@@ -106,10 +107,12 @@ fn shown(history: &History, refusal: &Refusal) -> Vec<OperationId> {
         operation.op.key() == key && operation.call <= end && !shown.contains(id)
     };
     let mut others: Vec<OperationId> = history.ids().filter(near).collect();
-    others.sort_by_key(|&id| std::cmp::Reverse((history.call(id), id)));
+    let by_call = |ids: &mut [OperationId]| sort::by_key(ids, |&id| (history.call(id), id.index() as u64));
+    by_call(&mut others);
+    others.reverse();
     others.truncate((PICTURE_OPERATIONS_MAX - shown.len()).min(24));
     shown.extend(others);
-    shown.sort_by_key(|&id| (history.call(id), id));
+    by_call(&mut shown);
     shown
 }
 

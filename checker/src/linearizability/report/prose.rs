@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::refusal::{Attempt, OperationLine, Refusal};
+use crate::sort;
 use crate::text::wrapped;
 
 /// The default width of a refusal, in columns.
@@ -52,7 +53,7 @@ impl Refusal {
         let core = self.core.iter().map(|line| (line, ""));
         let context = self.context.iter().map(|line| (line, "  (for context)"));
         let mut lines: Vec<(&OperationLine, &str)> = core.chain(context).collect();
-        lines.sort_by_key(|(line, _)| (line.call, line.id));
+        sort::by_key(&mut lines, |(line, _)| (line.call, line.id.index() as u64));
         push_lines(&mut text, &lines);
         if !self.disturbances.is_empty() {
             let told: Vec<String> = self.disturbances.iter().map(ToString::to_string).collect();

@@ -17,6 +17,7 @@ use crate::linearizability::search::bits::Bits;
 use crate::linearizability::search::erased::AnyModel;
 use crate::linearizability::{Method, Options, items};
 use crate::models::{Kind, ModelMismatch};
+use crate::sort;
 
 /// The maximum number of states named in a sentence.
 const STATES_SHOWN_MAX: usize = 4;
@@ -412,7 +413,7 @@ fn first_impossible(
         .iter()
         .filter_map(|&id| history.returned(id).map(|returned| (returned, id)))
         .collect();
-    returns.sort_unstable();
+    sort::by_key(&mut returns, |&(returned, id)| (returned, id.index() as u64));
     let place = |due| returns.partition_point(|&(returned, id)| (Some(returned), id) < (history.returned(due), due));
     let first = place(due);
     // At the last return all responses are known, so the history is impossible there. Everything before return
@@ -498,7 +499,7 @@ fn refusal(history: &History, model: &dyn AnyModel, stuck: OperationId, core: Co
     } else {
         Vec::new()
     };
-    attempts.sort_by(|one, other| one.state.cmp(&other.state));
+    sort::by(&mut attempts, &|one, other| one.state.cmp(&other.state));
     attempts.dedup_by(|one, other| one.state == other.state);
     let states: Vec<String> = attempts.iter().map(|attempt| attempt.state.clone()).collect();
     let legal_prefix = orders.into_iter().max_by_key(Vec::len).unwrap_or_default();

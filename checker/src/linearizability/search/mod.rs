@@ -497,8 +497,7 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
                 }
             }
         }
-        near.sort_unstable_by(|one, other| other.cmp(one));
-        near.into_iter().map(|(.., item)| item).collect()
+        rank(near)
     }
 
     /// Returns whether an unplaced item of `earlier` can replace `item`: it must be equal, and required if `item` is.
@@ -556,6 +555,12 @@ impl<'a, S: Specification, B: Bits> Search<'a, S, B> {
             tails.orders.push(self.trail.clone());
         }
     }
+}
+
+/// Returns the items of `near`, each of which comes with its distance and whether it can wait, the best last.
+fn rank(mut near: Vec<(u64, bool, u32)>) -> Vec<u32> {
+    near.sort_unstable();
+    near.iter().rev().map(|&(.., item)| item).collect()
 }
 
 /// For each of the `optional` items: the slot of the equal one that must be used before it, or [`END`].

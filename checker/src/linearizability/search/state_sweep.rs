@@ -22,6 +22,7 @@ use crate::budget::Budget;
 use crate::linearizability::methods::lowering::NONE;
 use crate::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
 use crate::linearizability::methods::supply::{CLOSELY, Spare};
+use crate::sort;
 
 /// The beam widths (best configurations kept per state) of the first sweeps, and the number of configurations examined
 /// per unit of width at a return. If these sweeps fail, an exhaustive one follows.
@@ -264,12 +265,10 @@ impl<'a> StateSweep<'a> {
             return Some(false);
         }
         for of in settled.of.iter_mut().filter(|of| of.len() > self.width) {
-            of.sort_by_key(|one| {
-                (
-                    one.owes.count_ones(),
-                    one.cost,
-                    std::cmp::Reverse(one.usable.count_ones()),
-                )
+            // Fewest debts first, then the lowest cost, then the most usable operations.
+            sort::by_key(of, |one| {
+                let burden = u64::from(one.owes.count_ones()) << 32 | u64::from(one.cost);
+                (burden, u64::from(one.usable.count_zeros()))
             });
             of.truncate(self.width);
         }
@@ -360,7 +359,7 @@ impl<'a> StateSweep<'a> {
     /// Returns the result of the run, or `None` if no order can be reconstructed.
     fn outcome(&mut self, is_stuck: bool, tails_max: usize) -> Option<Outcome> {
         let mut configurations = std::mem::take(&mut self.configurations);
-        configurations.sort_by_key(|configuration| configuration.cost);
+        sort::by_key(&mut configurations, |configuration| u64::from(configuration.cost));
         if !is_stuck {
             return configurations.iter().take(ORDERS_TRIED_MAX).find_map(|configuration| {
                 let path = self.paths.of(configuration.path);

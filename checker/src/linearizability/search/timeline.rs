@@ -3,6 +3,8 @@
 //! This module orders calls and returns, assigns slots (bits) to in-flight operations, and steps through the returns in
 //! both directions. It knows nothing of states.
 
+use crate::sort;
+
 /// Rank of an operation that never has to take effect.
 const NEVER: u32 = u32::MAX;
 
@@ -59,9 +61,11 @@ impl Timeline {
         }
         let call = |&index: &u32| items[index as usize].call;
         let mut calls = returns.clone();
-        calls.sort_by_key(call);
-        optional.sort_by_key(call);
-        returns.sort_by_key(|&index| items[index as usize].returned);
+        sort::by_key(&mut calls, call);
+        sort::by_key(&mut optional, call);
+        sort::by_key(&mut returns, |&index| {
+            items[index as usize].returned.expect("it is among the returns")
+        });
         let mut rank = vec![NEVER; items.len()];
         for (place, &index) in returns.iter().enumerate() {
             rank[index as usize] = place as u32;

@@ -1,6 +1,7 @@
 //! Explains obvious errors in a set's responses, such as lost elements and elements that were never added.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
 
 use crate::history::{Atom, History, Op, Operation, Output};
 
@@ -33,14 +34,19 @@ pub(super) fn remark(
         Atom::List(list) => history.list(list),
         _ => &[],
     };
-    let read: BTreeSet<Atom> = listed.iter().copied().collect();
-    let mut asked: BTreeMap<Atom, ElementSummary> = BTreeMap::new();
+    let mut sorted = listed.to_vec();
+    sorted.sort_unstable();
+    let mut read = sorted.clone();
+    read.dedup();
+    let mut added: Vec<Atom> = Vec::new();
+    let mut asked: HashMap<Atom, ElementSummary, FxBuildHasher> = HashMap::default();
     for other in called {
         let returned = other.returned.unwrap_or(u64::MAX);
         let is_before = returned < operation.call;
         match other.op {
             Op::Add { value, .. } => {
                 let of = asked.entry(value).or_default();
+                added.push(value);
                 of.is_kept |= is_before;
                 of.added_until = of.added_until.max(Some(returned));
             }
@@ -53,21 +59,25 @@ pub(super) fn remark(
         }
     }
     let failed = history.import().failed.iter().map(|failed| failed.op);
-    let failed: BTreeSet<Atom> = failed
+    let mut failed: Vec<Atom> = failed
         .filter_map(|op| match op {
             Op::Add { value, .. } => Some(value),
             _ => None,
         })
         .collect();
+    failed.sort_unstable();
+    added.sort_unstable();
+    added.dedup();
     let of = |element: &Atom| asked.get(element).copied().unwrap_or_default();
-    let is_lost = |element: &&Atom| of(element).is_kept && !of(element).is_removed && !read.contains(element);
-    let is_strange = |element: &&Atom| of(element).added_until.is_none() && !failed.contains(element);
+    let is_lost =
+        |element: &&Atom| of(element).is_kept && !of(element).is_removed && read.binary_search(element).is_err();
+    let is_strange = |element: &&Atom| of(element).added_until.is_none() && failed.binary_search(element).is_err();
     let is_back = |element: &&Atom| {
         of(element)
             .added_until
             .is_some_and(|until| Some(until) < of(element).removed_from)
     };
-    let lost: Vec<Atom> = asked.keys().filter(is_lost).copied().collect();
+    let lost: Vec<Atom> = added.iter().filter(is_lost).copied().collect();
     let strange: Vec<Atom> = read.iter().filter(is_strange).copied().collect();
     let back: Vec<Atom> = read.iter().filter(is_back).copied().collect();
     let named = |elements: &[Atom], one: &str, many: &str| {
@@ -85,8 +95,6 @@ pub(super) fn remark(
             _ => Some(format!("{shown} {many}")),
         }
     };
-    let mut sorted = listed.to_vec();
-    sorted.sort_unstable();
     let mut twice: Vec<Atom> = sorted
         .windows(2)
         .filter(|pair| pair[0] == pair[1])

@@ -1,5 +1,7 @@
 //! Maps Jepsen processes, numbered or named, to client numbers.
 
+use crate::sort;
+
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
@@ -53,7 +55,7 @@ impl Clients {
         let mut names: Vec<(u32, String)> = named
             .filter(|(number, name)| own_number(name) != Some(*number))
             .collect();
-        names.sort();
+        sort::by(&mut names, &Ord::cmp);
         names
     }
 

@@ -16,6 +16,7 @@ use crate::history::op::ARGUMENTS_MAX;
 use crate::history::{
     Atom, History, HistoryError, OPERATIONS, Op, OpInfo, Operation, OperationId, Output, OwnedValue, Value,
 };
+use crate::sort;
 
 /// Builds a history from a stream of events.
 #[derive(Default)]
@@ -60,7 +61,7 @@ impl Importer {
         }
         let mut kept = 0;
         let mut versions = std::mem::take(&mut self.history.import.read_versions);
-        versions.sort_by_key(|read| read.place);
+        sort::by_key(&mut versions, |read| read.place as u64);
         let mut versions = versions.into_iter().peekable();
         for (place, &keep) in self.keep.iter().enumerate() {
             if let Some(read) = versions.next_if(|read| read.place == place) {

@@ -3,6 +3,7 @@
 use super::event::{Problem, word};
 use crate::history::formats::edn::Form;
 use crate::history::{LIST_DEPTH_MAX, OwnedValue, Value};
+use crate::sort;
 
 /// Returns the items of a two-element vector.
 pub(super) fn pair<'f>(form: &'f Form<'f>) -> Option<(&'f Form<'f>, &'f Form<'f>)> {
@@ -106,7 +107,7 @@ pub(super) fn registers(
     let entry = |(register, value): &(Form<'_>, Form<'_>)| Ok((value_of(register)?, value_of(value)?));
     let pairs: Result<Vec<_>, Problem> = entries.iter().map(entry).collect();
     Some(pairs.map(|mut pairs| {
-        pairs.sort();
+        sort::by(&mut pairs, &Ord::cmp);
         let (mut asked, mut read) = (Vec::new(), Vec::new());
         for (register, value) in pairs {
             let mut access = vec![OwnedValue::Text(name.to_owned()), register];
@@ -191,7 +192,7 @@ fn nested_value_of(form: &Form<'_>, depth: usize) -> Result<OwnedValue, Problem>
                 items.map(|(place, item)| nested_value_of(item, depth + 1).map_err(|problem| problem.inside(place)));
             let mut items = items.collect::<Result<Vec<_>, _>>()?;
             if matches!(form, Form::Set(_)) {
-                items.sort();
+                sort::by(&mut items, &Ord::cmp);
             }
             Ok(OwnedValue::List(items))
         }
@@ -202,7 +203,7 @@ fn nested_value_of(form: &Form<'_>, depth: usize) -> Result<OwnedValue, Problem>
                 Ok(OwnedValue::List(pair.to_vec()))
             };
             let mut entries = entries.iter().map(entry).collect::<Result<Vec<_>, _>>()?;
-            entries.sort();
+            sort::by(&mut entries, &Ord::cmp);
             Ok(OwnedValue::List(entries))
         }
     }

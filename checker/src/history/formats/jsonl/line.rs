@@ -12,6 +12,7 @@ use crate::history::formats::nearest::nearest;
 use crate::history::formats::value::integer;
 use crate::history::op::ARGUMENTS_MAX;
 use crate::history::{History, HistoryError, LIST_DEPTH_MAX, OPERATIONS, Op, OpInfo, Output, OwnedValue, Place, Value};
+use crate::sort;
 
 /// The position of a line or array element, for error messages.
 #[derive(Clone, Copy)]
@@ -294,7 +295,7 @@ impl<'de> Visitor<'de> for FieldVisitor {
             };
             list.push(OwnedValue::List(vec![name_value(&name), value]));
         }
-        list.sort();
+        sort::by(&mut list, &Ord::cmp);
         Ok(Field::Other(OwnedValue::List(list)))
     }
 }

@@ -12,6 +12,7 @@ use crate::history::{Atom, History, OperationId};
 use crate::linearizability::methods::decision::{Contradiction, Decision};
 use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, ValueIds, by_call, known_at};
 use crate::models::{Action, DataType};
+use crate::sort;
 
 /// The effect of an operation on a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -226,7 +227,7 @@ impl Elements {
             .filter(|element| element.remove != NONE)
             .collect();
         discipline(&taken, &empties)?;
-        self.give_spares(&mut inside, &spare, &empties, obstructs);
+        self.give_spares(&mut inside, &spare, &empties, &obstructs);
         Ok(discipline(&inside, &empties).unwrap_or(None))
     }
 
@@ -236,7 +237,7 @@ impl Elements {
         inside: &mut [Element],
         spare: &[u32],
         empties: &[u32],
-        obstructs: impl Fn(&Element) -> (u64, i128, i128),
+        obstructs: &dyn Fn(&Element) -> (u64, i128, i128),
     ) {
         // (time, rank, deadline) of everything that can be blocked, latest time first.
         let mut obstructed: Vec<(u64, i128, u64)> = Vec::new();
@@ -250,8 +251,9 @@ impl Elements {
             }
         }
         obstructed.extend(empties.iter().map(|&op| (self.call(op), i128::MAX, self.returned(op))));
-        obstructed.sort_unstable_by(|one, other| other.cmp(one));
-        left.sort_unstable_by(|one, other| other.cmp(one));
+        // Equal times may come in any order: each is handled before, or after, all of the other list's.
+        sort::by_key(&mut obstructed, |&(moment, ..)| u64::MAX - moment);
+        sort::by_key(&mut left, |&(returned, ..)| u64::MAX - returned);
         let mut ranks: Vec<i128> = obstructed.iter().map(|&(_, rank, _)| rank).collect();
         ranks.sort_unstable();
         ranks.dedup();
@@ -269,7 +271,7 @@ impl Elements {
                 pressing.push((deadline, index));
             }
         }
-        pressing.sort_unstable();
+        sort::by_key(&mut pressing, |&(deadline, index)| (deadline, index as u64));
         for ((_, index), &remove) in pressing.into_iter().zip(spare) {
             inside[index].remove = remove;
         }

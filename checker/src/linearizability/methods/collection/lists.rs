@@ -15,6 +15,7 @@ use crate::history::{Atom, History, OperationId};
 use crate::linearizability::methods::decision::{Contradiction, Decision};
 use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, known_at};
 use crate::models::{Action, DataType};
+use crate::sort;
 
 /// The effect of an operation on a list.
 #[derive(Clone, Copy, Debug)]
@@ -112,7 +113,7 @@ impl<'h> ListOps<'h> {
         if appends.contains(&NONE) {
             return Err(self.contradiction(&[longest], &appends, &position));
         }
-        reads.sort_by_key(|&(length, _)| length);
+        sort::by_key(&mut reads, |&(length, _)| length as u64);
         let mut order = Vec::with_capacity(self.ops.len());
         let mut placed = 0;
         for (length, read) in reads {

@@ -12,6 +12,7 @@
 use super::elements::{Covered, Element, Elements};
 use crate::linearizability::methods::decision::Contradiction;
 use crate::linearizability::methods::lowering::{NEVER, NONE};
+use crate::sort;
 
 /// The maximum number of elements in a contradiction that is worth reporting.
 const CONTRADICTION_MAX: usize = 32;
@@ -34,10 +35,16 @@ impl Elements {
             let value = i128::from(self.value(element));
             if greatest_first { -value } else { value }
         };
+        let least = if greatest_first {
+            -i128::from(i64::MAX)
+        } else {
+            i128::from(i64::MIN)
+        };
         self.settle(
             |elements, empties| {
                 let mut elements = elements.to_vec();
-                elements.sort_unstable_by_key(rank);
+                // Ranks are 64-bit integers or their negations, so the distance from the least one fits.
+                sort::by_key(&mut elements, |element| rank(element).abs_diff(least) as u64);
                 self.prioritised(&elements, empties)
             },
             |element| (self.earliest_removal(element), rank(element), rank(element)),
@@ -87,7 +94,9 @@ impl Elements {
             places.push((moment, 1, u32::MAX, empty));
         }
         // The insertion of a short stay comes before its removal: the sort is stable.
-        places.sort_by_key(|&(moment, phase, rank, _)| (moment, phase, rank));
+        sort::by_key(&mut places, |&(moment, phase, rank, _): &(u64, u8, u32, u32)| {
+            (moment, u64::from(phase) << 32 | u64::from(rank))
+        });
         Ok(Some(places.into_iter().map(|(.., op)| op).collect()))
     }
 

@@ -18,6 +18,7 @@ use std::collections::BinaryHeap;
 use super::elements::{Covered, Element, Elements, OpsByElement};
 use crate::linearizability::methods::decision::Contradiction;
 use crate::linearizability::methods::lowering::{Lowered, NEVER, NONE};
+use crate::sort;
 
 /// First in, first out.
 impl Elements {
@@ -82,7 +83,7 @@ impl Elements {
                 pressing.push((deadline, index, denial));
             }
         }
-        pressing.sort_unstable();
+        sort::by_key(&mut pressing, |&(deadline, index, _)| (deadline, index as u64));
         if let Some(&(_, index, [op, context])) = pressing.first()
             && spare.is_empty()
         {
@@ -182,7 +183,7 @@ impl Elements {
     /// Finds an element that was inserted before another but removed after it.
     fn overtaking(&self, elements: &[Element]) -> Option<Contradiction> {
         let mut by_insert: Vec<&Element> = elements.iter().filter(|element| element.remove != NONE).collect();
-        by_insert.sort_unstable_by_key(|element| self.call(element.insert));
+        sort::by_key(&mut by_insert, |element| self.call(element.insert));
         // The earliest-removed element in each suffix.
         let mut first_gone: Vec<&Element> = Vec::with_capacity(by_insert.len());
         for &element in by_insert.iter().rev() {

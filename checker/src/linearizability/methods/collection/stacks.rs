@@ -16,6 +16,7 @@
 use super::elements::{Covered, Element, Elements};
 use crate::linearizability::methods::decision::Contradiction;
 use crate::linearizability::methods::lowering::{NEVER, NONE};
+use crate::sort;
 
 /// Last in, first out.
 impl Elements {
@@ -43,7 +44,7 @@ impl Elements {
                 long.push(element);
             }
         }
-        long.sort_unstable_by_key(|element| self.returned(element.insert));
+        sort::by_key(&mut long, |element| self.returned(element.insert));
         let mut moments = Vec::with_capacity(empties.len());
         for &empty in empties {
             let moment = covered.first_free(self.call(empty));
@@ -60,7 +61,7 @@ impl Elements {
 
     /// Merges into `sequence` the elements that are pushed and popped at the same instant.
     fn with_short(&self, sequence: &[u32], mut short: Vec<(u64, Element)>) -> Option<Vec<u32>> {
-        short.sort_unstable_by_key(|&(moment, element)| (moment, element.insert));
+        sort::by_key(&mut short, |&(moment, element)| (moment, u64::from(element.insert)));
         let mut short = short.into_iter().peekable();
         let mut order = Vec::with_capacity(sequence.len() + 2 * short.len());
         let mut now = 0;

@@ -15,6 +15,7 @@ use crate::budget::{Budget, SharedBudget};
 use crate::history::OperationId;
 use crate::linearizability::core::Core;
 use crate::linearizability::methods::lowering::{NEVER, Timed};
+use crate::sort;
 
 /// The number of trailing operations tried first, and the factor by which it grows.
 const WINDOW_MIN: usize = 8;
@@ -38,7 +39,7 @@ pub(crate) fn find(
     let stuck = (0..).zip(&ledger.ops).find(|(_, op)| op.at == last)?.0;
     let in_history = |ops: Vec<u32>| {
         let mut ops: Vec<&Timed<LedgerOp>> = ops.into_iter().map(|op| &ledger.ops[op as usize]).collect();
-        ops.sort_by_key(|op| (op.call, op.at));
+        sort::by_key(&mut ops, |op| (op.call, u64::from(op.at)));
         ops.into_iter().map(|op| ids[op.at as usize]).collect()
     };
     if let LedgerOp::Show(read) = ledger.ops[stuck as usize].what
@@ -105,7 +106,7 @@ fn counted(ledger: &Ledger, stuck: u32) -> Option<Vec<u32>> {
             _ => None,
         })
         .collect();
-    reads.sort_unstable_by_key(|&(read, _)| std::cmp::Reverse(ledger.ops[read as usize].returned));
+    sort::by_key(&mut reads, |&(read, _)| u64::MAX - ledger.ops[read as usize].returned);
     let contradicts = |&(read, shown): &(u32, i64)| {
         let since = ledger.ops[read as usize].call;
         let changes = others()

@@ -27,6 +27,7 @@ use super::ledgers::{Ledger, LedgerOp, NOWHERE, Posting, Saga};
 use crate::budget::Budget;
 use crate::linearizability::methods::lowering::{NEVER, NONE};
 use crate::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
+use crate::sort;
 
 /// The maximum number of configurations at one time. A thrifty pass keeps only the cheapest once it exceeds
 /// `THRIFTY_MAX`.
@@ -416,7 +417,7 @@ impl<'a> LedgerSweep<'a> {
                 return Some(false);
             }
             if self.is_thrifty && settled.len() > THRIFTY_MAX {
-                settled.sort_by_key(|one| one.used.len());
+                sort::by_key(&mut settled, |one| one.used.len() as u64);
                 settled.truncate(THRIFTY_KEPT);
                 self.now.is_exact = false;
             }
@@ -591,9 +592,10 @@ impl<'a> LedgerSweep<'a> {
             }
         }
         for group in &mut groups {
-            group
-                .ops
-                .sort_unstable_by_key(|&op| self.ledger.ops[op as usize].moment());
+            sort::by_key(&mut group.ops, |&op| {
+                let op = &self.ledger.ops[op as usize];
+                (op.returned, u64::from(op.at))
+            });
         }
         if self.is_thrifty && self.now.event >= self.generous_until {
             return groups;

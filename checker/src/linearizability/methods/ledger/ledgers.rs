@@ -4,14 +4,16 @@
 //! Responses identify the operation that began a saga: it begins and ends only once, so if one operation reports
 //! success, no other can have succeeded.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
+
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
 
 use super::ledger_sweep::{LedgerOutcome, sweep};
 use crate::budget::Budget;
 use crate::history::{Atom, History, Operation, OperationId};
 use crate::linearizability::methods::decision::{Contradiction, Decision};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, NONE, Timed, by_call, by_time, known_at};
+use crate::linearizability::methods::lowering::{Lowered, Moment, NONE, Timed, by_call, by_return, known_at};
 use crate::models::{self, Accounts, DataType};
 
 /// No account.
@@ -124,16 +126,19 @@ impl Steps {
 /// The sagas of a ledger by name.
 #[derive(Default)]
 struct Sagas {
-    /// Each saga's number and the steps that begin and end it.
-    steps: BTreeMap<Atom, (u32, Steps, Steps)>,
+    numbers: HashMap<Atom, u32, FxBuildHasher>,
+    /// Each saga's number and the steps that begin and end it, by number.
+    steps: Vec<(u32, Steps, Steps)>,
 }
 
 impl Sagas {
     fn of(&mut self, name: Atom) -> &mut (u32, Steps, Steps) {
         let next = self.steps.len() as u32;
-        self.steps
-            .entry(name)
-            .or_insert_with(|| (next, Steps::default(), Steps::default()))
+        let number = *self.numbers.entry(name).or_insert(next);
+        if number == next {
+            self.steps.push((number, Steps::default(), Steps::default()));
+        }
+        &mut self.steps[number as usize]
     }
 }
 
@@ -168,7 +173,7 @@ impl Ledger {
         // For each saga, its source account, destination account and held amount.
         let mut held: Vec<Option<(u32, u32, i64)>> = vec![None; sagas.steps.len()];
         let mut steps = vec![(None, None); sagas.steps.len()];
-        for (saga, begins, ends) in sagas.steps.values() {
+        for (saga, begins, ends) in &sagas.steps {
             steps[*saga as usize] = (begins.only().ok()?, ends.only().ok()?);
         }
         for (at, _, entry) in &known {
@@ -270,11 +275,13 @@ impl Ledger {
             return None;
         }
         let ops = by_call(ops);
-        let mut places: BTreeMap<usize, u32> = BTreeMap::new();
+        let mut places: HashMap<u32, u32, FxBuildHasher> = HashMap::default();
         if !is_closed {
-            places.extend((0..).zip(&ops).map(|(place, op)| (op.at as usize, place)));
+            for (place, op) in (0..).zip(&ops) {
+                places.insert(op.at, place);
+            }
         }
-        let place = |at: Option<usize>| at.and_then(|at| places.get(&at).copied()).unwrap_or(NONE);
+        let place = |at: Option<usize>| at.and_then(|at| places.get(&(at as u32)).copied()).unwrap_or(NONE);
         Some(Ledger {
             sagas: steps
                 .into_iter()
@@ -289,11 +296,7 @@ impl Ledger {
 
     /// Returns the completed operations sorted by return, with ties in history order.
     pub(crate) fn by_return(&self) -> Vec<u32> {
-        let ops = &self.ops;
-        let mut order = by_time(ops.len() as u32, |op| ops[op as usize].returned);
-        order.retain(|&op| ops[op as usize].returned != NEVER);
-        order.sort_by_key(|&op| ops[op as usize].moment());
-        order
+        by_return(&self.ops)
     }
 
     pub(crate) fn decide(&self, budget: &mut Budget<'_>) -> Decision {

@@ -4,7 +4,7 @@
 //! uninformative ones are dropped.
 
 use crate::history::{Atom, History, OperationId};
-use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, ValueIds, by_call, by_time, known_at};
+use crate::linearizability::methods::lowering::{Lowered, Moment, Timed, ValueIds, by_call, by_return, known_at};
 use crate::models::{Action, DataType};
 
 /// The effect of an operation on a register. Values are indices below [`Cells::values`].
@@ -98,13 +98,7 @@ impl Cells {
 
     /// Returns the completed operations sorted by return, with ties in history order.
     pub(crate) fn by_return(&self) -> Vec<u32> {
-        let ops = &self.ops;
-        let mut order = by_time(ops.len() as u32, |op| ops[op as usize].returned);
-        order.truncate(order.partition_point(|&op| ops[op as usize].returned != NEVER));
-        for equal in order.chunk_by_mut(|&one, &other| ops[one as usize].returned == ops[other as usize].returned) {
-            equal.sort_unstable_by_key(|&op| ops[op as usize].at);
-        }
-        order
+        by_return(&self.ops)
     }
 }
 

@@ -13,6 +13,7 @@ use super::local_repair::{self, UnplacedCas};
 use super::zones::Zones;
 use crate::linearizability::methods::decision::Contradiction;
 use crate::linearizability::methods::lowering::NONE;
+use crate::sort;
 
 /// Returns `order` with the misses inserted, or `None` if some miss has no gap although no three operations contradict
 /// each other.
@@ -26,7 +27,7 @@ pub(crate) fn place(zones: &Zones<'_>, order: Vec<u32>) -> Result<Option<Vec<u32
     }
     let gaps = Gaps::new(cells, &order);
     let (mut placed, unplaced) = gaps.fill(&misses);
-    placed.sort_by_key(|&(gap, _)| gap);
+    sort::by_key(&mut placed, |&(gap, _)| u64::from(gap));
     if unplaced.is_empty() {
         return Ok(Some(merge(&order, &placed)));
     }

@@ -16,6 +16,7 @@ use super::just_in_time;
 use crate::budget::Budget;
 use crate::linearizability::methods::decision::Decision;
 use crate::linearizability::methods::lowering::{NEVER, by_call};
+use crate::sort;
 
 /// The initial and maximum numbers of operations that a segment includes on each side of a miss's gaps.
 const REACH: usize = 24;
@@ -46,7 +47,7 @@ pub(crate) fn arrange(
     let mut merged = Vec::with_capacity(cells.ops.len());
     let mut breakers = breakers(cells, order);
     let mut unplaced: Vec<UnplacedCas> = unplaced.to_vec();
-    unplaced.sort_unstable_by_key(|unplaced| unplaced.first);
+    sort::by_key(&mut unplaced, |unplaced| unplaced.first as u64);
     let mut misses = placed.iter().peekable();
     let mut copied = 0;
     let mut next = 0;

@@ -22,7 +22,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::sets::{SetOp, Sets};
 use crate::budget::Budget;
-use crate::linearizability::methods::lowering::{NEVER, NONE, by_time};
+use crate::linearizability::methods::lowering::{NEVER, NONE, by_return};
 use crate::linearizability::methods::paths::{Paths, Placement, SUPPLY, Slots};
 use crate::linearizability::methods::supply::{CLOSELY, Spare};
 
@@ -190,9 +190,7 @@ impl<'a> SetSweep<'a> {
 
     fn run(mut self, budget: &mut Budget<'_>) -> Result<SetOutcome, Inexact> {
         let ops = &self.sets.ops;
-        let mut by_return = by_time(ops.len() as u32, |op| ops[op as usize].returned);
-        by_return.retain(|&op| ops[op as usize].returned != NEVER);
-        by_return.sort_by_key(|&op| ops[op as usize].moment());
+        let by_return = by_return(ops);
         let mut called = 0;
         for (event, &due) in (0..).zip(&by_return) {
             let end = ops[due as usize].returned;

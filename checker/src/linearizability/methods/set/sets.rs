@@ -17,6 +17,7 @@ use crate::linearizability::methods::lowering::{Lowered, Moment, NEVER, Timed, V
 use crate::linearizability::methods::register::cells::{Cells, RegisterOp};
 use crate::linearizability::methods::register::{just_in_time, zones};
 use crate::models::{Action, DataType};
+use crate::sort;
 
 /// The effect of an operation on a set. Elements are small integers; `true` means present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,7 +151,7 @@ impl Sets {
                 },
             ));
         }
-        ops.sort_by_key(|&(element, op)| (element, op.call));
+        sort::by_key(&mut ops, |&(element, op)| (u64::from(element), op.call));
         let mut merged: Vec<(u64, u32, u32, u32)> = Vec::with_capacity(ops.len());
         for of_one in ops.chunk_by(|one, other| one.0 == other.0) {
             let cells = Cells {

@@ -13,6 +13,7 @@ use crate::history::{Atom, History, OPERATIONS, Op, Operation, OperationId, Outp
 use crate::linearizability::core::excerpt::Cut;
 use crate::linearizability::search::erased::AnyModel;
 use crate::models::{self, Access, Kind, accesses};
+use crate::sort;
 
 use taken::taken;
 
@@ -126,7 +127,7 @@ impl Case<'_> {
     /// Core and context, the latest call first.
     fn shown(&self) -> Vec<OperationId> {
         let mut shown: Vec<OperationId> = self.core.iter().chain(self.context).copied().collect();
-        shown.sort_by_key(|&id| std::cmp::Reverse(self.operation(id).call));
+        sort::by_key(&mut shown, |&id| u64::MAX - self.operation(id).call);
         shown
     }
 
