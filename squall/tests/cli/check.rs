@@ -468,7 +468,7 @@ fn stale_reads_have_a_verdict_of_their_own() {
     let path = witness.to_str().unwrap();
     let found = check("stale", &lines, &["--consistency", "stale:6", "--witness", path]);
     assert_eq!(verdict(&found), (Some(0), "bounded staleness".to_owned()), "{found:?}");
-    let written: serde_json::Value = serde_json::from_slice(&std::fs::read(&witness).unwrap()).unwrap();
+    let written: Value = serde_json::from_slice(&std::fs::read(&witness).unwrap()).unwrap();
     assert_eq!(written["orders"], serde_json::json!([[0, 2, 1]]), "{written}");
     let found = check("stale-too-much", &lines, &["--consistency", "stale:1"]);
     assert_eq!(
