@@ -107,3 +107,13 @@ fn every_field_of_the_released_schemas_is_there() {
 fn calls_end_with_the_released_exit_codes_and_json_fields() {
     require("outputs.txt", |binary| calls::observe(binary, "calls.txt"));
 }
+
+#[cfg(all(unix, feature = "bugs", feature = "queue"))]
+#[test]
+fn the_queue_has_its_released_commands_exit_codes_and_json_fields() {
+    require("queue.txt", |binary| {
+        let mut facts = help::observe(binary, &["fleet"]);
+        facts.0.extend(calls::observe(binary, "queue-calls.txt").0);
+        facts
+    });
+}
