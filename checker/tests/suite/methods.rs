@@ -50,6 +50,7 @@ impl Visitor for Both<'_> {
 /// the total.
 fn hold(model: &'static str, methods: &[Method], seeds: std::ops::Range<u64>) -> (u64, u64) {
     let (mut fast, mut all) = (0, 0);
+    let (mut compared, mut open) = (0, 0);
     for seed in seeds {
         for (values, unknown) in [
             (Values::Distinct, 0),
@@ -80,6 +81,7 @@ fn hold(model: &'static str, methods: &[Method], seeds: std::ops::Range<u64>) ->
                     is_open || report.is_linearizable() == searched.is_linearizable(),
                     "{shape:?}, seed {seed}:\n{report}\n{searched}"
                 );
+                *(if is_open { &mut open } else { &mut compared }) += 1;
                 if values == Values::Distinct {
                     all += 1;
                     fast += u64::from(report.methods.iter().any(|(method, _)| methods.contains(method)));
@@ -87,6 +89,11 @@ fn hold(model: &'static str, methods: &[Method], seeds: std::ops::Range<u64>) ->
             }
         }
     }
+    println!("{model}: {compared} compared, {open} left open");
+    assert!(
+        compared > 3 * open,
+        "{model}: {open} histories were left open, and only {compared} compared"
+    );
     (fast, all)
 }
 

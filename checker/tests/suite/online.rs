@@ -68,7 +68,24 @@ impl Visitor for FeedOnline<'_> {
     }
 }
 
-/// Checks the prefix up to each return offline, treating in-flight operations as having unknown outcomes.
+/// Checks the prefix of `history` up to the time `end` offline, treating in-flight operations as having unknown outcomes.
+fn is_impossible<M: Model>(history: &History, model: &M, end: u64) -> bool {
+    let mut known = History::new();
+    for id in history.ids() {
+        let operation = history.operation(id);
+        if operation.call <= end {
+            let id = known.invoke(operation.client, operation.call, op(history, &operation).borrowed());
+            if let Some(returned) = operation.returned.filter(|&returned| returned <= end) {
+                known.complete(id, returned, output(history, &operation).borrowed());
+            }
+        }
+    }
+    let report = check(&known, model, &Options::default()).expect("the operations fit the model");
+    assert!(!matches!(report.verdict, Verdict::Unknown(_)), "{report}");
+    !report.is_linearizable()
+}
+
+/// Finds the event with which the first impossible prefix ends.
 struct CheckPrefixes<'h>(&'h History);
 
 impl Visitor for CheckPrefixes<'_> {
@@ -76,26 +93,11 @@ impl Visitor for CheckPrefixes<'_> {
 
     fn visit<M: Model>(self, model: &M) -> Option<usize> {
         let events = events(self.0);
-        let is_impossible = |&end: &u64| {
-            let mut known = History::new();
-            for id in self.0.ids() {
-                let operation = self.0.operation(id);
-                if operation.call <= end {
-                    let id = known.invoke(operation.client, operation.call, op(self.0, &operation).borrowed());
-                    if let Some(returned) = operation.returned.filter(|&returned| returned <= end) {
-                        known.complete(id, returned, output(self.0, &operation).borrowed());
-                    }
-                }
-            }
-            let report = check(&known, model, &Options::default()).expect("the operations fit the model");
-            assert!(!matches!(report.verdict, Verdict::Unknown(_)), "{report}");
-            !report.is_linearizable()
-        };
         let mut ends: Vec<u64> = self.0.operations().filter_map(|operation| operation.returned).collect();
         ends.sort_unstable();
         ends.dedup();
         // Once a prefix is impossible, all longer ones are.
-        let possible = ends.partition_point(|end| !is_impossible(end));
+        let possible = ends.partition_point(|&end| !is_impossible(self.0, model, end));
         let end = ends.get(possible)?;
         Some(events.iter().filter(|(time, ..)| time <= end).count())
     }
@@ -175,11 +177,12 @@ fn an_order_is_left_at_the_event_at_which_the_history_becomes_impossible() {
         let long = long::history(shape(true), seed);
         let (error, event) = follow(&long).expect_err("one answer is stale");
         assert!(matches!(error, OutOfOrder::Refused(_)), "seed {seed}: {error}");
-        assert_eq!(
-            CheckPrefixes(&long.history).visit(&KeyValue),
-            Some(event),
-            "seed {seed}"
-        );
+        // Once a prefix is impossible all longer ones are, so two checks show that this one is the first.
+        let events = events(&long.history);
+        let (end, ..) = events[event - 1];
+        assert!(events.get(event).is_none_or(|next| next.0 > end), "seed {seed}");
+        assert!(is_impossible(&long.history, &KeyValue, end), "seed {seed}");
+        assert!(!is_impossible(&long.history, &KeyValue, end - 1), "seed {seed}");
     }
 }
 
