@@ -68,7 +68,8 @@ impl Visitor for FeedOnline<'_> {
     }
 }
 
-/// Checks the prefix of `history` up to the time `end` offline, treating in-flight operations as having unknown outcomes.
+/// Checks the prefix of `history` up to the time `end` offline, treating in-flight operations as having unknown
+/// outcomes.
 fn is_impossible<M: Model>(history: &History, model: &M, end: u64) -> bool {
     let mut known = History::new();
     for id in history.ids() {

@@ -15,17 +15,17 @@ const LEVELS: [&[u8]; 4] = [b"INFO", b"WARN", b"ERROR", b"DEBUG"];
 /// A file format of histories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// One JSON object per line: [`jsonl`](super::jsonl).
+    /// One JSON object per line: [`jsonl`].
     JsonLines,
     /// The same objects in an array, or over several lines each.
     JsonArray,
     /// Jepsen's events as JSON, in an array or one after another.
     JsonEvents,
-    /// Jepsen's EDN: [`jepsen`](super::jepsen).
+    /// Jepsen's EDN: [`jepsen`].
     JepsenEdn,
-    /// Lines of Jepsen's log: [`jepsen`](super::jepsen).
+    /// Lines of Jepsen's log: [`jepsen`].
     JepsenLog,
-    /// Jepsen's `history.txt`, with a process, type, function and value per line: [`jepsen`](super::jepsen).
+    /// Jepsen's `history.txt`, with a process, type, function and value per line: [`jepsen`].
     JepsenText,
     /// Porcupine's operations, in JSON.
     Porcupine,

@@ -1,9 +1,9 @@
 //! Reads and writes history files. A program that records its histories in memory needs none of this.
 //!
 //! `detect` tells the format from the content. `jsonl` is our own format, `jepsen` reads Jepsen's events from `edn`,
-//! from JSON or from a log, and `porcupine` reads the operations of etcd's tests. `stream` and `objects` cut a file into
-//! pieces of bounded size, `independent` finds where its keys are, `value` parses one value, and `error` and `nearest`
-//! say what is wrong with it.
+//! from JSON or from a log, and `porcupine` reads the operations of etcd's tests. `stream` and `objects` cut a file
+//! into pieces of bounded size, `independent` finds where its keys are, `value` parses one value, and `error` and
+//! `nearest` say what is wrong with it.
 
 mod detect;
 pub mod edn;

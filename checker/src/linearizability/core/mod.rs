@@ -8,7 +8,7 @@
 //! operations makes the rest explainable. (Freeing is monotone, so one pass over single operations is enough.)
 //!
 //! Both claims are verified. A core is proven impossible by an exhaustive search in which every other relevant
-//! operation is free ([`relevance`](relevance)). A subset is proven possible by an order, which is replayed
+//! operation is free ([`relevance`]). A subset is proven possible by an order, which is replayed
 //! against the model. If neither can be proven within the budget, no claim is made, and the core may not be minimal.
 //!
 //! The *context* closes the core. It is a minimal set of free operations that, with all others deleted, explains the
@@ -17,8 +17,8 @@
 //!
 //! This module chooses the candidate cores and the operations to free; it uses the common search.
 //!
-//! `excerpt` is the history as it was known at the impossible return, and `interference` stands in for the writes that a
-//! search leaves out.
+//! `excerpt` is the history as it was known at the impossible return, and `interference` stands in for the writes that
+//! a search leaves out.
 
 pub(super) mod excerpt;
 pub(super) mod interference;

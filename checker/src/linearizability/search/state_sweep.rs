@@ -1,12 +1,12 @@
 //! Decides any model with few states, using a sweep over calls and returns that keeps every non-dominated
 //! configuration.
 //!
-//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the state, the effects that in-flight
-//! operations still *owe*, and the operations that are still *usable*. An operation owes nothing once it could have
-//! taken effect unobserved: either because it leaves the state unchanged, or just before another operation that reaches
-//! the same state with or without it. It can still be used later instead, until it returns. Conflicts between several
-//! unobserved operations are ignored, so "impossible" is final, but success counts only if an explicit order can be
-//! reconstructed.
+//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the
+//! state, the effects that in-flight operations still *owe*, and the operations that are still *usable*. An operation
+//! owes nothing once it could have taken effect unobserved: either because it leaves the state unchanged, or just
+//! before another operation that reaches the same state with or without it. It can still be used later instead, until
+//! it returns. Conflicts between several unobserved operations are ignored, so "impossible" is final, but success
+//! counts only if an explicit order can be reconstructed.
 //!
 //! Operations of unknown outcome form an unlimited supply. If the order uses more than exist, the supply is counted
 //! ([`Spare`]).

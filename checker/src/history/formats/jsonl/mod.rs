@@ -8,8 +8,8 @@
 //! {"client":0,"op":"append","key":"0","value":"x","call":2,"return":3}
 //! ```
 //!
-//! [`OPERATIONS`](crate::history::OPERATIONS) lists every operation, its arguments (`value`, or `from` and `to`) and its
-//! possible responses: a value (`output`), a boolean (`ok`), or neither.
+//! [`OPERATIONS`](crate::history::OPERATIONS) lists every operation, its arguments (`value`, or `from` and `to`) and
+//! its possible responses: a value (`output`), a boolean (`ok`), or neither.
 //!
 //! `return: null` marks an unknown outcome, in which case `output` and `ok` are omitted. Keys and values may be any
 //! JSON. An object becomes a list of pairs sorted by name, and numbers compare by value. A client may continue after an

@@ -1,8 +1,8 @@
 //! Decides ledgers with a sweep over calls and returns that keeps every non-dominated configuration.
 //!
-//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the current state and the effects that
-//! in-flight operations still *owe*, and nothing is posted until a return requires it. The difference is that postings
-//! commute:
+//! As in [`just_in_time`](crate::linearizability::methods::register::just_in_time), a configuration consists of the
+//! current state and the effects that in-flight operations still *owe*, and nothing is posted until a return requires
+//! it. The difference is that postings commute:
 //!
 //! 1. At a return, the sweep posts only the returning operation, or postings that lead to the result of an in-flight
 //!    read. Everything else can wait.

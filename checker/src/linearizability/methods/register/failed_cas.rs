@@ -6,7 +6,7 @@
 //! most one run is skipped. Placing a miss as early as possible leaves the most room for misses called after it
 //! returns.
 //!
-//! If a miss has no gap, the caller's contradictions or [`local_repair`](super::local_repair) decide the outcome.
+//! If a miss has no gap, the caller's contradictions or [`local_repair`] decide the outcome.
 
 use super::cells::{Cells, RegisterOp};
 use super::local_repair::{self, UnplacedCas};

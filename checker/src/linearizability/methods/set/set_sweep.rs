@@ -1,9 +1,9 @@
 //! Decides sets that are read as a whole, with a sweep over calls and returns that keeps every non-dominated
 //! configuration.
 //!
-//! The rules of [`just_in_time`](crate::linearizability::methods::register::just_in_time) apply to each element. A configuration consists of the set's
-//! contents, the effects that in-flight operations still *owe*, and the operations that are still *usable*. There are
-//! three additions.
+//! The rules of [`just_in_time`](crate::linearizability::methods::register::just_in_time) apply to each element. A
+//! configuration consists of the set's contents, the effects that in-flight operations still *owe*, and the operations
+//! that are still *usable*. There are three additions.
 //!
 //! 1. Configurations agree on nearly all elements, so each stores only its difference from a common *base*.
 //! 2. An operation on one element interacts with other elements only through a full read. At a return, the sweep
