@@ -1,7 +1,7 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants mutants-slice ci
-.PHONY: pairs instructions pgo foreign-history foreign-campaign
+.PHONY: package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -113,6 +113,14 @@ mutants: ## test all automatic mutants of the core and the service, and rewrite 
 
 mutants-slice: ## check that a twentieth of the killed mutants still die
 	$(MUTANTS) --verify --part 1/20 --out target/mutants-slice
+
+package: ## write the .crate files and an archive of the binary to target/package (needs jq)
+	tools/package/crates target/package
+	cargo build --locked --release -p squall-cli
+	tools/package/archive "$${CARGO_TARGET_DIR:-target}/release/squall" target/package
+
+test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
+	tools/package/test-install
 
 ci: ## what CI runs
 	bash .ci/run
