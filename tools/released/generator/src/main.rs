@@ -1,8 +1,8 @@
 //! Turns rustdoc's JSON of a release into Rust source that compiles only while every public item is usable as it was.
 //!
-//! `released-generator JSON_FOLDER OUT_FOLDER` reads `LIBRARY.json` (no features) and `LIBRARY+FEATURE.json`, and writes
-//! one `LIBRARY.rs` for each library. This file owns the files and the features; `names` says what an item is called,
-//! `syntax` prints types, and `checks` says what is demanded of each kind of item.
+//! `released-generator JSON_FOLDER OUT_FOLDER` reads `LIBRARY.json` (no features) and `LIBRARY+FEATURE.json`, and
+//! writes one `LIBRARY.rs` for each library. This file owns the files and the features; `names` says what an item is
+//! called, `syntax` prints types, and `checks` says what is demanded of each kind of item.
 
 mod checks;
 mod names;

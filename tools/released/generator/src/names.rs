@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Names that the lists use without importing them: the standard prelude's, and those of `items/src/demands.rs`.
 const RESERVED: &str = "AsMut AsRef Auto Box Clone Copy Default Demand DeserializeOwned DoubleEndedIterator Drop Eq \
-    ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Future Into IntoIterator Iterator New Option Ord PartialEq \
-    PartialOrd PhantomData Result Send Sized String Sync ToOwned ToString TryFrom TryInto Unpin Vec";
+    ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Future Into IntoIterator Iterator New Option Ord \
+    PartialEq PartialOrd PhantomData Result Send Sized String Sync ToOwned ToString TryFrom TryInto Unpin Vec";
 
 /// One way for a user to name an item.
 pub struct Export {
