@@ -148,6 +148,7 @@ fn guess_public_path(definition: &[String]) -> String {
         ["serde_core", "de", name @ "DeserializeOwned"] => format!("serde::de::{name}"),
         ["serde_core", .., name] => format!("serde::{name}"),
         ["clap_builder", .., name] => format!("clap::{name}"),
+        ["sqlx_core", .., name] => format!("sqlx::{name}"),
         [library, .., name] => format!("{library}::{name}"),
         _ => unreachable!("a type lies in a crate"),
     }

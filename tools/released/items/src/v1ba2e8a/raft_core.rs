@@ -152,42 +152,42 @@ implements!(raft_core_Snapshot: Clone+Debug+Eq+Hash+PartialEq+Auto);
 fields!(raft_core_Time {0:u64} as fn(u64)->raft_core_Time);
 fn _150(a:raft_core_Time,b:u64)->raft_core_Time{raft_core_Time::after(a,b)}
 implements!(raft_core_Time: Clone+Copy+Debug+Default+Eq+Ord+PartialEq+PartialOrd+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] pub use raft_core::wire::{Compression,Decoder,Encoder,Frame,Kind as wire_Kind,Limits as wire_Limits,Wire,WireError};
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] use bytes::{Bytes};
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] use raft_core::{wire as _};
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(Compression: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _156(a:&Decoder)->Result<(),WireError>{Decoder::finish(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _157(a:&Decoder)->bool{Decoder::is_broken(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _158(a:&Decoder)->u64{Decoder::position(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _159(a:&mut Decoder)->Option<Result<Frame,WireError>>{Decoder::next_frame(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _160(a:&mut Decoder,b:&[u8]){Decoder::push(a,b)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _161(a:wire_Limits)->Decoder{Decoder::new(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(Decoder: Debug+Iterator<Item=Result<raft_core_Message,WireError>>+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] const _:usize=Encoder::COMPRESS_FROM;
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _164(a:Encoder,b:Compression,c:usize)->Encoder{Encoder::compress(a,b,c)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _165(a:wire_Limits)->Encoder{Encoder::new(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _166<T>(a:&mut Encoder,b:&T,c:&mut Vec<u8>)->Result<(),WireError> where T:Wire{Encoder::encode::<T>(a,b,c)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(Encoder: Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _168(a:&Bytes,b:&wire_Limits)->Result<Frame,WireError>{Frame::read(a,b)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _169(a:&Frame)->wire_Kind{Frame::kind(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _170<'s>(a:&'s Frame)->&'s Bytes{Frame::bytes(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _171<T>(a:&Frame,b:&wire_Limits)->Result<T,WireError> where T:Wire{Frame::decode::<T>(a,b)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(Frame: Clone+Debug+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(HardState: Wire);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] // not checked, as `_` has no public path: const _:()={struct New<Z>(Z);impl<Z> Wire for New<Z> where Self:_{}};
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] // not checked, as `_` has no public path: implements!(@[Z][Z:Wire] Z: _);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fn _176(a:&WireError)->bool{WireError::is_fatal(a)}
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(WireError: Clone+Copy+Debug+Display+Eq+PartialEq+error_Error+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] variants!(WireError {Truncated{at:u64,needed:usize,have:usize},Version{at:u64,found:u8},HeaderChecksum{at:u64},UnknownHeader{at:u64,flags:u8,kind:u8,reserved:u8},TooLarge{at:u64,bytes:u64,max:usize},BodyChecksum{at:u64},NotBuilt{method:&'static str,feature:&'static str},Compression{method:&'static str,reason:&'static str},WrongKind{wanted:wire_Kind,found:wire_Kind},Malformed{body_at:usize,reason:&'static str},TooManyItems{body_at:usize,max:usize},Missing{field:&'static str},TooManyVoters{found:usize};..});
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] const _:u8=raft_core::wire::VERSION;
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(raft_core_Entry: Wire);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(raft_core_Message: Wire);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(raft_core_Snapshot: Wire);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(wire_Kind: Clone+Copy+Debug+Eq+PartialEq+Auto);
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] variants!(wire_Kind {Message,Entry,Snapshot,HardState});
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] const _:usize=wire_Limits::BODY_BYTES_CEILING;
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] fields!(wire_Limits {max_body_bytes:usize,max_items:usize});
-#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4"))] implements!(wire_Limits: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] pub use raft_core::wire::{Compression,Decoder,Encoder,Frame,Kind as wire_Kind,Limits as wire_Limits,Wire,WireError};
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] use bytes::{Bytes};
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] use raft_core::{wire as _};
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(Compression: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _156(a:&Decoder)->Result<(),WireError>{Decoder::finish(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _157(a:&Decoder)->bool{Decoder::is_broken(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _158(a:&Decoder)->u64{Decoder::position(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _159(a:&mut Decoder)->Option<Result<Frame,WireError>>{Decoder::next_frame(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _160(a:&mut Decoder,b:&[u8]){Decoder::push(a,b)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _161(a:wire_Limits)->Decoder{Decoder::new(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(Decoder: Debug+Iterator<Item=Result<raft_core_Message,WireError>>+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] const _:usize=Encoder::COMPRESS_FROM;
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _164(a:Encoder,b:Compression,c:usize)->Encoder{Encoder::compress(a,b,c)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _165(a:wire_Limits)->Encoder{Encoder::new(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _166<T>(a:&mut Encoder,b:&T,c:&mut Vec<u8>)->Result<(),WireError> where T:Wire{Encoder::encode::<T>(a,b,c)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(Encoder: Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _168(a:&Bytes,b:&wire_Limits)->Result<Frame,WireError>{Frame::read(a,b)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _169(a:&Frame)->wire_Kind{Frame::kind(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _170<'s>(a:&'s Frame)->&'s Bytes{Frame::bytes(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _171<T>(a:&Frame,b:&wire_Limits)->Result<T,WireError> where T:Wire{Frame::decode::<T>(a,b)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(Frame: Clone+Debug+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(HardState: Wire);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] // not checked, as `_` has no public path: const _:()={struct New<Z>(Z);impl<Z> Wire for New<Z> where Self:_{}};
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] // not checked, as `_` has no public path: implements!(@[Z][Z:Wire] Z: _);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fn _176(a:&WireError)->bool{WireError::is_fatal(a)}
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(WireError: Clone+Copy+Debug+Display+Eq+PartialEq+error_Error+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] variants!(WireError {Truncated{at:u64,needed:usize,have:usize},Version{at:u64,found:u8},HeaderChecksum{at:u64},UnknownHeader{at:u64,flags:u8,kind:u8,reserved:u8},TooLarge{at:u64,bytes:u64,max:usize},BodyChecksum{at:u64},NotBuilt{method:&'static str,feature:&'static str},Compression{method:&'static str,reason:&'static str},WrongKind{wanted:wire_Kind,found:wire_Kind},Malformed{body_at:usize,reason:&'static str},TooManyItems{body_at:usize,max:usize},Missing{field:&'static str},TooManyVoters{found:usize};..});
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] const _:u8=raft_core::wire::VERSION;
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(raft_core_Entry: Wire);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(raft_core_Message: Wire);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(raft_core_Snapshot: Wire);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(wire_Kind: Clone+Copy+Debug+Eq+PartialEq+Auto);
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] variants!(wire_Kind {Message,Entry,Snapshot,HardState});
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] const _:usize=wire_Limits::BODY_BYTES_CEILING;
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] fields!(wire_Limits {max_body_bytes:usize,max_items:usize});
+#[cfg(any(feature="raft-core-wire",feature="raft-core-wire-lz4",feature="raft-core-wire-zstd"))] implements!(wire_Limits: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
 #[cfg(feature="raft-core-bugs")] pub use raft_core::{Bug};
 #[cfg(feature="raft-core-bugs")] implements!(Bug: Clone+Copy+Debug+Eq+Hash+PartialEq+Auto);
 #[cfg(feature="raft-core-bugs")] variants!(Bug {TermVoteNotPersisted,SelfVoteAfterSend,VoteClearedSameTerm,VoteWithoutLogCheck,LogCompareComponentwise,StaleVoteRespCounted,VoteRespCountedPerMessage,IgnoreHigherTermInReply,AcceptStaleTermAppend,TermBumpWithoutStepDown,PreVoteLowTermDropped,PreCandidateKeepsLeader,FixedElectionTimeout,TimerResetByTraffic,NoPreVote,NoCheckQuorum,HalfQuorum,LearnerCounted,SingleVoterNeverCommits,CommitPriorTerm,CommitBreakAtOldTerm,SkipPrevTermCheck,TruncateUnconditionally,AppendWithoutTruncate,BatchGap,PrevZeroMatches,CommitNotCapped,CommitRegress,MatchRegress,AckLastIndex,NackAdvancesMatch,NackHintLastIndex,StaleNackRewinds,LateProgressReset,AckBeforePersist,IgnoreWriteError,LeaderSelfAckBeforePersist,ResumeLeaderAfterRestart,ElectOnUnpersistedLog,AsyncAppendAba,SnapshotSetsTerm,AcceptStaleSnapshot,PurgedPrevIsConflict,SnapshotBoundaryOffByOne,SnapshotDropsMatchingSuffix,SnapshotDropsConfig,SnapshotIndexAhead,CompactBeforeSnapshotDurable,SnapshotAckLost,UnionQuorum,ConfChangeBeforeTermCommit,LeaveJointEarly,ConfigNotRolledBack,RemovedLeaderQuitsEarly,LearnerRefusesVote,LearnerCampaigns,JoinerAcceptsOlderConfig,ReadIndexWithoutTermCommit,ReadIndexByTermParity,LocalLeaderRead,ReadQuorumMinusOne,ReadBeforeApplied,LeaseFromAckTime,LeaseIgnoresDrift,LeaseWithoutStickiness,LocalFollowerRead,ForwardedReadForgotten,TransferKeepsWriting,TransferToLaggard,ApplyUncommitted,InflightLeak,QuietWithLaggards,BackoffNotCleared,HeartbeatBackoffUncapped,NoProbeFallback});
@@ -213,3 +213,4 @@ implements!(raft_core_Time: Clone+Copy+Debug+Default+Eq+Ord+PartialEq+PartialOrd
 #[cfg(feature="raft-core-serde")] implements!(raft_core_Time: DeserializeOwned+Serialize);
 #[cfg(feature="raft-core-wire")] variants!(Compression {None;..});
 #[cfg(feature="raft-core-wire-lz4")] variants!(Compression {None,Lz4;..});
+#[cfg(feature="raft-core-wire-zstd")] variants!(Compression {None,Zstd{level:i32};..});

@@ -3,7 +3,7 @@ use super::*;
 pub use squall::atomic_file::fault::{Call as fault_Call,FailureMode,Injected};
 pub use squall::atomic_file::{AppendFile,AtomicFile};
 pub use squall::budget::{Damageable};
-pub use squall::bugs::{Ablation,BugReport,Finding,FinishedTrial,Plan,Quantile,Trial,TrialProgress};
+pub use squall::bugs::{Ablation,BugReport,Finding as bugs_Finding,FinishedTrial,Plan,Quantile,Trial,TrialProgress};
 pub use squall::campaign::choice::{Reason,Share};
 pub use squall::campaign::risk::{Forecast,Frequencies,Unseen};
 pub use squall::campaign::{Batch as campaign_Batch,Bisected,Entry as campaign_Entry,FailureStatus,Found,KnownFailure,Ledger,LedgerError,Night,NightSummary,Retried,RunSpec};
@@ -31,13 +31,13 @@ pub use squall::situations::{ClusterShape,Connectivity,Landmark,ServiceSignal,Si
 pub use squall::sweep::isolate::{Isolation,Limits as isolate_Limits};
 pub use squall::sweep::journal::{Early,Gap,Progressed,Record as journal_Record,Took};
 pub use squall::sweep::merge::{MergedSweep,SweepPart};
-pub use squall::sweep::{Group,Seeds,Sweep,SweepObserver,SweepProgress,SweepReport,SweepState,Tally};
+pub use squall::sweep::{Group,Seeds,Sweep as sweep_Sweep,SweepObserver,SweepProgress,SweepReport,SweepState,Tally};
 pub use squall::system::{Answer as system_Answer,Attempt as system_Attempt,Broken,Cluster as system_Cluster,ConfigOf,Info,Moment,NodeProgress,NodeStatus,NotPlanted,Obstacle,OwnProperty,PlantedBug,Property,Reporter,RequestOf,ResponseOf,Survivors,System as system_System,UnknownBug,UnknownSystem};
 pub use squall::tally::{Recoveries};
 pub use squall::timeline::faults::{Band};
 pub use squall::timeline::operations::{OperationStatus,Operations,RefusalRole,TracedOperation};
 pub use squall::timeline::state::{ActiveMembers,CustomRole,DisplayStatus,Node as state_Node,NodeLife,NodeState,ReportedState,RoleName};
-pub use squall::timeline::{Passage,Row,Timeline};
+pub use squall::timeline::{Passage,Row as timeline_Row,Timeline};
 pub use squall::timers::{Timers};
 pub use squall::verdict::{Failure,FailureKind};
 pub use squall::view::{Page};
@@ -104,8 +104,8 @@ fn _100(a:&Path)->io_Result<AtomicFile>{AtomicFile::create(a)}
 fn _101(a:AtomicFile)->io_Result<PathBuf>{AtomicFile::commit(a)}
 fn _102<'s>(a:&'s AtomicFile)->&'s Path{AtomicFile::path(a)}
 implements!(AtomicFile: Debug+Write+Auto);
-fields!(Band {kind:String,label:String,row:Row,end:Option<Row>,from:u64,to:u64,lanes:Vec<usize>});
-fn _105(a:&Band,b:Row)->bool{Band::is_in_force(a,b)}
+fields!(Band {kind:String,label:String,row:timeline_Row,end:Option<timeline_Row>,from:u64,to:u64,lanes:Vec<usize>});
+fn _105(a:&Band,b:timeline_Row)->bool{Band::is_in_force(a,b)}
 implements!(Band: Clone+Debug+Eq+PartialEq+Auto);
 implements!(BankCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::BankCall,squall::operation::objects::BankCall);
@@ -130,7 +130,7 @@ fn _126(a:&BugReport)->usize{BugReport::times_found_blind(a)}
 fn _127(a:&BugReport,b:usize)->Option<Quantile>{BugReport::blind_cpu_us(a,b)}
 fn _128(a:&BugReport,b:usize)->Option<Quantile>{BugReport::cpu_us(a,b)}
 fn _129(a:&BugReport,b:usize)->Option<Quantile>{BugReport::runs(a,b)}
-fn _130<'s>(a:&'s BugReport)->Option<&'s Finding>{BugReport::typical(a)}
+fn _130<'s>(a:&'s BugReport)->Option<&'s bugs_Finding>{BugReport::typical(a)}
 implements!(BugReport: Clone+Debug+Serialize+Auto);
 fields!(Builtin {name:&'static str,about:String,text:&'static str});
 fn _133(a:&'static str,b:&'static str)->Builtin{Builtin::new(a,b)}
@@ -314,8 +314,6 @@ fn _310(a:Feature)->String{Feature::name(a)}
 implements!(Feature: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Feature {Setting(&'static Setting,&'static str),OneNode,EvenNodes,ManyNodes,Learners,Swaps,SingleChanges,Transfers,Campaigns,StickyClients,LightLoad,MostlyReads,LargeValues,Objects,LastingLoss});
 same!(squall::prelude::FileId,simulator::FileId);
-fields!(Finding {scenario:String,seed:u64,steered:bool,kind:FailureKind,property:String,signature:String});
-implements!(Finding: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(FinishedTrial {bug:String,range:u64,blind:bool,trial:Trial});
 implements!(FinishedTrial: Clone+Debug+DeserializeOwned+PartialEq+Serialize+Auto);
 implements!(Fires: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
@@ -323,44 +321,44 @@ variants!(Fires {Derived,Off,At(Rate)});
 implements!(Flip: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Flip {PreVote,CheckQuorum,Batches,Window,Compression});
 const _:Flips=Flips::ALL;
-fn _323(a:Flips)->Vec<String>{Flips::names(a)}
-fn _324(a:Flips,b:Flip)->bool{Flips::has(a,b)}
-fn _325(a:impl FnMut(Flip)->bool)->Option<Flips>{Flips::of(a)}
+fn _321(a:Flips)->Vec<String>{Flips::names(a)}
+fn _322(a:Flips,b:Flip)->bool{Flips::has(a,b)}
+fn _323(a:impl FnMut(Flip)->bool)->Option<Flips>{Flips::of(a)}
 implements!(Flips: Clone+Copy+Debug+DeserializeOwned+Eq+PartialEq+Serialize+TryFrom<Vec<String>>+Auto);
 fields!(Forecast {runs:u64,tenths:u64,least:u64,most:u64});
 implements!(Forecast: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
-fn _329<'a>(a:&'a Scenario,b:&'a Parameters,c:u64,d:Option<&'static PlantedBug>)->Result<Fork<'a>,Box<Failure>>{<Fork<'a>>::new(a,b,c,d)}
-fn _330<'a>(a:&Fork<'a>)->Fork<'a>{<Fork<'a>>::copied(a)}
-fn _331<'a>(a:&Fork<'a>,b:u64,c:simulator_Time,d:bool)->Option<Box<Failure>>{<Fork<'a>>::future(a,b,c,d)}
-fn _332<'a>(a:&mut Fork<'a>,b:simulator_Time)->Result<(),Box<Failure>>{<Fork<'a>>::advance(a,b)}
-fn _333<'a>(a:(&'a Scenario,&'a RunPlan),b:&'a Parameters,c:Option<&'static PlantedBug>)->Result<Fork<'a>,Box<Failure>>{<Fork<'a>>::with_run_plan(a,b,c)}
+fn _327<'a>(a:&'a Scenario,b:&'a Parameters,c:u64,d:Option<&'static PlantedBug>)->Result<Fork<'a>,Box<Failure>>{<Fork<'a>>::new(a,b,c,d)}
+fn _328<'a>(a:&Fork<'a>)->Fork<'a>{<Fork<'a>>::copied(a)}
+fn _329<'a>(a:&Fork<'a>,b:u64,c:simulator_Time,d:bool)->Option<Box<Failure>>{<Fork<'a>>::future(a,b,c,d)}
+fn _330<'a>(a:&mut Fork<'a>,b:simulator_Time)->Result<(),Box<Failure>>{<Fork<'a>>::advance(a,b)}
+fn _331<'a>(a:(&'a Scenario,&'a RunPlan),b:&'a Parameters,c:Option<&'static PlantedBug>)->Result<Fork<'a>,Box<Failure>>{<Fork<'a>>::with_run_plan(a,b,c)}
 implements!(@['a][] Fork<'a>: Unpin);
 fields!(Found {run:RunSpec,failure:Failure});
 implements!(Found: Clone+Debug+DeserializeOwned+Serialize+Auto);
 fields!(Frequencies {runs:u64,counts:Vec<u64>});
-fn _338(a:&Frequencies)->Option<Unseen>{Frequencies::unseen(a)}
-fn _339(a:&Frequencies,b:u64)->Forecast{Frequencies::forecast(a,b)}
+fn _336(a:&Frequencies)->Option<Unseen>{Frequencies::unseen(a)}
+fn _337(a:&Frequencies,b:u64)->Forecast{Frequencies::forecast(a,b)}
 implements!(Frequencies: Clone+Debug+Default+Eq+PartialEq+Auto);
 implements!(Gap: Clone+Copy+Debug+Display+Eq+PartialEq+error_Error+Auto);
 variants!(Gap {Jobs{from:u64,next:u64},Unknown});
-fn _343(a:Goal)->String{Goal::name(a)}
+fn _341(a:Goal)->String{Goal::name(a)}
 implements!(Goal: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Goal {Class(FaultClass),Situation(Situation),Fault(usize)});
 fields!(Group {failure:Failure,count:u64,scenario:usize,seed:Option<u64>});
 implements!(Group: Clone+Debug+DeserializeOwned+Eq+JsonSchema+PartialEq+Serialize+Auto);
-fn _348(a:&Groups,b:u16)->Vec<(u16,u16)>{Groups::apart(a,b)}
-fn _349(a:&Groups,b:u16)->Vec<Vec<u16>>{Groups::of(a,b)}
+fn _346(a:&Groups,b:u16)->Vec<(u16,u16)>{Groups::apart(a,b)}
+fn _347(a:&Groups,b:u16)->Vec<Vec<u16>>{Groups::of(a,b)}
 implements!(Groups: Clone+Copy+Debug+Display+Eq+PartialEq+Auto);
 implements!(Identity: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Identity {New,Old});
 implements!(Impaired: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Impaired {Around{target:scenario_Target,side:Side,clients:bool},Between(Groups),Links(NamedLinks)});
 fields!(Ineffective {subject:String,path:String,why:String,remedy:String});
-fn _356(a:&Ineffective,b:&str,c:&str,d:&[(String,String)])->ScenarioError{Ineffective::located(a,b,c,d)}
+fn _354(a:&Ineffective,b:&str,c:&str,d:&[(String,String)])->ScenarioError{Ineffective::located(a,b,c,d)}
 implements!(Ineffective: Clone+Debug+Display+Eq+PartialEq+Auto);
 fields!(Info {name:&'static str,about:&'static str,models:&'static [scenario_Model],situations:Vec<Situation>,log_properties:Vec<&'static str>,own_properties:Vec<(&'static str,&'static str)>,scenarios:Vec<Builtin>,bugs:&'static [PlantedBug],ladder:&'static [PlantedBug],drills:&'static [PlantedBug],not_planted:&'static [NotPlanted],known:KnownNames});
-fn _359(a:&Info,b:&str)->Result<&'static PlantedBug,UnknownBug>{Info::bug(a,b)}
-fn _360<'s>(a:&'s Info,b:&str)->Result<&'s Builtin,UnknownScenario>{Info::scenario(a,b)}
+fn _357(a:&Info,b:&str)->Result<&'static PlantedBug,UnknownBug>{Info::bug(a,b)}
+fn _358<'s>(a:&'s Info,b:&str)->Result<&'s Builtin,UnknownScenario>{Info::scenario(a,b)}
 implements!(Info: Debug+Auto);
 fields!(IngredientColumn {name:String,cells:Vec<Option<String>>});
 implements!(IngredientColumn: Clone+Debug+Eq+PartialEq+Serialize+Auto);
@@ -373,18 +371,18 @@ implements!(JudgedEvent: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Seria
 alias!(Key = u16);
 same!(squall::prelude::Key,squall::operation::Key);
 fields!(KnownFailure {failure:Failure,run:RunSpec,shown:usize,found:usize,last:usize,runs:u64,now:FailureStatus,since:Option<String>});
-fn _373(a:&KnownFailure)->bool{KnownFailure::is_open(a)}
+fn _371(a:&KnownFailure)->bool{KnownFailure::is_open(a)}
 implements!(KnownFailure: Clone+Debug+Auto);
 fields!(KnownNames {system:&'static str,systems:fn(&str)->Option<KnownNames>,models:&'static [scenario_Model],properties:&'static [&'static str],fault_classes:&'static [&'static str],situations:&'static [&'static str],swarm_classes:&'static [&'static str],message_kinds:&'static [&'static str],settings:&'static [Setting],system_keys:&'static [&'static str],cluster_keys:&'static [&'static str],node_keys:&'static [&'static str],client_connections:bool});
 implements!(KnownNames: Clone+Copy+Debug+Eq+PartialEq+Auto);
 implements!(Landmark: Clone+Copy+Debug+Eq+Ord+PartialEq+PartialOrd+Auto);
 variants!(Landmark {Situation(Situation),Shape(ClusterShape)});
 fields!(Ledger {nights:Vec<NightSummary>,known:Vec<KnownFailure>;..});
-fn _380(a:&Ledger)->Frequencies{Ledger::seen(a)}
-fn _381(a:&Ledger)->Frequencies{Ledger::situations_seen(a)}
-fn _382(a:&Ledger,b:&str)->Option<u64>{Ledger::next_seed(a,b)}
-fn _383(a:&mut Ledger,b:campaign_Entry)->Result<(),LedgerError>{Ledger::add(a,b)}
-fn _384<'s>(a:&'s Ledger,b:&str)->Option<&'s KnownFailure>{Ledger::find(a,b)}
+fn _378(a:&Ledger)->Frequencies{Ledger::seen(a)}
+fn _379(a:&Ledger)->Frequencies{Ledger::situations_seen(a)}
+fn _380(a:&Ledger,b:&str)->Option<u64>{Ledger::next_seed(a,b)}
+fn _381(a:&mut Ledger,b:campaign_Entry)->Result<(),LedgerError>{Ledger::add(a,b)}
+fn _382<'s>(a:&'s Ledger,b:&str)->Option<&'s KnownFailure>{Ledger::find(a,b)}
 implements!(Ledger: Clone+Debug+Default+Auto);
 implements!(LedgerError: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 variants!(LedgerError {NoNight,Unknown(String),Runs(String)});
@@ -409,68 +407,68 @@ fields!(LogSummary {commit:u64,applied:u64,last:u64,spans:Vec<(u64,u64,u64)>});
 implements!(LogSummary: Clone+Debug+Default+Eq+PartialEq+Serialize+Auto);
 fields!(LogWrite {hard:Option<(u64,Option<u32>)>,installed:Option<LogMark>,entries:Vec<EntryMark>});
 implements!(LogWrite: Clone+Debug+Default+Auto);
-fn _409(a:&Logbook)->properties_Role{Logbook::role(a)}
-fn _410(a:&Logbook)->u64{Logbook::term(a)}
-fn _411(a:&mut Logbook,b:LogWrite){Logbook::durable(a,b)}
-fn _412(a:&mut Logbook,b:Observation<'static>){Logbook::note(a,b)}
-fn _413(a:&mut Logbook,b:u64,c:&logbook_Members){Logbook::holds(a,b,c)}
-fn _414<P>(a:&mut Logbook,b:&[EntryMark],c:&mut Context<'_,P>) where P:Process{Logbook::appended::<P>(a,b,c)}
-fn _415<P>(a:&mut Logbook,b:EntryMark,c:u64,d:&mut Context<'_,P>) where P:Process{Logbook::applied::<P>(a,b,c,d)}
-fn _416<P>(a:&mut Logbook,b:LogMark,c:&mut Context<'_,P>) where P:Process{Logbook::installed::<P>(a,b,c)}
-fn _417<P>(a:&mut Logbook,b:LogMark,c:u64,d:&mut Context<'_,P>) where P:Process{Logbook::snapshot::<P>(a,b,c,d)}
-fn _418<P>(a:&mut Logbook,b:properties_Role,c:u64,d:Option<u32>,e:&mut Context<'_,P>) where P:Process{Logbook::set_role::<P>(a,b,c,d,e)}
-fn _419<P>(a:&mut Logbook,b:u64,c:&logbook_Members,d:&mut Context<'_,P>) where P:Process{Logbook::acts_under::<P>(a,b,c,d)}
-fn _420<P>(a:&mut Logbook,b:u64,c:&mut Context<'_,P>) where P:Process{Logbook::committed::<P>(a,b,c)}
-fn _421<P>(a:&mut Logbook,b:u64,c:&mut Context<'_,P>) where P:Process{Logbook::truncated::<P>(a,b,c)}
-fn _422<P>(a:RecoveredState,b:&mut Context<'_,P>)->Logbook where P:Process{Logbook::new::<P>(a,b)}
-fn _423<T>(a:&mut Logbook,b:&mut T)->Result<(),T::Stop> where T:Reporter{Logbook::tell::<T>(a,b)}
+fn _407(a:&Logbook)->properties_Role{Logbook::role(a)}
+fn _408(a:&Logbook)->u64{Logbook::term(a)}
+fn _409(a:&mut Logbook,b:LogWrite){Logbook::durable(a,b)}
+fn _410(a:&mut Logbook,b:Observation<'static>){Logbook::note(a,b)}
+fn _411(a:&mut Logbook,b:u64,c:&logbook_Members){Logbook::holds(a,b,c)}
+fn _412<P>(a:&mut Logbook,b:&[EntryMark],c:&mut Context<'_,P>) where P:Process{Logbook::appended::<P>(a,b,c)}
+fn _413<P>(a:&mut Logbook,b:EntryMark,c:u64,d:&mut Context<'_,P>) where P:Process{Logbook::applied::<P>(a,b,c,d)}
+fn _414<P>(a:&mut Logbook,b:LogMark,c:&mut Context<'_,P>) where P:Process{Logbook::installed::<P>(a,b,c)}
+fn _415<P>(a:&mut Logbook,b:LogMark,c:u64,d:&mut Context<'_,P>) where P:Process{Logbook::snapshot::<P>(a,b,c,d)}
+fn _416<P>(a:&mut Logbook,b:properties_Role,c:u64,d:Option<u32>,e:&mut Context<'_,P>) where P:Process{Logbook::set_role::<P>(a,b,c,d,e)}
+fn _417<P>(a:&mut Logbook,b:u64,c:&logbook_Members,d:&mut Context<'_,P>) where P:Process{Logbook::acts_under::<P>(a,b,c,d)}
+fn _418<P>(a:&mut Logbook,b:u64,c:&mut Context<'_,P>) where P:Process{Logbook::committed::<P>(a,b,c)}
+fn _419<P>(a:&mut Logbook,b:u64,c:&mut Context<'_,P>) where P:Process{Logbook::truncated::<P>(a,b,c)}
+fn _420<P>(a:RecoveredState,b:&mut Context<'_,P>)->Logbook where P:Process{Logbook::new::<P>(a,b)}
+fn _421<T>(a:&mut Logbook,b:&mut T)->Result<(),T::Stop> where T:Reporter{Logbook::tell::<T>(a,b)}
 implements!(Logbook: Clone+Debug+Auto);
 fields!(Marks {every:u64,digests:String});
-fn _426(a:&Marks)->bool{Marks::is_empty(a)}
+fn _424(a:&Marks)->bool{Marks::is_empty(a)}
 implements!(Marks: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
-fn _428(a:&MergedSweep)->usize{MergedSweep::parts(a)}
-fn _429(a:&mut MergedSweep,b:&Group)->bool{MergedSweep::rescue(a,b)}
-fn _430(a:&mut MergedSweep,b:&Seeds,c:SweepPart){MergedSweep::add(a,b,c)}
-fn _431(a:MergedSweep,b:&[Scenario])->SweepReport{MergedSweep::report(a,b)}
-fn _432(a:usize)->MergedSweep{MergedSweep::new(a)}
+fn _426(a:&MergedSweep)->usize{MergedSweep::parts(a)}
+fn _427(a:&mut MergedSweep,b:&Group)->bool{MergedSweep::rescue(a,b)}
+fn _428(a:&mut MergedSweep,b:&Seeds,c:SweepPart){MergedSweep::add(a,b,c)}
+fn _429(a:MergedSweep,b:&[Scenario])->SweepReport{MergedSweep::report(a,b)}
+fn _430(a:usize)->MergedSweep{MergedSweep::new(a)}
 implements!(MergedSweep: Debug+Auto);
 const _:[Milestone;4]=Milestone::ALL;
-const fn _435(a:Milestone)->&'static str{Milestone::about(a)}
-const fn _436(a:Milestone)->&'static str{Milestone::name(a)}
+const fn _433(a:Milestone)->&'static str{Milestone::about(a)}
+const fn _434(a:Milestone)->&'static str{Milestone::name(a)}
 implements!(Milestone: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Milestone {Elect,Converge,Serve,Durable});
 fields!(MissedGoal {what:String,rate:Rate,enough:u64});
 implements!(MissedGoal: Clone+Debug+Eq+PartialEq+Auto);
 fields!(Mix {read:u32,write:u32,cas:u32,append:u32});
-fn _442(a:&Mix)->u32{Mix::total(a)}
+fn _440(a:&Mix)->u32{Mix::total(a)}
 implements!(Mix: Clone+Copy+Debug+Eq+PartialEq+Auto);
-fn _444<'a,'s,P>(a:&'s Moment<'a,P>)->impl Iterator<Item=(simulator_NodeId,&'a P)>+'s where P:Process{<Moment<'a,P>>::up(a)}
-fn _445<'a,P>(a:&Moment<'a,P>)->Option<&'a simulator_Step> where P:Process{<Moment<'a,P>>::step(a)}
-fn _446<'a,P>(a:&Moment<'a,P>)->Option<(simulator_NodeId,&'a P)> where P:Process{<Moment<'a,P>>::node(a)}
-fn _447<'a,P>(a:&Moment<'a,P>)->bool where P:Process{<Moment<'a,P>>::has_restarted(a)}
-fn _448<'a,P>(a:&Moment<'a,P>)->simulator_Time where P:Process{<Moment<'a,P>>::now(a)}
-fn _449<'a,P>(a:&Moment<'a,P>,b:simulator_NodeId)->Option<&'a P> where P:Process{<Moment<'a,P>>::process(a,b)}
+fn _442<'a,'s,P>(a:&'s Moment<'a,P>)->impl Iterator<Item=(simulator_NodeId,&'a P)>+'s where P:Process{<Moment<'a,P>>::up(a)}
+fn _443<'a,P>(a:&Moment<'a,P>)->Option<&'a simulator_Step> where P:Process{<Moment<'a,P>>::step(a)}
+fn _444<'a,P>(a:&Moment<'a,P>)->Option<(simulator_NodeId,&'a P)> where P:Process{<Moment<'a,P>>::node(a)}
+fn _445<'a,P>(a:&Moment<'a,P>)->bool where P:Process{<Moment<'a,P>>::has_restarted(a)}
+fn _446<'a,P>(a:&Moment<'a,P>)->simulator_Time where P:Process{<Moment<'a,P>>::now(a)}
+fn _447<'a,P>(a:&Moment<'a,P>,b:simulator_NodeId)->Option<&'a P> where P:Process{<Moment<'a,P>>::process(a,b)}
 implements!(@['a,P][P:Process] Moment<'a,P>: Unpin);
 same!(squall::prelude::Moment,squall::system::Moment);
-fn _452(a:&NamedLinks)->Vec<String>{NamedLinks::names(a)}
-fn _453<'s>(a:&'s NamedLinks)->impl Iterator<Item=(u16,u16,bool)>+'s{NamedLinks::links(a)}
+fn _450(a:&NamedLinks)->Vec<String>{NamedLinks::names(a)}
+fn _451<'s>(a:&'s NamedLinks)->impl Iterator<Item=(u16,u16,bool)>+'s{NamedLinks::links(a)}
 implements!(NamedLinks: Clone+Copy+Debug+Eq+PartialEq+Auto);
 fields!(Network {latency:DurationRange,tail_ppm:u32,tail_max_ns:u64,loss_ppm:u32,duplicate_ppm:u32,duplicate_delay_ns:u64,reorder_ppm:u32,reorder_delay_ns:u64,client_latency:DurationRange,client_connections:bool,links:Links});
 implements!(Network: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Never,simulator::Never);
 fields!(Night {began:String,commit:Option<String>,build:String,bug:Option<String>,host:Option<String>});
-fn _459(a:&Night,b:&Night)->bool{Night::is_same_code(a,b)}
+fn _457(a:&Night,b:&Night)->bool{Night::is_same_code(a,b)}
 implements!(Night: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(NightSummary {night:Night,scenarios:BTreeMap<String,Tally>,failed:BTreeMap<String,u64>,wall_ms:u64,cpu_ms:Option<u64>,is_over:bool});
-fn _462(a:&NightSummary)->Tally{NightSummary::total(a)}
-fn _463(a:&NightSummary)->u64{NightSummary::runs(a)}
+fn _460(a:&NightSummary)->Tally{NightSummary::total(a)}
+fn _461(a:&NightSummary)->u64{NightSummary::runs(a)}
 implements!(NightSummary: Clone+Debug+Auto);
 fields!(NoSuchEvent {seq:u64,first:u64,last:u64});
 implements!(NoSuchEvent: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
-fields!(NodeLife {states:Vec<(Row,NodeState)>,logs:Vec<(Row,RetainedLog)>,members:Vec<(Row,ActiveMembers)>});
-fn _468(a:&NodeLife,b:Row)->NodeState{NodeLife::state_at(a,b)}
-fn _469<'s>(a:&'s NodeLife,b:Row)->Option<&'s ActiveMembers>{NodeLife::members_at(a,b)}
-fn _470<'s>(a:&'s NodeLife,b:Row)->Option<&'s RetainedLog>{NodeLife::log_at(a,b)}
+fields!(NodeLife {states:Vec<(timeline_Row,NodeState)>,logs:Vec<(timeline_Row,RetainedLog)>,members:Vec<(timeline_Row,ActiveMembers)>});
+fn _466(a:&NodeLife,b:timeline_Row)->NodeState{NodeLife::state_at(a,b)}
+fn _467<'s>(a:&'s NodeLife,b:timeline_Row)->Option<&'s ActiveMembers>{NodeLife::members_at(a,b)}
+fn _468<'s>(a:&'s NodeLife,b:timeline_Row)->Option<&'s RetainedLog>{NodeLife::log_at(a,b)}
 implements!(NodeLife: Clone+Debug+Default+Auto);
 fields!(NodeOverrides {nodes:Vec<u16>;..});
 implements!(NodeOverrides: Clone+Debug+Eq+PartialEq+Auto);
@@ -478,11 +476,11 @@ fields!(NodeProgress {has:u64,applied:u64,decided:u64,receiving:(u64,u64)});
 implements!(NodeProgress: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
 same!(squall::prelude::NodeProgress,squall::system::NodeProgress);
 fields!(NodeState {stand:DisplayStatus,own:Option<CustomRole>,paused:bool,term:u64,vote:Option<u64>,commit:u64,applied:u64,last:u64,snapshot:u64});
-fn _478(a:&NodeState)->bool{NodeState::is_up(a)}
-fn _479(a:&NodeState)->bool{NodeState::leads(a)}
-fn _480(a:&NodeState)->u64{NodeState::epoch(a)}
-fn _481(a:&NodeState,b:ReportedState)->String{NodeState::in_words(a,b)}
-fn _482<'s>(a:&'s NodeState)->&'s str{NodeState::name(a)}
+fn _476(a:&NodeState)->bool{NodeState::is_up(a)}
+fn _477(a:&NodeState)->bool{NodeState::leads(a)}
+fn _478(a:&NodeState)->u64{NodeState::epoch(a)}
+fn _479(a:&NodeState,b:ReportedState)->String{NodeState::in_words(a,b)}
+fn _480<'s>(a:&'s NodeState)->&'s str{NodeState::name(a)}
 implements!(NodeState: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
 fields!(NodeStatus {word:&'static str,epoch:u64,is_primary:Option<bool>});
 implements!(NodeStatus: Clone+Copy+Debug+Eq+PartialEq+Auto);
@@ -491,10 +489,10 @@ fields!(NodeSummary {node:String,stand:String,paused:bool,epoch:Option<u64>,elec
 implements!(NodeSummary: Clone+Debug+Eq+PartialEq+Serialize+Auto);
 fields!(NotPlanted {id:&'static str,name:&'static str,reason:&'static str});
 implements!(NotPlanted: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
-fn _491(a:&Object,b:&objects_Call)->CallResult{Object::query(a,b)}
-fn _492(a:&Object,b:u64)->u64{Object::hash(a,b)}
-fn _493(a:&mut Object,b:&objects_Call)->CallResult{Object::apply(a,b)}
-fn _494(a:&objects_Call)->Object{Object::new(a)}
+fn _489(a:&Object,b:&objects_Call)->CallResult{Object::query(a,b)}
+fn _490(a:&Object,b:u64)->u64{Object::hash(a,b)}
+fn _491(a:&mut Object,b:&objects_Call)->CallResult{Object::apply(a,b)}
+fn _492(a:&objects_Call)->Object{Object::new(a)}
 implements!(Object: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::Object,squall::operation::objects::Object);
 variants!(Object {Counter(_),Set(_),Queue(_),Stack(_),PriorityQueue(_),List(_),Log(_),Registers(_),Bank(_),Lock(_),Order(_)});
@@ -504,11 +502,11 @@ implements!(Obstacle: Clone+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Obstacle,squall::system::Obstacle);
 fields!(OffsetRange {min_ns:i64,max_ns:i64});
 implements!(OffsetRange: Clone+Copy+Debug+Eq+PartialEq+Auto);
-fn _504(a:&Online)->bool{Online::is_broken(a)}
-fn _505(a:&mut Online,b:&Observation<'_>){Online::observe(a,b)}
-fn _506(a:&mut Online,b:u16,c:&client_Client){Online::look(a,b,c)}
-fn _507(a:Online)->Option<Online>{Online::without_order(a)}
-fn _508(a:scenario_Model,b:u16)->Online{Online::new(a,b)}
+fn _502(a:&Online)->bool{Online::is_broken(a)}
+fn _503(a:&mut Online,b:&Observation<'_>){Online::observe(a,b)}
+fn _504(a:&mut Online,b:u16,c:&client_Client){Online::look(a,b,c)}
+fn _505(a:Online)->Option<Online>{Online::without_order(a)}
+fn _506(a:scenario_Model,b:u16)->Online{Online::new(a,b)}
 implements!(Online: Unpin);
 fields!(OperationRecord {process:u32,call:simulator_Time,event:u64,operation:operation_Operation,returned:Option<(simulator_Time,Reply)>,end:Option<u64>,command:(u32,u64),applied:Option<u64>});
 implements!(OperationRecord: Clone+Debug+Eq+PartialEq+Auto);
@@ -524,48 +522,48 @@ implements!(OrderCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto)
 same!(squall::prelude::objects::OrderCall,squall::operation::objects::OrderCall);
 variants!(OrderCall {Transition(OrderState,OrderState),Read});
 fields!(OrderMix {change:u32,replace:u32,transfer:u32,campaign:u32,single:u32});
-fn _524(a:&OrderMix)->u32{OrderMix::total(a)}
+fn _522(a:&OrderMix)->u32{OrderMix::total(a)}
 implements!(OrderMix: Clone+Copy+Debug+Eq+PartialEq+Auto);
-const fn _526(a:OrderState)->&'static [OrderState]{OrderState::next(a)}
-const fn _527(a:OrderState)->Option<&'static str>{OrderState::name(a)}
-fn _528(a:&str)->Option<OrderState>{OrderState::from_name(a)}
+const fn _524(a:OrderState)->&'static [OrderState]{OrderState::next(a)}
+const fn _525(a:OrderState)->Option<&'static str>{OrderState::name(a)}
+fn _526(a:&str)->Option<OrderState>{OrderState::from_name(a)}
 implements!(OrderState: Clone+Copy+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::OrderState,squall::operation::objects::OrderState);
 variants!(OrderState {None,Placed,Paid,Shipped,Delivered,Cancelled,Returned,Refunded});
 fields!(Origin {tool:String,scenario:String,seed:String,steered:bool,size:Size});
-fn _533(a:&Origin,b:&str)->String{Origin::qualified(a,b)}
+fn _531(a:&Origin,b:&str)->String{Origin::qualified(a,b)}
 implements!(Origin: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(@[P][P:Process] OwnProperty<P> {name:&'static str,about:&'static str;..});
-fn _536<P,J>(a:&'static str,b:&'static str)->OwnProperty<P> where P:Process,J:Property<P>+Default{<OwnProperty<P>>::new::<J>(a,b)}
-fn _537<P,J>(a:&'static str,b:&'static str,c:impl Fn(&system_Cluster<'_>)->J+'static)->OwnProperty<P> where P:Process,J:Property<P>{<OwnProperty<P>>::with::<J>(a,b,c)}
+fn _534<P,J>(a:&'static str,b:&'static str)->OwnProperty<P> where P:Process,J:Property<P>+Default{<OwnProperty<P>>::new::<J>(a,b)}
+fn _535<P,J>(a:&'static str,b:&'static str,c:impl Fn(&system_Cluster<'_>)->J+'static)->OwnProperty<P> where P:Process,J:Property<P>{<OwnProperty<P>>::with::<J>(a,b,c)}
 implements!(@[P][P:Process] OwnProperty<P>: Unpin);
 same!(squall::prelude::OwnProperty,squall::system::OwnProperty);
 fields!(Pace {election_ns:u64,elections_ns:u64,operation_ns:u64,trip_ns:u64,votes_ns:u64,chance_ppm:u64});
-fn _541(a:&Pace)->u64{Pace::first_service_ns(a)}
-fn _542(a:&Pace,b:&Workload)->u64{Pace::patience_ns(a,b)}
-fn _543(a:&Scenario)->Pace{Pace::of_scenario(a)}
-fn _544(a:&scenario_Cluster,b:LogRules,c:&Network,d:&Disk)->Pace{Pace::of(a,b,c,d)}
+fn _539(a:&Pace)->u64{Pace::first_service_ns(a)}
+fn _540(a:&Pace,b:&Workload)->u64{Pace::patience_ns(a,b)}
+fn _541(a:&Scenario)->Pace{Pace::of_scenario(a)}
+fn _542(a:&scenario_Cluster,b:LogRules,c:&Network,d:&Disk)->Pace{Pace::of(a,b,c,d)}
 implements!(Pace: Clone+Copy+Debug+Eq+PartialEq+Auto);
 fields!(Page {html:String,events:usize,shown:usize});
 implements!(Page: Clone+Debug+Auto);
-fn _548(a:&Pairs)->u64{Pairs::runs(a)}
-fn _549(a:&Pairs)->usize{Pairs::reached(a)}
-fn _550(a:&Pairs,b:&str,c:pairs_Kind,d:&str)->u64{Pairs::together(a,b,c,d)}
-fn _551(a:&Pairs,b:u64)->u64{Pairs::per_million(a,b)}
-fn _552(a:&Scenario,b:&RunReport)->Pairs{Pairs::of(a,b)}
-fn _553(a:&mut Pairs,b:&Pairs){Pairs::merge(a,b)}
-fn _554(a:[Vec<String>;3])->Pairs{Pairs::none_of(a)}
-fn _555<'s>(a:&'s Pairs)->impl Iterator<Item=([&'s str;3],u64)>{Pairs::triples(a)}
-fn _556<'s>(a:&'s Pairs,b:pairs_Kind)->impl ExactSizeIterator<Item=&'s str>{Pairs::names(a,b)}
-fn _557<'s>(a:&'s Pairs,b:pairs_Kind)->impl Iterator<Item=([&'s str;2],u64)>{Pairs::pairs(a,b)}
+fn _546(a:&Pairs)->u64{Pairs::runs(a)}
+fn _547(a:&Pairs)->usize{Pairs::reached(a)}
+fn _548(a:&Pairs,b:&str,c:pairs_Kind,d:&str)->u64{Pairs::together(a,b,c,d)}
+fn _549(a:&Pairs,b:u64)->u64{Pairs::per_million(a,b)}
+fn _550(a:&Scenario,b:&RunReport)->Pairs{Pairs::of(a,b)}
+fn _551(a:&mut Pairs,b:&Pairs){Pairs::merge(a,b)}
+fn _552(a:[Vec<String>;3])->Pairs{Pairs::none_of(a)}
+fn _553<'s>(a:&'s Pairs)->impl Iterator<Item=([&'s str;3],u64)>{Pairs::triples(a)}
+fn _554<'s>(a:&'s Pairs,b:pairs_Kind)->impl ExactSizeIterator<Item=&'s str>{Pairs::names(a,b)}
+fn _555<'s>(a:&'s Pairs,b:pairs_Kind)->impl Iterator<Item=([&'s str;2],u64)>{Pairs::pairs(a,b)}
 implements!(Pairs: Clone+Debug+Default+DeserializeOwned+Eq+JsonSchema+PartialEq+Serialize+Auto);
 fields!(Parameters {nodes:u16,clients:u16,keys:u16,operations:u32,value_bytes:u64,sticky:bool,spares:u16,damageable:Damageable});
-fn _560(a:&Parameters)->u16{Parameters::all_nodes(a)}
-fn _561(a:&Parameters,b:&mut Scenario){Parameters::fix(a,b)}
-fn _562(a:&Scenario,b:u64)->Parameters{Parameters::new(a,b)}
+fn _558(a:&Parameters)->u16{Parameters::all_nodes(a)}
+fn _559(a:&Parameters,b:&mut Scenario){Parameters::fix(a,b)}
+fn _560(a:&Scenario,b:u64)->Parameters{Parameters::new(a,b)}
 implements!(Parameters: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
 same!(squall::parameters::Parameters,squall::setup::Parameters);
-fields!(Passage {sent:Row,ended:Option<Row>,lost:bool});
+fields!(Passage {sent:timeline_Row,ended:Option<timeline_Row>,lost:bool});
 implements!(Passage: Clone+Copy+Debug+Eq+PartialEq+Auto);
 fields!(PendingAction {action:FaultAction,fault:usize,origin:Option<FaultOrigin>,situation:Option<Situation>,after:u64});
 implements!(PendingAction: Clone+Debug+Eq+PartialEq+Auto);
@@ -573,29 +571,29 @@ implements!(PermanentLoss: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(PermanentLoss {None,Down,Cut,Any});
 fields!(@['a][] Plan<'a> {bugs:&'a [&'static PlantedBug],scenarios:&'a [Scenario],strategy:Option<Strategy>,ablation:Option<&'static Ablation>,budget:time_Duration,blind_budget:time_Duration,runs:u64,ranges:u64,first_range:u64,blind:bool,jobs:usize});
 implements!(@['a][] Plan<'a>: Clone+Debug+Auto);
-const fn _573(a:&'static str,b:&'static str,c:Option<&'static str>)->PlantedBug{PlantedBug::new(a,b,c)}
+const fn _571(a:&'static str,b:&'static str,c:Option<&'static str>)->PlantedBug{PlantedBug::new(a,b,c)}
 fields!(PlantedBug {id:&'static str,name:&'static str,about:&'static str,origin:&'static str,breaks:Option<&'static str>,exposed_by:&'static str,masked_by:&'static str,after:&'static [&'static str]});
-fn _575(a:&PlantedBug)->bool{PlantedBug::is_gated(a)}
-fn _576(a:&PlantedBug)->bool{PlantedBug::is_harmful(a)}
-fn _577(a:&PlantedBug)->impl DoubleEndedIterator<Item=Situation>{PlantedBug::gate(a)}
-fn _578(a:&PlantedBug,b:&str)->bool{PlantedBug::is_called(a,b)}
+fn _573(a:&PlantedBug)->bool{PlantedBug::is_gated(a)}
+fn _574(a:&PlantedBug)->bool{PlantedBug::is_harmful(a)}
+fn _575(a:&PlantedBug)->impl DoubleEndedIterator<Item=Situation>{PlantedBug::gate(a)}
+fn _576(a:&PlantedBug,b:&str)->bool{PlantedBug::is_called(a,b)}
 implements!(PlantedBug: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::PlantedBug,squall::system::PlantedBug);
 implements!(PriorityQueueCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::PriorityQueueCall,squall::operation::objects::PriorityQueueCall);
 variants!(PriorityQueueCall {Insert(i64),PopMin});
-fn _584<'a,S>(a:impl FnMut(&WorldOf<S>,&simulator_Step)+Send+'a)->Probe<'a> where S:system_System{<Probe<'a>>::new::<S>(a)}
+fn _582<'a,S>(a:impl FnMut(&WorldOf<S>,&simulator_Step)+Send+'a)->Probe<'a> where S:system_System{<Probe<'a>>::new::<S>(a)}
 implements!(@['a][] Probe<'a>: Send+Unpin);
 implements!(@['i0][] Probe<'i0>: Debug);
-fn _587(a:&Problem)->String{Problem::remedy(a)}
+fn _585(a:&Problem)->String{Problem::remedy(a)}
 implements!(Problem: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 variants!(Problem {Syntax{message:String},TooLong{bytes:usize,max:usize},DuplicateKey{key:String},Schema{found:String,supported:&'static str},UnknownKey{section:String,key:String,nearest:Option<&'static str>,known:&'static [&'static str]},ForeignKey{key:&'static str,kind:&'static str,kinds:Vec<&'static str>,known:&'static [&'static str]},Missing{section:String,key:&'static str,example:&'static str},WrongType{path:String,expected:String,found:String,example:String},Quantity{path:String,error:QuantityError,instead:String},OutOfRange{path:String,value:String,min:String,max:String},Inverted{path:String,first:String,second:String},UnknownWord{path:String,word:String,nearest:Option<String>,known:Vec<String>},Unfit{what:String,remedy:String}});
 same!(squall::prelude::Process,simulator::Process);
 implements!(Progressed: Clone+Debug+DeserializeOwned+JsonSchema+Serialize+Auto);
 const _:()={struct New<Z>(Z);impl<P,Z> Property<P> for New<Z> where P:Process,Self:Clone+'static{fn judge(self:&mut Self,_:&Moment<'_,P>)->Result<(),Broken>{loop{}}fn at_rest(self:&mut Self,_:&Moment<'_,P>)->Result<(),Broken>{loop{}}}};
 const _:()={struct New<Z>(Z);impl<P,Z> Property<P> for New<Z> where P:Process,Self:Clone+'static{fn judge(self:&mut Self,_:&Moment<'_,P>)->Result<(),Broken>{loop{}}}};
-fn _594<P,Z>(a:&mut Z,b:&Moment<'_,P>)->Result<(),Broken> where P:Process,Z:Property<P>{<Z as Property<P>>::at_rest(a,b)}
-fn _595<P,Z>(a:&mut Z,b:&Moment<'_,P>)->Result<(),Broken> where P:Process,Z:Property<P>{<Z as Property<P>>::judge(a,b)}
+fn _592<P,Z>(a:&mut Z,b:&Moment<'_,P>)->Result<(),Broken> where P:Process,Z:Property<P>{<Z as Property<P>>::at_rest(a,b)}
+fn _593<P,Z>(a:&mut Z,b:&Moment<'_,P>)->Result<(),Broken> where P:Process,Z:Property<P>{<Z as Property<P>>::judge(a,b)}
 implements!(@[P,Z][P:Process,Z:Property<P>] Z: Clone+'static);
 same!(squall::prelude::Property,squall::system::Property);
 fields!(PropertyDescription {name:String,about:Option<&'static str>,source:Option<&'static str>});
@@ -609,34 +607,34 @@ implements!(Question: Clone+Copy+Debug+Auto);
 implements!(QueueCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::QueueCall,squall::operation::objects::QueueCall);
 variants!(QueueCall {Enqueue(i64),Dequeue});
-fn _609(a:&RandomOperator)->Tasks{RandomOperator::tasks(a)}
-fn _610(a:&RandomOperator,b:simulator_Time)->bool{RandomOperator::is_done(a,b)}
-fn _611(a:OperatorConfig,b:u16)->RandomOperator{RandomOperator::new(a,b)}
-fn _612<'s>(a:&'s RandomOperator)->impl Iterator<Item=&'s Vec<u16>>{RandomOperator::asked(a)}
+fn _607(a:&RandomOperator)->Tasks{RandomOperator::tasks(a)}
+fn _608(a:&RandomOperator,b:simulator_Time)->bool{RandomOperator::is_done(a,b)}
+fn _609(a:OperatorConfig,b:u16)->RandomOperator{RandomOperator::new(a,b)}
+fn _610<'s>(a:&'s RandomOperator)->impl Iterator<Item=&'s Vec<u16>>{RandomOperator::asked(a)}
 implements!(RandomOperator: Clone+Debug+Auto);
 const _:Rate=Rate::NAMED;
-const fn _615(a:u32)->Rate{Rate::one_in(a)}
+const fn _613(a:u32)->Rate{Rate::one_in(a)}
 fields!(Rate {of:u32,runs:u32});
 implements!(Rate: Clone+Copy+Debug+Display+Eq+PartialEq+Auto);
 fields!(RatedGoal {what:Goal,rate:Rate});
 implements!(RatedGoal: Clone+Debug+Eq+PartialEq+Auto);
-fn _620(a:&Reached,b:&Scenario)->[Option<u64>;4]{Reached::in_timeouts(a,b)}
-fn _621(a:&Reached,b:Milestone)->Option<simulator_Duration>{Reached::at(a,b)}
+fn _618(a:&Reached,b:&Scenario)->[Option<u64>;4]{Reached::in_timeouts(a,b)}
+fn _619(a:&Reached,b:Milestone)->Option<simulator_Duration>{Reached::at(a,b)}
 implements!(Reached: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
-fn _623(a:Reason)->&'static str{Reason::about(a)}
-fn _624(a:Reason)->u64{Reason::factor(a)}
+fn _621(a:Reason)->&'static str{Reason::about(a)}
+fn _622(a:Reason)->u64{Reason::factor(a)}
 implements!(Reason: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Reason {New,FailedLately,ReachesRare});
 fields!(Recorded {verdict:Expectation,signature:Option<String>,message:Option<String>,judged:Option<JudgedEvent>,digest:String,events:u64,end:u64,marks:Marks});
-fn _628(a:&RunReport)->Recorded{Recorded::of(a)}
+fn _626(a:&RunReport)->Recorded{Recorded::of(a)}
 implements!(Recorded: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
-fn _630<T,P>(a:&mut Records<T>,b:&T,c:&mut Context<'_,P>) where T:Serialize+de_DeserializeOwned,P:Process{<Records<T>>::append::<P>(a,b,c)}
-fn _631<T,P>(a:&mut Records<T>,b:&mut Context<'_,P>)->SyncToken where T:Serialize+de_DeserializeOwned,P:Process{<Records<T>>::sync::<P>(a,b)}
-fn _632<T>(a:&DiskImage<'_>)->(Records<T>,Vec<T>) where T:Serialize+de_DeserializeOwned{<Records<T>>::recover(a)}
-fn _633<T>(a:&Records<T>)->bool where T:Serialize+de_DeserializeOwned{<Records<T>>::is_empty(a)}
-fn _634<T>(a:&Records<T>)->u64 where T:Serialize+de_DeserializeOwned{<Records<T>>::len(a)}
-fn _635<T>(a:&Records<T>,b:SyncToken)->bool where T:Serialize+de_DeserializeOwned{<Records<T>>::is_durable(a,b)}
-fn _636<T>(a:&mut Records<T>,b:SyncToken) where T:Serialize+de_DeserializeOwned{<Records<T>>::synced(a,b)}
+fn _628<T,P>(a:&mut Records<T>,b:&T,c:&mut Context<'_,P>) where T:Serialize+de_DeserializeOwned,P:Process{<Records<T>>::append::<P>(a,b,c)}
+fn _629<T,P>(a:&mut Records<T>,b:&mut Context<'_,P>)->SyncToken where T:Serialize+de_DeserializeOwned,P:Process{<Records<T>>::sync::<P>(a,b)}
+fn _630<T>(a:&DiskImage<'_>)->(Records<T>,Vec<T>) where T:Serialize+de_DeserializeOwned{<Records<T>>::recover(a)}
+fn _631<T>(a:&Records<T>)->bool where T:Serialize+de_DeserializeOwned{<Records<T>>::is_empty(a)}
+fn _632<T>(a:&Records<T>)->u64 where T:Serialize+de_DeserializeOwned{<Records<T>>::len(a)}
+fn _633<T>(a:&Records<T>,b:SyncToken)->bool where T:Serialize+de_DeserializeOwned{<Records<T>>::is_durable(a,b)}
+fn _634<T>(a:&mut Records<T>,b:SyncToken) where T:Serialize+de_DeserializeOwned{<Records<T>>::synced(a,b)}
 implements!(@[T][T:Clone] Records<T>: Clone);
 implements!(@[T][T:Debug] Records<T>: Debug);
 implements!(@[T][] Records<T>: Auto);
@@ -646,17 +644,17 @@ implements!(RecoveredState: Clone+Debug+Default+Auto);
 alias!(Recoveries = [u64;10]);
 fields!(Recovery {lasting:PermanentLoss,elect:u32,converge:u32,serve:u32,durable:u32});
 implements!(Recovery: Clone+Copy+Debug+Eq+PartialEq+Auto);
-fn _646(a:&RecoveryProgress)->(Milestone,simulator_Time){RecoveryProgress::next_deadline(a)}
-fn _647(a:&RecoveryProgress)->Reached{RecoveryProgress::reached(a)}
-fn _648(a:&RecoveryProgress)->simulator_Time{RecoveryProgress::next_look(a)}
-fn _649<S>(a:&S,b:&Scenario,c:simulator_Time,d:simulator_Duration,e:&WorldOf<S>)->RecoveryProgress where S:system_System{RecoveryProgress::new::<S>(a,b,c,d,e)}
-fn _650<S>(a:&mut RecoveryProgress,b:&S,c:&WorldOf<S>,d:&BTreeSet<simulator_NodeId>) where S:system_System{RecoveryProgress::sample_remaining_work::<S>(a,b,c,d)}
-fn _651<S>(a:&mut RecoveryProgress,b:&S,c:&WorldOf<S>,d:&BTreeSet<simulator_NodeId>)->bool where S:system_System{RecoveryProgress::look::<S>(a,b,c,d)}
-fn _652<S>(a:&mut RecoveryProgress,b:&S,c:Milestone,d:&WorldOf<S>,e:&BTreeSet<simulator_NodeId>)->bool where S:system_System{RecoveryProgress::extend_deadline::<S>(a,b,c,d,e)}
+fn _644(a:&RecoveryProgress)->(Milestone,simulator_Time){RecoveryProgress::next_deadline(a)}
+fn _645(a:&RecoveryProgress)->Reached{RecoveryProgress::reached(a)}
+fn _646(a:&RecoveryProgress)->simulator_Time{RecoveryProgress::next_look(a)}
+fn _647<S>(a:&S,b:&Scenario,c:simulator_Time,d:simulator_Duration,e:&WorldOf<S>)->RecoveryProgress where S:system_System{RecoveryProgress::new::<S>(a,b,c,d,e)}
+fn _648<S>(a:&mut RecoveryProgress,b:&S,c:&WorldOf<S>,d:&BTreeSet<simulator_NodeId>) where S:system_System{RecoveryProgress::sample_remaining_work::<S>(a,b,c,d)}
+fn _649<S>(a:&mut RecoveryProgress,b:&S,c:&WorldOf<S>,d:&BTreeSet<simulator_NodeId>)->bool where S:system_System{RecoveryProgress::look::<S>(a,b,c,d)}
+fn _650<S>(a:&mut RecoveryProgress,b:&S,c:Milestone,d:&WorldOf<S>,e:&BTreeSet<simulator_NodeId>)->bool where S:system_System{RecoveryProgress::extend_deadline::<S>(a,b,c,d,e)}
 implements!(RecoveryProgress: Clone+Debug+Auto);
 implements!(RefusalRole: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
 variants!(RefusalRole {None,Stuck,Core,Context});
-fn _656(a:Registered)->&'static Info{Registered::info(a)}
+fn _654(a:Registered)->&'static Info{Registered::info(a)}
 implements!(@[S][S:system_System] Registered: From<S>);
 implements!(Registered: Clone+Copy+Debug+Auto);
 implements!(RegistersCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
@@ -669,86 +667,85 @@ implements!(Reply: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::Reply,squall::operation::Reply);
 variants!(Reply {Value{value:operation_Value},Done,Swapped{swapped:bool},Answer{answer:CallResult},NotLeader{leader:Option<u16>},Unknown,Refused,Expired});
 fields!(ReportedState {roles:bool,log:bool,words:bool,epochs:bool,primaries:bool});
-fn _669(a:&Timeline<'_>)->ReportedState{ReportedState::of(a)}
-fn _670(a:ReportedState)->bool{ReportedState::leaders(a)}
-fn _671(a:ReportedState,b:ReportedState)->ReportedState{ReportedState::or(a,b)}
+fn _667(a:&Timeline<'_>)->ReportedState{ReportedState::of(a)}
+fn _668(a:ReportedState)->bool{ReportedState::leaders(a)}
+fn _669(a:ReportedState,b:ReportedState)->ReportedState{ReportedState::or(a,b)}
 implements!(ReportedState: Clone+Copy+Debug+Default+Eq+PartialEq+Serialize+Auto);
 bounded!(@[Z][Z:Reporter] <Z as Reporter>::Stop: );
 const _:()={struct New<ZStop,Z>(ZStop,Z);impl<ZStop,Z> Reporter for New<ZStop,Z>{type Stop=ZStop;fn observation(self:&mut Self,_:&Observation<'_>)->Result<(),ZStop>{loop{}}fn sometimes(self:&mut Self,_:&str){loop{}}fn signal(self:&mut Self,_:ServiceSignal){loop{}}}};
 const _:()={struct New<ZStop,Z>(ZStop,Z);impl<ZStop,Z> Reporter for New<ZStop,Z>{type Stop=ZStop;fn observation(self:&mut Self,_:&Observation<'_>)->Result<(),ZStop>{loop{}}fn took_effect(self:&mut Self,_:(u32,u64),_:u64){loop{}}fn sometimes(self:&mut Self,_:&str){loop{}}fn signal(self:&mut Self,_:ServiceSignal){loop{}}}};
-fn _676<Z>(a:&mut Z,b:&Observation<'_>)->Result<(),Z::Stop> where Z:Reporter{<Z as Reporter>::observation(a,b)}
-fn _677<Z>(a:&mut Z,b:&str) where Z:Reporter{<Z as Reporter>::sometimes(a,b)}
-fn _678<Z>(a:&mut Z,b:(u32,u64),c:u64) where Z:Reporter{<Z as Reporter>::took_effect(a,b,c)}
-fn _679<Z>(a:&mut Z,b:ServiceSignal) where Z:Reporter{<Z as Reporter>::signal(a,b)}
+fn _674<Z>(a:&mut Z,b:&Observation<'_>)->Result<(),Z::Stop> where Z:Reporter{<Z as Reporter>::observation(a,b)}
+fn _675<Z>(a:&mut Z,b:&str) where Z:Reporter{<Z as Reporter>::sometimes(a,b)}
+fn _676<Z>(a:&mut Z,b:(u32,u64),c:u64) where Z:Reporter{<Z as Reporter>::took_effect(a,b,c)}
+fn _677<Z>(a:&mut Z,b:ServiceSignal) where Z:Reporter{<Z as Reporter>::signal(a,b)}
 same!(squall::prelude::Reporter,squall::system::Reporter);
 alias!(@[S][S:system_System] RequestOf<S> = <<S as system_System>::Process as Process>::Request);
 alias!(@[S][S:system_System] ResponseOf<S> = <<S as system_System>::Process as Process>::Response);
 fields!(Retried {signature:String,now:FailureStatus});
 implements!(Retried: Clone+Debug+DeserializeOwned+Serialize+Auto);
 const _:usize=RoleName::MAX;
-fn _686(a:&str)->RoleName{RoleName::new(a)}
-fn _687<'s>(a:&'s RoleName)->&'s str{RoleName::as_str(a)}
+fn _684(a:&str)->RoleName{RoleName::new(a)}
+fn _685<'s>(a:&'s RoleName)->&'s str{RoleName::as_str(a)}
 implements!(RoleName: Clone+Copy+Debug+Display+Eq+Ord+PartialEq+PartialOrd+Auto);
 implements!(RotForm: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(RotForm {Any,Bits,Sector,Tail});
-alias!(Row = usize);
 fields!(RunOptions {bug:Option<&'static PlantedBug>,trace:bool,run_plan:bool,marks:Option<NonZeroU64>,limit:Option<SizeLimit>,digest:DigestAlgorithm,sightings:bool});
 implements!(RunOptions: Clone+Copy+Debug+Default+Auto);
 fields!(RunPlan {faults:Vec<ScheduledFault>,losses:Vec<FaultAction>,clients:Vec<Tasks>,orders:Option<Tasks>,damageable:Damageable,flips:Option<Flips>,decisions:Arc<Decisions>});
-fn _695(a:&RunPlan)->bool{RunPlan::replays_old(a)}
-fn _696(a:&RunPlan)->usize{RunPlan::operations(a)}
-fn _697(a:&RunPlan)->usize{RunPlan::strikes(a)}
-fn _698(a:&RunPlan,b:u16)->Tasks{RunPlan::tasks_of(a,b)}
-fn _699<'s>(a:&'s RunPlan)->impl Iterator<Item=&'s ScheduledFault>+'s{RunPlan::afterwards(a)}
-fn _700<'s>(a:&'s RunPlan)->impl Iterator<Item=PlannedFault>+'s{RunPlan::planned(a)}
-fn _701<S>(a:&WorldOf<S>,b:Option<usize>)->RunPlan where S:system_System{RunPlan::of::<S>(a,b)}
+fn _692(a:&RunPlan)->bool{RunPlan::replays_old(a)}
+fn _693(a:&RunPlan)->usize{RunPlan::operations(a)}
+fn _694(a:&RunPlan)->usize{RunPlan::strikes(a)}
+fn _695(a:&RunPlan,b:u16)->Tasks{RunPlan::tasks_of(a,b)}
+fn _696<'s>(a:&'s RunPlan)->impl Iterator<Item=&'s ScheduledFault>+'s{RunPlan::afterwards(a)}
+fn _697<'s>(a:&'s RunPlan)->impl Iterator<Item=PlannedFault>+'s{RunPlan::planned(a)}
+fn _698<S>(a:&WorldOf<S>,b:Option<usize>)->RunPlan where S:system_System{RunPlan::of::<S>(a,b)}
 implements!(RunPlan: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::run_plan::RunPlan,squall::capsule::RunPlan);
 fields!(RunReport {seed:u64,draw:Parameters,resolved:Option<Box<Scenario>>,failure:Option<Failure>,run_plan:Option<Box<RunPlan>>,marks:Vec<DigestMark>,digest:Digest,exposure:Exposure,effective:Vec<bool>,situations:Situations,sightings:Vec<Sighting>,recovered:[Option<u64>;4],events:u64,end:simulator_Time,operations:usize,unknown_outcomes:usize,committed:u64,history:History,trace:Vec<TraceEvent>,trace_events:u64,trace_left_out:u64});
-fn _705(a:&RunReport)->TraceFooter{RunReport::trace_footer(a)}
-fn _706(a:&RunReport,b:&str)->TraceHeader{RunReport::trace_header(a,b)}
-fn _707(a:u64,b:Parameters,c:Failure)->RunReport{RunReport::without_events(a,b,c)}
+fn _702(a:&RunReport)->TraceFooter{RunReport::trace_footer(a)}
+fn _703(a:&RunReport,b:&str)->TraceHeader{RunReport::trace_header(a,b)}
+fn _704(a:u64,b:Parameters,c:Failure)->RunReport{RunReport::without_events(a,b,c)}
 implements!(RunReport: Clone+Debug+Auto);
 fields!(RunSpec {scenario:String,set:Vec<(String,String)>,bug:Option<String>,seed:u64});
 implements!(RunSpec: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(Scenario {known:KnownNames,settings:Settings,name:String,about:String,cluster:scenario_Cluster,apart:Vec<NodeOverrides>,time:scenario_Timing,network:Network,disk:Disk,budget:Budget,clock:scenario_Clock,workload:Workload,operator:Option<Operator>,orders:Vec<ScriptedOrder>,faults:Vec<Fault>,recovery:Recovery,expect:Expect,swarm:Option<Swarm>,alternatives:Vec<Alternatives>});
-fn _712(a:&Scenario)->LogRules{Scenario::log_rules(a)}
-fn _713(a:&Scenario)->String{Scenario::to_toml(a)}
-fn _714(a:&Scenario,b:&Setting)->SettingValue{Scenario::setting(a,b)}
-fn _715(a:&Scenario,b:&Setting)->Vec<SettingValue>{Scenario::options(a,b)}
-fn _716(a:&Scenario,b:u16,c:&str)->Option<SettingValue>{Scenario::setting_of(a,b,c)}
-fn _717(a:&Scenario,b:u32)->u32{Scenario::fewest_voters(a,b)}
-fn _718(a:&mut Scenario,b:u64){Scenario::end_faults_at(a,b)}
-fn _719<'s>(a:&'s Scenario,b:u64)->Result<Cow<'s,Scenario>,ScenarioError>{Scenario::of_seed(a,b)}
+fn _709(a:&Scenario)->LogRules{Scenario::log_rules(a)}
+fn _710(a:&Scenario)->String{Scenario::to_toml(a)}
+fn _711(a:&Scenario,b:&Setting)->SettingValue{Scenario::setting(a,b)}
+fn _712(a:&Scenario,b:&Setting)->Vec<SettingValue>{Scenario::options(a,b)}
+fn _713(a:&Scenario,b:u16,c:&str)->Option<SettingValue>{Scenario::setting_of(a,b,c)}
+fn _714(a:&Scenario,b:u32)->u32{Scenario::fewest_voters(a,b)}
+fn _715(a:&mut Scenario,b:u64){Scenario::end_faults_at(a,b)}
+fn _716<'s>(a:&'s Scenario,b:u64)->Result<Cow<'s,Scenario>,ScenarioError>{Scenario::of_seed(a,b)}
 implements!(Scenario: Clone+Debug+Eq+PartialEq+Auto);
-fn _721<'s>(a:&'s ScenarioError)->&'s Problem{ScenarioError::problem(a)}
-fn _722<'s>(a:&'s ScenarioError)->&'s scenario_Place{ScenarioError::place(a)}
-fn _723<'s>(a:&'s ScenarioError)->&'s str{ScenarioError::source_name(a)}
+fn _718<'s>(a:&'s ScenarioError)->&'s Problem{ScenarioError::problem(a)}
+fn _719<'s>(a:&'s ScenarioError)->&'s scenario_Place{ScenarioError::place(a)}
+fn _720<'s>(a:&'s ScenarioError)->&'s str{ScenarioError::source_name(a)}
 implements!(ScenarioError: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 fields!(ScheduledFault {at:simulator_Time,after:u64,action:FaultAction});
 implements!(ScheduledFault: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::run_plan::ScheduledFault,squall::capsule::ScheduledFault);
 fields!(SchemaKey {path:String,form:scenario_Form,default:String,is_choice:bool,about:&'static str});
-fn _729(a:&SchemaKey)->String{SchemaKey::described(a)}
-fn _730<'s>(a:&'s SchemaKey)->Option<(&'s str,&'s str)>{SchemaKey::of_fault(a)}
+fn _726(a:&SchemaKey)->String{SchemaKey::described(a)}
+fn _727<'s>(a:&'s SchemaKey)->Option<(&'s str,&'s str)>{SchemaKey::of_fault(a)}
 implements!(SchemaKey: Clone+Debug+Eq+PartialEq+Auto);
-fn _732(a:&Script,b:ClientId,c:u16)->Vec<operation_Operation>{Script::share(a,b,c)}
-fn _733(a:&ScriptConfig)->Script{Script::new(a)}
-fn _734(a:&mut Script,b:&operation_Operation,c:&Reply,d:&mut Ctx<'_>)->Option<operation_Operation>{Script::answered(a,b,c,d)}
-fn _735(a:&mut Script,b:Unique,c:&mut Ctx<'_>)->operation_Operation{Script::draw(a,b,c)}
-fn _736(a:scenario_Model,b:u16)->u16{Script::keys_max(a,b)}
+fn _729(a:&Script,b:ClientId,c:u16)->Vec<operation_Operation>{Script::share(a,b,c)}
+fn _730(a:&ScriptConfig)->Script{Script::new(a)}
+fn _731(a:&mut Script,b:&operation_Operation,c:&Reply,d:&mut Ctx<'_>)->Option<operation_Operation>{Script::answered(a,b,c,d)}
+fn _732(a:&mut Script,b:Unique,c:&mut Ctx<'_>)->operation_Operation{Script::draw(a,b,c)}
+fn _733(a:scenario_Model,b:u16)->u16{Script::keys_max(a,b)}
 implements!(Script: Clone+Debug+Auto);
 variants!(Script {Texts(TextScript),Collection(_),Lists(_),Registers(_),Bank(_),Lock(_),Orders(_)});
 fields!(ScriptConfig {model:scenario_Model,keys:u16,mix:[u32;4],value_bytes:usize,chaos:simulator_Duration});
 implements!(ScriptConfig: Clone+Debug+Auto);
-fn _741(a:&ScriptedOrder,b:simulator_Time)->Scripted{Scripted::new(a,b)}
-fn _742<'s>(a:&'s Scripted)->&'s operation_Operation{Scripted::operation(a)}
+fn _738(a:&ScriptedOrder,b:simulator_Time)->Scripted{Scripted::new(a,b)}
+fn _739<'s>(a:&'s Scripted)->&'s operation_Operation{Scripted::operation(a)}
 implements!(Scripted: Clone+Debug+Auto);
 fields!(ScriptedOrder {at_ns:u64,timeout_ns:u64,order:scenario_Order});
 implements!(ScriptedOrder: Clone+Debug+Eq+PartialEq+Auto);
-fn _746(a:&Seeds)->u64{Seeds::count(a)}
-fn _747(a:&Seeds,b:u64)->u64{Seeds::at(a,b)}
-fn _748(a:&Seeds,b:usize)->Option<u64>{Seeds::runs(a,b)}
+fn _743(a:&Seeds)->u64{Seeds::count(a)}
+fn _744(a:&Seeds,b:u64)->u64{Seeds::at(a,b)}
+fn _745(a:&Seeds,b:usize)->Option<u64>{Seeds::runs(a,b)}
 implements!(Seeds: Clone+Debug+DeserializeOwned+Eq+JsonSchema+PartialEq+Serialize+Auto);
 variants!(Seeds {Range{first:u64,count:u64},List(Vec<u64>)});
 fields!(Sentence {seq:u64,t:u64,place:String,text:String});
@@ -759,33 +756,33 @@ variants!(ServiceSignal {Vote{from:u32,term:u64},StaleAppend,SnapshotChunk{term:
 implements!(SetCall: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::SetCall,squall::operation::objects::SetCall);
 variants!(SetCall {Add(i64),Remove(i64),Contains(i64),Read});
-const fn _759(a:&'static str,b:&'static [&'static str],c:&'static str)->Setting{Setting::word(a,b,c)}
-const fn _760(a:&'static str,b:(u32,u32),c:&'static str)->Setting{Setting::ratio_or_off(a,b,c)}
-const fn _761(a:&'static str,b:(u64,u64),c:&'static str)->Setting{Setting::duration_or_off(a,b,c)}
-const fn _762(a:&'static str,b:bool,c:&'static str)->Setting{Setting::flag(a,b,c)}
-const fn _763(a:&'static str,b:u32,c:(u32,u32),d:&'static str)->Setting{Setting::count(a,b,c,d)}
-const fn _764(a:&'static str,b:u32,c:(u32,u32),d:&'static str)->Setting{Setting::ratio(a,b,c,d)}
-const fn _765(a:&'static str,b:u64,c:(u64,u64),d:&'static str)->Setting{Setting::duration(a,b,c,d)}
-const fn _766(a:&'static str,b:u64,c:(u64,u64),d:&'static str)->Setting{Setting::size(a,b,c,d)}
-const fn _767(a:Setting)->Setting{Setting::cluster_wide(a)}
-const fn _768(a:Setting,b:&'static [SettingValue])->Setting{Setting::drawn(a,b)}
+const fn _756(a:&'static str,b:&'static [&'static str],c:&'static str)->Setting{Setting::word(a,b,c)}
+const fn _757(a:&'static str,b:(u32,u32),c:&'static str)->Setting{Setting::ratio_or_off(a,b,c)}
+const fn _758(a:&'static str,b:(u64,u64),c:&'static str)->Setting{Setting::duration_or_off(a,b,c)}
+const fn _759(a:&'static str,b:bool,c:&'static str)->Setting{Setting::flag(a,b,c)}
+const fn _760(a:&'static str,b:u32,c:(u32,u32),d:&'static str)->Setting{Setting::count(a,b,c,d)}
+const fn _761(a:&'static str,b:u32,c:(u32,u32),d:&'static str)->Setting{Setting::ratio(a,b,c,d)}
+const fn _762(a:&'static str,b:u64,c:(u64,u64),d:&'static str)->Setting{Setting::duration(a,b,c,d)}
+const fn _763(a:&'static str,b:u64,c:(u64,u64),d:&'static str)->Setting{Setting::size(a,b,c,d)}
+const fn _764(a:Setting)->Setting{Setting::cluster_wide(a)}
+const fn _765(a:Setting,b:&'static [SettingValue])->Setting{Setting::drawn(a,b)}
 fields!(Setting {name:&'static str,about:&'static str;..});
-fn _770(a:&Setting)->SettingValue{Setting::default(a)}
-fn _771(a:&Setting)->String{Setting::path(a)}
-fn _772(a:&Setting)->bool{Setting::is_in_cluster(a)}
+fn _767(a:&Setting)->SettingValue{Setting::default(a)}
+fn _768(a:&Setting)->String{Setting::path(a)}
+fn _769(a:&Setting)->bool{Setting::is_in_cluster(a)}
 implements!(Setting: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Setting,squall::scenario::Setting);
 implements!(SettingValue: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::SettingValue,squall::scenario::SettingValue);
 variants!(SettingValue {Flag(bool),Word(&'static str),Number(u64),Off});
-fn _778(a:&Settings,b:&KnownNames,c:&str)->Option<SettingValue>{Settings::get(a,b,c)}
+fn _775(a:&Settings,b:&KnownNames,c:&str)->Option<SettingValue>{Settings::get(a,b,c)}
 implements!(Settings: Clone+Debug+Eq+PartialEq+Auto);
 fields!(Share {weight:u64,events:u64,before:u64});
 implements!(Share: Clone+Copy+Debug+Eq+PartialEq+Auto);
 implements!(ShrinkError: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 variants!(ShrinkError {Passes,Stale{before:String,now:String},NonDeterminism(String)});
 const _:()={struct New<Z>(Z);impl<Z> ShrinkObserver for New<Z>{fn progress(self:&mut Self,_:&ShrinkProgress){loop{}}}};
-fn _785<Z>(a:&mut Z,b:&ShrinkProgress) where Z:ShrinkObserver{<Z as ShrinkObserver>::progress(a,b)}
+fn _782<Z>(a:&mut Z,b:&ShrinkProgress) where Z:ShrinkObserver{<Z as ShrinkObserver>::progress(a,b)}
 implements!(&dyn ShrinkObserver: Copy);
 fields!(ShrinkProgress {pass:&'static str,before:Size,now:Size,attempts:u64,elapsed:time_Duration});
 implements!(ShrinkProgress: Clone+Copy+Debug+Auto);
@@ -872,20 +869,20 @@ const _:Situation=Situation::VoterDemoted;
 const _:Situation=Situation::WholeClusterDown;
 const _:[&str;75]=Situation::NAMES;
 const _:[Situation;75]=Situation::ALL;
-fn _872()->impl Iterator<Item=Situation>{Situation::all()}
-fn _873()->impl Iterator<Item=Situation>{Situation::of_the_world()}
-fn _874(a:&str)->Option<Situation>{Situation::from_name(a)}
-fn _875(a:Situation)->&'static str{Situation::about(a)}
-fn _876(a:Situation)->&'static str{Situation::name(a)}
+fn _869()->impl Iterator<Item=Situation>{Situation::all()}
+fn _870()->impl Iterator<Item=Situation>{Situation::of_the_world()}
+fn _871(a:&str)->Option<Situation>{Situation::from_name(a)}
+fn _872(a:Situation)->&'static str{Situation::about(a)}
+fn _873(a:Situation)->&'static str{Situation::name(a)}
 implements!(Situation: Clone+Copy+Debug+Eq+Ord+PartialEq+PartialOrd+Auto);
 same!(squall::prelude::Situation,squall::situations::Situation);
-fn _879(a:&Situations)->Situations{Situations::present(a)}
-fn _880(a:&Situations,b:Situation)->u64{Situations::count(a,b)}
-fn _881(a:&mut Situations,b:&Situations){Situations::merge(a,b)}
-fn _882(a:&mut Situations,b:&[Situation]){Situations::admit(a,b)}
-fn _883(a:&mut Situations,b:Situation,c:u64){Situations::reached(a,b,c)}
-fn _884(a:impl IntoIterator<Item=Situation>)->Situations{Situations::of(a)}
-fn _885<'s>(a:&'s Situations)->impl Iterator<Item=(Situation,u64)>+'s{Situations::iter(a)}
+fn _876(a:&Situations)->Situations{Situations::present(a)}
+fn _877(a:&Situations,b:Situation)->u64{Situations::count(a,b)}
+fn _878(a:&mut Situations,b:&Situations){Situations::merge(a,b)}
+fn _879(a:&mut Situations,b:&[Situation]){Situations::admit(a,b)}
+fn _880(a:&mut Situations,b:Situation,c:u64){Situations::reached(a,b,c)}
+fn _881(a:impl IntoIterator<Item=Situation>)->Situations{Situations::of(a)}
+fn _882<'s>(a:&'s Situations)->impl Iterator<Item=(Situation,u64)>+'s{Situations::iter(a)}
 implements!(Situations: Clone+Copy+Debug+Default+Eq+PartialEq+Auto);
 fields!(Size {nodes:u16,clients:u16,faults:usize,operations:usize,decisions:usize,events:u64});
 implements!(Size: Clone+Copy+Debug+Default+DeserializeOwned+Eq+JsonSchema+PartialEq+Serialize+Auto);
@@ -902,87 +899,85 @@ variants!(StackCall {Push(i64),Pop});
 same!(squall::prelude::Stamp,simulator::Stamp);
 fields!(@['a][] Steering<'a> {branches:&'a [Branch],sink:Option<Box<dyn TraceSink>>,probe:Option<Probe<'a>>});
 implements!(@['a][] Steering<'a>: Default+Send+Unpin);
-fn _902()->Stopwatch{Stopwatch::start()}
-fn _903(a:&Stopwatch)->Option<time_Duration>{Stopwatch::cpu(a)}
-fn _904(a:&Stopwatch)->time_Duration{Stopwatch::elapsed(a)}
+fn _899()->Stopwatch{Stopwatch::start()}
+fn _900(a:&Stopwatch)->Option<time_Duration>{Stopwatch::cpu(a)}
+fn _901(a:&Stopwatch)->time_Duration{Stopwatch::elapsed(a)}
 implements!(Stopwatch: Clone+Copy+Debug+Auto);
 const _:[Strategy;2]=Strategy::ALL;
-const fn _907(a:Strategy)->&'static str{Strategy::about(a)}
-const fn _908(a:Strategy)->&'static str{Strategy::name(a)}
+const fn _904(a:Strategy)->&'static str{Strategy::about(a)}
+const fn _905(a:Strategy)->&'static str{Strategy::name(a)}
 implements!(Strategy: Clone+Copy+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 variants!(Strategy {Random,Branch});
 same!(squall::prelude::Stream,simulator::Stream);
-fn _912<'a,'s,P>(a:&'s Survivors<'a,P>)->impl Iterator<Item=(simulator_NodeId,&'a P)>+'s where P:Process{<Survivors<'a,P>>::up(a)}
-fn _913<'a,'s,P>(a:&'s Survivors<'a,P>)->impl Iterator<Item=(simulator_NodeId,Option<&'a P>)>+'s where P:Process{<Survivors<'a,P>>::each(a)}
-fn _914<'a,P,C>(a:&'a World<P,C>,b:&'a BTreeSet<simulator_NodeId>)->Survivors<'a,P> where P:Process,C:ClientOf<P>{<Survivors<'a,P>>::of::<C>(a,b)}
-fn _915<'a,P>(a:&Survivors<'a,P>)->usize where P:Process{<Survivors<'a,P>>::count(a)}
-fn _916<'a,P>(a:&Survivors<'a,P>,b:(simulator_NodeId,u64),c:impl Iterator<Item=simulator_NodeId>,d:impl Fn(&P)->u64)->Option<Obstacle> where P:Process{<Survivors<'a,P>>::member_behind(a,b,c,d)}
-fn _917<'a,P>(a:&Survivors<'a,P>,b:simulator_NodeId)->Option<&'a P> where P:Process{<Survivors<'a,P>>::process(a,b)}
+fn _909<'a,'s,P>(a:&'s Survivors<'a,P>)->impl Iterator<Item=(simulator_NodeId,&'a P)>+'s where P:Process{<Survivors<'a,P>>::up(a)}
+fn _910<'a,'s,P>(a:&'s Survivors<'a,P>)->impl Iterator<Item=(simulator_NodeId,Option<&'a P>)>+'s where P:Process{<Survivors<'a,P>>::each(a)}
+fn _911<'a,P,C>(a:&'a World<P,C>,b:&'a BTreeSet<simulator_NodeId>)->Survivors<'a,P> where P:Process,C:ClientOf<P>{<Survivors<'a,P>>::of::<C>(a,b)}
+fn _912<'a,P>(a:&Survivors<'a,P>)->usize where P:Process{<Survivors<'a,P>>::count(a)}
+fn _913<'a,P>(a:&Survivors<'a,P>,b:(simulator_NodeId,u64),c:impl Iterator<Item=simulator_NodeId>,d:impl Fn(&P)->u64)->Option<Obstacle> where P:Process{<Survivors<'a,P>>::member_behind(a,b,c,d)}
+fn _914<'a,P>(a:&Survivors<'a,P>,b:simulator_NodeId)->Option<&'a P> where P:Process{<Survivors<'a,P>>::process(a,b)}
 implements!(@['a,P][P:Process] Survivors<'a,P>: Unpin);
 same!(squall::prelude::Survivors,squall::system::Survivors);
 fields!(Swarm {share_ppm:u32,classes:Option<Vec<String>>,pairwise:bool,favour:Vec<String>,overrides:Vec<(String,String)>});
 implements!(Swarm: Clone+Debug+Eq+PartialEq+Auto);
-fields!(@['a][] Sweep<'a> {scenarios:&'a [Scenario],seeds:Seeds,bug:Option<&'static PlantedBug>,jobs:usize,time:Option<time_Duration>,max_fail:usize,verify_every:u64,isolation:Option<&'a Isolation>});
-implements!(@['a][] Sweep<'a>: Clone+Debug+Auto);
 const _:()={struct New<Z>(Z);impl<Z> SweepObserver for New<Z>{fn progress(self:&mut Self,_:&SweepProgress){loop{}}fn found(self:&mut Self,_:&Group){loop{}}fn keep(self:&mut Self,_:&journal_Record){loop{}}}};
 const _:()={struct New<Z>(Z);impl<Z> SweepObserver for New<Z>{fn progress(self:&mut Self,_:&SweepProgress){loop{}}fn found(self:&mut Self,_:&Group){loop{}}}};
-fn _926<Z>(a:&mut Z,b:&Group) where Z:SweepObserver{<Z as SweepObserver>::found(a,b)}
-fn _927<Z>(a:&mut Z,b:&SweepProgress) where Z:SweepObserver{<Z as SweepObserver>::progress(a,b)}
-fn _928<Z>(a:&mut Z,b:&journal_Record) where Z:SweepObserver{<Z as SweepObserver>::keep(a,b)}
+fn _921<Z>(a:&mut Z,b:&Group) where Z:SweepObserver{<Z as SweepObserver>::found(a,b)}
+fn _922<Z>(a:&mut Z,b:&SweepProgress) where Z:SweepObserver{<Z as SweepObserver>::progress(a,b)}
+fn _923<Z>(a:&mut Z,b:&journal_Record) where Z:SweepObserver{<Z as SweepObserver>::keep(a,b)}
 implements!(&dyn SweepObserver: Copy);
 fields!(SweepPart {begun:SweepState,took:Option<Took>});
 implements!(SweepPart: Clone+Debug+Auto);
 fields!(SweepProgress {done:u64,total:Option<u64>,failed:u64,elapsed:time_Duration});
 implements!(SweepProgress: Clone+Copy+Debug+Default+Auto);
 fields!(SweepReport {scenarios:Vec<Tally>,groups:Vec<Group>,beyond:Vec<Group>,thin:Vec<Vec<MissedGoal>>,stopped_early:bool,out_of_time:u64,interrupted:bool,wall:time_Duration,cpu:Option<time_Duration>,is_time_whole:bool,scenario_times:Vec<time_Duration>});
-fn _935(a:&SweepReport)->Option<FailureKind>{SweepReport::gravest(a)}
-fn _936(a:&SweepReport)->Took{SweepReport::took(a)}
+fn _930(a:&SweepReport)->Option<FailureKind>{SweepReport::gravest(a)}
+fn _931(a:&SweepReport)->Took{SweepReport::took(a)}
 implements!(SweepReport: Clone+Debug+Default+Auto);
-fn _938(a:&SweepState)->u64{SweepState::failed(a)}
-fn _939(a:&SweepState)->u64{SweepState::runs(a)}
-fn _940(a:&SweepState,b:usize)->bool{SweepState::is_over(a,b)}
-fn _941(a:&mut SweepState,b:journal_Record)->Result<(),Gap>{SweepState::add(a,b)}
-fn _942(a:usize)->SweepState{SweepState::new(a)}
-fn _943<'s>(a:&'s SweepState)->&'s [Group]{SweepState::groups(a)}
-fn _944<'s>(a:&'s SweepState)->&'s [Tally]{SweepState::tallies(a)}
+fn _933(a:&SweepState)->u64{SweepState::failed(a)}
+fn _934(a:&SweepState)->u64{SweepState::runs(a)}
+fn _935(a:&SweepState,b:usize)->bool{SweepState::is_over(a,b)}
+fn _936(a:&mut SweepState,b:journal_Record)->Result<(),Gap>{SweepState::add(a,b)}
+fn _937(a:usize)->SweepState{SweepState::new(a)}
+fn _938<'s>(a:&'s SweepState)->&'s [Group]{SweepState::groups(a)}
+fn _939<'s>(a:&'s SweepState)->&'s [Tally]{SweepState::tallies(a)}
 implements!(SweepState: Clone+Debug+Auto);
 same!(squall::prelude::SyncToken,simulator::SyncToken);
 fields!(Tally {runs:u64,failed:u64,verified:u64,events:u64,simulated_ns:u128,operations:u64,unknown_outcomes:u64,committed:u64,digests:u64,exposure:Exposure,situations:Situations,slowest:[u64;4],recoveries:[Recoveries;4],runs_with_fault:Exposure,runs_with_situation:Situations,runs_with_effect:Vec<u64>,pairs:Pairs});
-fn _948(a:&RunReport)->Tally{Tally::of(a)}
-fn _949(a:&mut Tally,b:&Tally){Tally::merge(a,b)}
+fn _943(a:&RunReport)->Tally{Tally::of(a)}
+fn _944(a:&mut Tally,b:&Tally){Tally::merge(a,b)}
 implements!(Tally: Clone+Debug+Default+Auto);
 same!(squall::tally::Tally,squall::sweep::Tally);
 fields!(Task {pause:simulator_Duration,operation:operation_Operation});
 implements!(Task: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(Tasks {tasks:Vec<Task>,rest:simulator_Duration});
-fn _955(a:&[simulator_Duration],b:impl Iterator<Item=operation_Operation>)->Tasks{Tasks::new(a,b)}
+fn _950(a:&[simulator_Duration],b:impl Iterator<Item=operation_Operation>)->Tasks{Tasks::new(a,b)}
 implements!(Tasks: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 implements!(TextScript: Clone+Debug+Auto);
 implements!(Thaw: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(Thaw {Any,Leap,On});
-fn _960()->ThreadStopwatch{ThreadStopwatch::start()}
-fn _961(a:&ThreadStopwatch)->time_Duration{ThreadStopwatch::cpu(a)}
+fn _955()->ThreadStopwatch{ThreadStopwatch::start()}
+fn _956(a:&ThreadStopwatch)->time_Duration{ThreadStopwatch::cpu(a)}
 implements!(ThreadStopwatch: Clone+Copy+Debug+Auto);
-fields!(@['a][] Timeline<'a> {trace:&'a Trace,events:Vec<&'a TraceEvent>,lanes:Vec<Endpoint>,causes:Vec<Option<Row>>;..});
-fn _964<'a>(a:&'a Trace)->Timeline<'a>{<Timeline<'a>>::new(a)}
-fn _965<'a>(a:&Timeline<'a>)->Option<Row>{<Timeline<'a>>::failing(a)}
-fn _966<'a>(a:&Timeline<'a>)->Option<String>{<Timeline<'a>>::cut_short(a)}
-fn _967<'a>(a:&Timeline<'a>)->Option<Violated>{<Timeline<'a>>::violated(a)}
-fn _968<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::failed(a)}
-fn _969<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::passed(a)}
-fn _970<'a>(a:&Timeline<'a>)->u64{<Timeline<'a>>::end(a)}
-fn _971<'a>(a:&Timeline<'a>)->usize{<Timeline<'a>>::nodes(a)}
-fn _972<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::lane_of(a,b)}
-fn _973<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::peer_of(a,b)}
-fn _974<'a>(a:&Timeline<'a>,b:Endpoint)->Option<usize>{<Timeline<'a>>::lane(a,b)}
-fn _975<'i0>(a:&Timeline<'i0>)->Vec<Passage>{<Timeline<'i0>>::passages(a)}
+fields!(@['a][] Timeline<'a> {trace:&'a Trace,events:Vec<&'a TraceEvent>,lanes:Vec<Endpoint>,causes:Vec<Option<timeline_Row>>;..});
+fn _959<'a>(a:&'a Trace)->Timeline<'a>{<Timeline<'a>>::new(a)}
+fn _960<'a>(a:&Timeline<'a>)->Option<String>{<Timeline<'a>>::cut_short(a)}
+fn _961<'a>(a:&Timeline<'a>)->Option<Violated>{<Timeline<'a>>::violated(a)}
+fn _962<'a>(a:&Timeline<'a>)->Option<timeline_Row>{<Timeline<'a>>::failing(a)}
+fn _963<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::failed(a)}
+fn _964<'a>(a:&Timeline<'a>)->bool{<Timeline<'a>>::passed(a)}
+fn _965<'a>(a:&Timeline<'a>)->u64{<Timeline<'a>>::end(a)}
+fn _966<'a>(a:&Timeline<'a>)->usize{<Timeline<'a>>::nodes(a)}
+fn _967<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::lane_of(a,b)}
+fn _968<'a>(a:&Timeline<'a>,b:&TraceEvent)->Option<usize>{<Timeline<'a>>::peer_of(a,b)}
+fn _969<'a>(a:&Timeline<'a>,b:Endpoint)->Option<usize>{<Timeline<'a>>::lane(a,b)}
+fn _970<'i0>(a:&Timeline<'i0>)->Vec<Passage>{<Timeline<'i0>>::passages(a)}
 implements!(@['a][] Timeline<'a>: Debug+Auto);
-fn _977<K,P>(a:&Timers<K>,b:&mut Context<'_,P>) where K:Ord+Copy,P:Process{<Timers<K>>::arm::<P>(a,b)}
-fn _978<K>(a:&Timers<K>)->Option<LocalTime> where K:Ord+Copy{<Timers<K>>::next(a)}
-fn _979<K>(a:&Timers<K>,b:K)->bool where K:Ord+Copy{<Timers<K>>::is_set(a,b)}
-fn _980<K>(a:&mut Timers<K>,b:K) where K:Ord+Copy{<Timers<K>>::clear(a,b)}
-fn _981<K>(a:&mut Timers<K>,b:K,c:LocalTime) where K:Ord+Copy{<Timers<K>>::set(a,b,c)}
-fn _982<K>(a:&mut Timers<K>,b:LocalTime)->Option<K> where K:Ord+Copy{<Timers<K>>::take_due(a,b)}
+fn _972<K,P>(a:&Timers<K>,b:&mut Context<'_,P>) where K:Ord+Copy,P:Process{<Timers<K>>::arm::<P>(a,b)}
+fn _973<K>(a:&Timers<K>)->Option<LocalTime> where K:Ord+Copy{<Timers<K>>::next(a)}
+fn _974<K>(a:&Timers<K>,b:K)->bool where K:Ord+Copy{<Timers<K>>::is_set(a,b)}
+fn _975<K>(a:&mut Timers<K>,b:K) where K:Ord+Copy{<Timers<K>>::clear(a,b)}
+fn _976<K>(a:&mut Timers<K>,b:K,c:LocalTime) where K:Ord+Copy{<Timers<K>>::set(a,b,c)}
+fn _977<K>(a:&mut Timers<K>,b:LocalTime)->Option<K> where K:Ord+Copy{<Timers<K>>::take_due(a,b)}
 implements!(@[K][K:Clone] Timers<K>: Clone);
 implements!(@[K][K:Debug] Timers<K>: Debug);
 implements!(@[K][K:Eq] Timers<K>: Eq);
@@ -995,23 +990,23 @@ implements!(@[K][] Timers<K>: Unpin);
 same!(squall::prelude::Timers,squall::timers::Timers);
 fields!(Took {wall_ms:u64,cpu_ms:Option<u64>,is_whole:bool});
 implements!(Took: Clone+Copy+Debug+Default+DeserializeOwned+JsonSchema+Serialize+Auto);
-fields!(TracedOperation {lane:usize,process:u32,call:Row,returned:Option<Row>,asked:String,answer:String,outcome:OperationStatus,point:Option<(u32,u64)>,part:RefusalRole});
+fields!(TracedOperation {lane:usize,process:u32,call:timeline_Row,returned:Option<timeline_Row>,asked:String,answer:String,outcome:OperationStatus,point:Option<(u32,u64)>,part:RefusalRole});
 implements!(TracedOperation: Clone+Debug+Eq+PartialEq+Auto);
-fields!(Trial {first_seed:u64,runs:u64,events:u64,cpu_us:u64,found:Option<Finding>});
+fields!(Trial {first_seed:u64,runs:u64,events:u64,cpu_us:u64,found:Option<bugs_Finding>});
 implements!(Trial: Clone+Debug+DeserializeOwned+PartialEq+Serialize+Auto);
 fields!(TrialProgress {done:u64,total:u64,found:u64});
 implements!(TrialProgress: Clone+Copy+Debug+Auto);
 fields!(Trigger {situation:&'static str,probability_ppm:u32,after:DurationRange,limit:u32});
 implements!(Trigger: Clone+Copy+Debug+Eq+PartialEq+Auto);
-fn _1003<'a,'b>(a:&Scenario,b:&'a Parameters,c:impl Iterator<Item=&'b ScheduledFault>)->Triggers<'a>{<Triggers<'a>>::given(a,b,c)}
-fn _1004<'a>(a:&Scenario,b:&'a Parameters,c:u64,d:&mut Watcher)->Triggers<'a>{<Triggers<'a>>::new(a,b,c,d)}
-fn _1005<'a>(a:&Triggers<'a>)->Option<simulator_Time>{<Triggers<'a>>::next(a)}
-fn _1006<'a>(a:&mut Triggers<'a>,b:&Scenario,c:u64,d:&[Fault],e:&mut Watcher){<Triggers<'a>>::branch(a,b,c,d,e)}
-fn _1007<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:Situation,d:Option<u32>){<Triggers<'a>>::reached(a,b,c,d)}
-fn _1008<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:u64)->Option<PendingAction>{<Triggers<'a>>::due(a,b,c)}
-fn _1009<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:usize,d:&FaultAction,e:Option<simulator_NodeId>){<Triggers<'a>>::applied(a,b,c,d,e)}
+fn _998<'a,'b>(a:&Scenario,b:&'a Parameters,c:impl Iterator<Item=&'b ScheduledFault>)->Triggers<'a>{<Triggers<'a>>::given(a,b,c)}
+fn _999<'a>(a:&Scenario,b:&'a Parameters,c:u64,d:&mut Watcher)->Triggers<'a>{<Triggers<'a>>::new(a,b,c,d)}
+fn _1000<'a>(a:&Triggers<'a>)->Option<simulator_Time>{<Triggers<'a>>::next(a)}
+fn _1001<'a>(a:&mut Triggers<'a>,b:&Scenario,c:u64,d:&[Fault],e:&mut Watcher){<Triggers<'a>>::branch(a,b,c,d,e)}
+fn _1002<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:Situation,d:Option<u32>){<Triggers<'a>>::reached(a,b,c,d)}
+fn _1003<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:u64)->Option<PendingAction>{<Triggers<'a>>::due(a,b,c)}
+fn _1004<'a>(a:&mut Triggers<'a>,b:simulator_Time,c:usize,d:&FaultAction,e:Option<simulator_NodeId>){<Triggers<'a>>::applied(a,b,c,d,e)}
 implements!(@['a][] Triggers<'a>: Clone+Auto);
-fn _1011(a:ClientId,b:u32)->Unique{Unique::new(a,b)}
+fn _1006(a:ClientId,b:u32)->Unique{Unique::new(a,b)}
 implements!(Unique: Clone+Copy+Debug+Eq+PartialEq+Auto);
 implements!(UnknownBug: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 fields!(UnknownScenario {name:String,nearest:Option<&'static str>});
@@ -1021,25 +1016,25 @@ implements!(UnknownSystem: Clone+Debug+Display+Eq+PartialEq+error_Error+Auto);
 fields!(Unseen {one_in:Option<u64>,at_most_one_in:u64,at_least_one_in:Option<u64>});
 implements!(Unseen: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
 implements!(Vec<String>: From<Flips>);
-fn _1021(a:&Watcher)->Option<(Situation,Option<u32>)>{Watcher::broken(a)}
-fn _1022(a:&Watcher)->bool{Watcher::is_waiting(a)}
-fn _1023(a:&mut Watcher)->Option<(Situation,Option<u32>)>{Watcher::take(a)}
-fn _1024(a:&mut Watcher)->Vec<Sighting>{Watcher::take_sightings(a)}
-fn _1025(a:&mut Watcher){Watcher::event_over(a)}
-fn _1026(a:&mut Watcher){Watcher::record_sightings(a)}
-fn _1027(a:&mut Watcher,b:Connectivity){Watcher::links(a,b)}
-fn _1028(a:&mut Watcher,b:Situation){Watcher::want(a,b)}
-fn _1029(a:&mut Watcher,b:Situation,c:usize){Watcher::reached(a,b,c)}
-fn _1030(a:&mut Watcher,b:impl DoubleEndedIterator<Item=Situation>){Watcher::wait_for(a,b)}
-fn _1031(a:&mut Watcher,b:impl Iterator<Item=Situation>,c:u64){Watcher::forbid(a,b,c)}
-fn _1032(a:&mut Watcher,b:u32,c:&Observation<'_>){Watcher::observe(a,b,c)}
-fn _1033(a:&mut Watcher,b:u32,c:ServiceSignal){Watcher::signal(a,b,c)}
-fn _1034(a:&mut Watcher,b:u64){Watcher::at(a,b)}
-fn _1035(a:&mut Watcher,b:usize){Watcher::paused(a,b)}
-fn _1036(a:&mut Watcher,b:usize){Watcher::resumed(a,b)}
-fn _1037(a:Watcher,b:&[Situation])->Watcher{Watcher::admitting(a,b)}
-fn _1038(a:u16,b:u16)->Watcher{Watcher::new(a,b)}
-fn _1039<'s>(a:&'s Watcher)->&'s Situations{Watcher::situations(a)}
+fn _1016(a:&Watcher)->Option<(Situation,Option<u32>)>{Watcher::broken(a)}
+fn _1017(a:&Watcher)->bool{Watcher::is_waiting(a)}
+fn _1018(a:&mut Watcher)->Option<(Situation,Option<u32>)>{Watcher::take(a)}
+fn _1019(a:&mut Watcher)->Vec<Sighting>{Watcher::take_sightings(a)}
+fn _1020(a:&mut Watcher){Watcher::event_over(a)}
+fn _1021(a:&mut Watcher){Watcher::record_sightings(a)}
+fn _1022(a:&mut Watcher,b:Connectivity){Watcher::links(a,b)}
+fn _1023(a:&mut Watcher,b:Situation){Watcher::want(a,b)}
+fn _1024(a:&mut Watcher,b:Situation,c:usize){Watcher::reached(a,b,c)}
+fn _1025(a:&mut Watcher,b:impl DoubleEndedIterator<Item=Situation>){Watcher::wait_for(a,b)}
+fn _1026(a:&mut Watcher,b:impl Iterator<Item=Situation>,c:u64){Watcher::forbid(a,b,c)}
+fn _1027(a:&mut Watcher,b:u32,c:&Observation<'_>){Watcher::observe(a,b,c)}
+fn _1028(a:&mut Watcher,b:u32,c:ServiceSignal){Watcher::signal(a,b,c)}
+fn _1029(a:&mut Watcher,b:u64){Watcher::at(a,b)}
+fn _1030(a:&mut Watcher,b:usize){Watcher::paused(a,b)}
+fn _1031(a:&mut Watcher,b:usize){Watcher::resumed(a,b)}
+fn _1032(a:Watcher,b:&[Situation])->Watcher{Watcher::admitting(a,b)}
+fn _1033(a:u16,b:u16)->Watcher{Watcher::new(a,b)}
+fn _1034<'s>(a:&'s Watcher)->&'s Situations{Watcher::situations(a)}
 implements!(Watcher: Clone+Debug+Auto);
 implements!(When: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(When {At{ns:u64},Every(DurationRange),Reached(Trigger)});
@@ -1048,32 +1043,34 @@ implements!(Workload: Clone+Debug+Eq+PartialEq+Auto);
 fields!(@['a][] WorldInputs<'a> {seed:u64,chance:&'a DecisionSource,run_plan:Option<&'a RunPlan>,bug:Option<&'static PlantedBug>,trace:bool,digest:DigestAlgorithm});
 implements!(@['a][] WorldInputs<'a>: Clone+Copy+Debug+Auto);
 alias!(@[S][S:system_System] WorldOf<S> = World<<S as system_System>::Process,Actor<S>>);
+fields!(bugs_Finding {scenario:String,seed:u64,steered:bool,kind:FailureKind,property:String,signature:String});
+implements!(bugs_Finding: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 fields!(campaign_Batch {scenario:String,set:Vec<(String,String)>,first:u64,runs:u64,took:Took,came:journal_Record});
 implements!(campaign_Batch: Clone+Debug+DeserializeOwned+Serialize+Auto);
 implements!(campaign_Entry: Clone+Debug+DeserializeOwned+Serialize+Auto);
 variants!(campaign_Entry {Night(Night),Found(Box<Found>),Retried(Retried),Batch(Box<campaign_Batch>),Bisected(Bisected),End(Took)});
 implements!(capsule_Outcome: Clone+Copy+Debug+Display+Eq+PartialEq+Serialize+Auto);
 variants!(capsule_Outcome {Reproduced,Gone,Another});
-fn _1054(a:&client_Client)->Option<OperationRecord>{client_Client::in_flight(a)}
-fn _1055(a:&client_Client)->Tasks{client_Client::tasks(a)}
-fn _1056(a:&client_Client)->bool{client_Client::has_served(a)}
-fn _1057(a:&client_Client)->bool{client_Client::is_being_served(a)}
-fn _1058(a:&client_Client)->usize{client_Client::left_to_serve(a)}
-fn _1059(a:ClientConfig)->client_Client{client_Client::new(a)}
-fn _1060<'s>(a:&'s client_Client)->&'s [OperationRecord]{client_Client::recorded(a)}
-fn _1061<'s>(a:&'s client_Client)->Option<&'s operation_Operation>{client_Client::waits_for(a)}
-fn _1062<'s>(a:&'s client_Client)->impl Iterator<Item=OperationRecord>+'s{client_Client::history(a)}
+fn _1051(a:&client_Client)->Option<OperationRecord>{client_Client::in_flight(a)}
+fn _1052(a:&client_Client)->Tasks{client_Client::tasks(a)}
+fn _1053(a:&client_Client)->bool{client_Client::has_served(a)}
+fn _1054(a:&client_Client)->bool{client_Client::is_being_served(a)}
+fn _1055(a:&client_Client)->usize{client_Client::left_to_serve(a)}
+fn _1056(a:ClientConfig)->client_Client{client_Client::new(a)}
+fn _1057<'s>(a:&'s client_Client)->&'s [OperationRecord]{client_Client::recorded(a)}
+fn _1058<'s>(a:&'s client_Client)->Option<&'s operation_Operation>{client_Client::waits_for(a)}
+fn _1059<'s>(a:&'s client_Client)->impl Iterator<Item=OperationRecord>+'s{client_Client::history(a)}
 implements!(client_Client: Clone+Debug+Auto);
-fn _1064(a:Candidate)->explore_Batch{explore_Batch::of(a)}
-fn _1065(a:explore_Batch,b:&Scenario,c:RunOptions)->Vec<CandidateOutcome>{explore_Batch::run(a,b,c)}
-fn _1066(a:explore_Batch,b:u64)->explore_Batch{explore_Batch::at_most(a,b)}
-fn _1067<'s>(a:&'s explore_Batch)->&'s Candidate{explore_Batch::first(a)}
+fn _1061(a:Candidate)->explore_Batch{explore_Batch::of(a)}
+fn _1062(a:explore_Batch,b:&Scenario,c:RunOptions)->Vec<CandidateOutcome>{explore_Batch::run(a,b,c)}
+fn _1063(a:explore_Batch,b:u64)->explore_Batch{explore_Batch::at_most(a,b)}
+fn _1064<'s>(a:&'s explore_Batch)->&'s Candidate{explore_Batch::first(a)}
 implements!(explore_Batch: Clone+Debug+Auto);
-fn _1069<'a>(a:&'a [Scenario],b:Strategy,c:u64)->explore_Search<'a>{<explore_Search<'a>>::new(a,b,c)}
-fn _1070<'a>(a:&explore_Search<'a>)->usize{<explore_Search<'a>>::seen(a)}
-fn _1071<'a>(a:&mut explore_Search<'a>)->explore_Batch{<explore_Search<'a>>::propose(a)}
-fn _1072<'a>(a:&mut explore_Search<'a>,b:&CandidateOutcome){<explore_Search<'a>>::learn(a,b)}
-fn _1073<'a>(a:explore_Search<'a>,b:Option<u64>)->explore_Search<'a>{<explore_Search<'a>>::steering_after(a,b)}
+fn _1066<'a>(a:&'a [Scenario],b:Strategy,c:u64)->explore_Search<'a>{<explore_Search<'a>>::new(a,b,c)}
+fn _1067<'a>(a:&explore_Search<'a>)->usize{<explore_Search<'a>>::seen(a)}
+fn _1068<'a>(a:&mut explore_Search<'a>)->explore_Batch{<explore_Search<'a>>::propose(a)}
+fn _1069<'a>(a:&mut explore_Search<'a>,b:&CandidateOutcome){<explore_Search<'a>>::learn(a,b)}
+fn _1070<'a>(a:explore_Search<'a>,b:Option<u64>)->explore_Search<'a>{<explore_Search<'a>>::steering_after(a,b)}
 implements!(@['a][] explore_Search<'a>: Clone+Debug+Auto);
 implements!(export_Format: Clone+Copy+Debug+Eq+PartialEq+Auto);
 variants!(export_Format {Perfetto,Shiviz,Jsonl,Csv,Edn,Mermaid});
@@ -1082,39 +1079,39 @@ variants!(fault_Call {Create,Folder,Write,Sync,Rename,Remove,Stdout});
 const _:isolate_Limits=isolate_Limits::DEFAULT;
 fields!(isolate_Limits {time:time_Duration,memory:u64});
 implements!(isolate_Limits: Clone+Copy+Debug+DeserializeOwned+Display+Eq+JsonSchema+PartialEq+Serialize+Auto);
-fn _1082(a:&SweepReport)->journal_Record{journal_Record::of(a)}
-fn _1083(a:&journal_Record)->bool{journal_Record::is_finding(a)}
-fn _1084(a:journal_Record)->journal_Record{journal_Record::without_unknown_counters(a)}
+fn _1079(a:&SweepReport)->journal_Record{journal_Record::of(a)}
+fn _1080(a:&journal_Record)->bool{journal_Record::is_finding(a)}
+fn _1081(a:journal_Record)->journal_Record{journal_Record::without_unknown_counters(a)}
 implements!(journal_Record: Clone+Debug+DeserializeOwned+JsonSchema+Serialize+Auto);
 variants!(journal_Record {Progressed(Progressed),Early(Box<Early>),End(Took)});
 fields!(logbook_Members {voters:Vec<u32>,outgoing:Vec<u32>,learners:Vec<u32>});
 implements!(logbook_Members: Clone+Debug+Default+Eq+PartialEq+Auto);
-fn _1089(a:&objects_Call)->&'static str{objects_Call::name(a)}
-fn _1090(a:&objects_Call)->Vec<u8>{objects_Call::bytes(a)}
-fn _1091(a:&objects_Call)->bool{objects_Call::is_query(a)}
+fn _1086(a:&objects_Call)->&'static str{objects_Call::name(a)}
+fn _1087(a:&objects_Call)->Vec<u8>{objects_Call::bytes(a)}
+fn _1088(a:&objects_Call)->bool{objects_Call::is_query(a)}
 implements!(objects_Call: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::objects::Call,squall::operation::objects::Call);
 variants!(objects_Call {Counter(CounterCall),Set(SetCall),Queue(QueueCall),Stack(StackCall),PriorityQueue(PriorityQueueCall),List(ListCall),Log(LogCall),Registers(RegistersCall),Bank(BankCall),Lock(LockCall),Order(OrderCall)});
 fields!(operation_Command {session:u32,sequence:u64,operation:operation_Operation});
-fn _1096(a:u32,b:u64,c:operation_Operation)->Option<operation_Command>{operation_Command::new(a,b,c)}
+fn _1093(a:u32,b:u64,c:operation_Operation)->Option<operation_Command>{operation_Command::new(a,b,c)}
 implements!(operation_Command: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+simulator_Payload+Auto);
 same!(squall::prelude::Command,squall::operation::Command);
-fn _1099(a:&operation_Operation)->bool{operation_Operation::changes_members(a)}
-fn _1100(a:&operation_Operation)->bool{operation_Operation::is_order(a)}
-fn _1101(a:&operation_Operation,b:&[u16],c:&[u16])->Option<(Vec<u16>,Vec<u16>)>{operation_Operation::members_after(a,b,c)}
+fn _1096(a:&operation_Operation)->bool{operation_Operation::changes_members(a)}
+fn _1097(a:&operation_Operation)->bool{operation_Operation::is_order(a)}
+fn _1098(a:&operation_Operation,b:&[u16],c:&[u16])->Option<(Vec<u16>,Vec<u16>)>{operation_Operation::members_after(a,b,c)}
 implements!(operation_Operation: Clone+Debug+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::Operation,squall::operation::Operation);
 variants!(operation_Operation {Read{key:Key},Write{key:Key,value:operation_Value},Cas{key:Key,from:operation_Value,to:operation_Value},Append{key:Key,value:operation_Value},Call{key:Key,call:objects_Call},Change{voters:Vec<u16>,learners:Vec<u16>},Join{node:u16,learner:bool},Leave{node:u16},Transfer{to:u16},Campaign});
-fn _1105(a:&mut operation_Store){operation_Store::forget_sessions(a)}
-fn _1106(a:&mut operation_Store,b:&operation_Command)->Option<Reply>{operation_Store::apply(a,b)}
-fn _1107(a:&mut operation_Store,b:&operation_Operation)->Reply{operation_Store::carry_out(a,b)}
-fn _1108(a:&operation_Store,b:Key)->operation_Value{operation_Store::text(a,b)}
+fn _1102(a:&mut operation_Store){operation_Store::forget_sessions(a)}
+fn _1103(a:&mut operation_Store,b:&operation_Command)->Option<Reply>{operation_Store::apply(a,b)}
+fn _1104(a:&mut operation_Store,b:&operation_Operation)->Reply{operation_Store::carry_out(a,b)}
+fn _1105(a:&operation_Store,b:Key)->operation_Value{operation_Store::text(a,b)}
 implements!(operation_Store: Clone+Debug+Default+DeserializeOwned+Eq+PartialEq+Serialize+Auto);
 same!(squall::prelude::Store,squall::operation::Store);
 alias!(operation_Value = Arc<str>);
 same!(squall::prelude::Value,squall::operation::Value);
 const _:[pairs_Kind;3]=pairs_Kind::ALL;
-fn _1114(a:pairs_Kind)->&'static str{pairs_Kind::plural(a)}
+fn _1111(a:pairs_Kind)->&'static str{pairs_Kind::plural(a)}
 implements!(pairs_Kind: Clone+Copy+Debug+Eq+PartialEq+Serialize+Auto);
 variants!(pairs_Kind {Feature,Fault,Situation});
 same!(squall::logbook::Role,checker::properties::Role);
@@ -1122,19 +1119,19 @@ fields!(scenario_Clock {offset_max_ns:u64,drift_max_ppm:u32});
 implements!(scenario_Clock: Clone+Copy+Debug+Eq+PartialEq+Auto);
 fields!(scenario_Cluster {nodes:Choice<u32>,spares:Choice<u32>,election:DurationRange,heartbeat_ns:u64,apply:DurationRange});
 implements!(scenario_Cluster: Clone+Debug+Eq+PartialEq+Auto);
-fn _1122(a:&scenario_Form)->String{scenario_Form::described(a)}
+fn _1119(a:&scenario_Form)->String{scenario_Form::described(a)}
 implements!(scenario_Form: Clone+Debug+Eq+PartialEq+Auto);
 variants!(scenario_Form {Text,Word(Vec<&'static str>),WordOr(Vec<&'static str>,&'static str),Names,Expected,Rate,Flag,Count{min:u32,max:u32},Quantity{units:Vec<&'static str>,min:String,max:String,is_range:bool,or_off:bool}});
 fields!(scenario_Impairment {loss_ppm:u32,latency:DurationRange,bandwidth:Option<u64>});
 implements!(scenario_Impairment: Clone+Copy+Debug+Eq+PartialEq+Auto);
 const _:&'static [scenario_Model]=scenario_Model::EVERY;
 const _:[(&'static str,scenario_Model);13]=scenario_Model::ALL;
-fn _1129(a:scenario_Model)->&'static str{scenario_Model::name(a)}
-fn _1130(a:scenario_Model)->bool{scenario_Model::stores_strings(a)}
+fn _1126(a:scenario_Model)->&'static str{scenario_Model::name(a)}
+fn _1127(a:scenario_Model)->bool{scenario_Model::stores_strings(a)}
 implements!(scenario_Model: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Model,squall::scenario::Model);
 variants!(scenario_Model {Kv,Register,Counter,Set,Queue,Stack,PriorityQueue,AppendList,EventLog,Transactions,Bank,Lock,Orders});
-fn _1134(a:&scenario_Order,b:impl Fn(u16)->Option<u16>)->Option<scenario_Order>{scenario_Order::renamed(a,b)}
+fn _1131(a:&scenario_Order,b:impl Fn(u16)->Option<u16>)->Option<scenario_Order>{scenario_Order::renamed(a,b)}
 implements!(scenario_Order: Clone+Debug+Eq+PartialEq+Auto);
 variants!(scenario_Order {Add(u16),AddLearner(u16),Remove(u16),Members{voters:Vec<u16>,learners:Vec<u16>},Transfer(u16),Campaign(u16)});
 implements!(scenario_Place: Clone+Debug+Eq+PartialEq+Auto);
@@ -1159,87 +1156,87 @@ same!(squall::prelude::NodeId,simulator::NodeId);
 same!(squall::prelude::Payload,simulator::Payload);
 same!(squall::prelude::Time,simulator::Time);
 const _:&str=squall::TOOL;
-fn _1159(){squall::atomic_file::abandon()}
-fn _1160(a:&Path)->io_Result<()>{squall::atomic_file::create_folder(a)}
-fn _1161(a:fault_Call)->io_Result<()>{squall::atomic_file::fault::gate(a)}
-fn _1162(a:fault_Call,b:&[u8])->io_Result<&[u8]>{squall::atomic_file::fault::gate_write(a,b)}
-fn _1163()->bool{squall::atomic_file::fault::has_struck()}
-fn _1164(a:Injected){squall::atomic_file::fault::inject(a)}
-fn _1165(a:&Path)->io_Result<()>{squall::atomic_file::remove(a)}
-fn _1166(a:&Path,b:&Path)->io_Result<()>{squall::atomic_file::rename(a,b)}
-fn _1167(a:&Path,b:&[u8])->io_Result<PathBuf>{squall::atomic_file::write(a,b)}
-fn _1168(a:&Path,b:&[u8])->io_Result<()>{squall::atomic_file::write_new(a,b)}
+fn _1156(){squall::atomic_file::abandon()}
+fn _1157(a:&Path)->io_Result<()>{squall::atomic_file::create_folder(a)}
+fn _1158(a:fault_Call)->io_Result<()>{squall::atomic_file::fault::gate(a)}
+fn _1159(a:fault_Call,b:&[u8])->io_Result<&[u8]>{squall::atomic_file::fault::gate_write(a,b)}
+fn _1160()->bool{squall::atomic_file::fault::has_struck()}
+fn _1161(a:Injected){squall::atomic_file::fault::inject(a)}
+fn _1162(a:&Path)->io_Result<()>{squall::atomic_file::remove(a)}
+fn _1163(a:&Path,b:&Path)->io_Result<()>{squall::atomic_file::rename(a,b)}
+fn _1164(a:&Path,b:&[u8])->io_Result<PathBuf>{squall::atomic_file::write(a,b)}
+fn _1165(a:&Path,b:&[u8])->io_Result<()>{squall::atomic_file::write_new(a,b)}
 const _:&[Ablation]=squall::bugs::ABLATIONS;
 const _:u64=squall::bugs::RANGE;
-fn _1171(a:&Plan<'_>,b:&AtomicBool,c:impl FnMut(TrialProgress))->Vec<BugReport>{squall::bugs::measure(a,b,c)}
-fn _1172<'a>(a:impl IntoIterator<Item=&'a BugReport>)->Option<Quantile>{squall::bugs::median_of_medians(a)}
-fn _1173(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>))->Vec<BugReport>{squall::bugs::resume(a,b,c,d)}
-fn _1174(a:&[Share])->Option<usize>{squall::campaign::choice::next(a)}
-fn _1175(a:&Ledger,b:&str)->Vec<Reason>{squall::campaign::choice::reasons(a,b)}
+fn _1168(a:&Plan<'_>,b:&AtomicBool,c:impl FnMut(TrialProgress))->Vec<BugReport>{squall::bugs::measure(a,b,c)}
+fn _1169<'a>(a:impl IntoIterator<Item=&'a BugReport>)->Option<Quantile>{squall::bugs::median_of_medians(a)}
+fn _1170(a:&Plan<'_>,b:&[FinishedTrial],c:&AtomicBool,d:impl FnMut(TrialProgress,Option<&FinishedTrial>))->Vec<BugReport>{squall::bugs::resume(a,b,c,d)}
+fn _1171(a:&[Share])->Option<usize>{squall::campaign::choice::next(a)}
+fn _1172(a:&Ledger,b:&str)->Vec<Reason>{squall::campaign::choice::reasons(a,b)}
 const _:usize=squall::capsule::BYTES_MAX;
 const _:usize=squall::capsule::FAULTS_MAX;
 const _:&str=squall::capsule::SCHEMA;
-fn _1179(a:&Capsule,b:RunOptions)->(Comparison,RunReport){squall::capsule::compare(a,b)}
-fn _1180(a:&Capsule,b:RunOptions,c:Option<Box<dyn TraceSink>>)->(Comparison,RunReport){squall::capsule::compare_recorded(a,b,c)}
-fn _1181(a:&FaultAction)->bool{squall::capsule::ends_a_fault(a)}
-fn _1182()->serde_json_Value{squall::capsule::json_schema()}
-fn _1183(a:&Capsule,b:&Path)->String{squall::capsule::to_rust_test(a,b)}
-fn _1184(a:&Capsule)->String{squall::capsule::to_scenario(a)}
-fn _1185(a:u32)->Option<time_Duration>{squall::clock::cpu_time_of(a)}
-fn _1186()->u64{squall::clock::fresh_seed()}
-fn _1187()->String{squall::clock::now()}
-fn _1188(a:NaiveTime)->time_Duration{squall::clock::until(a)}
+fn _1176(a:&Capsule,b:RunOptions)->(Comparison,RunReport){squall::capsule::compare(a,b)}
+fn _1177(a:&Capsule,b:RunOptions,c:Option<Box<dyn TraceSink>>)->(Comparison,RunReport){squall::capsule::compare_recorded(a,b,c)}
+fn _1178(a:&FaultAction)->bool{squall::capsule::ends_a_fault(a)}
+fn _1179()->serde_json_Value{squall::capsule::json_schema()}
+fn _1180(a:&Capsule,b:&Path)->String{squall::capsule::to_rust_test(a,b)}
+fn _1181(a:&Capsule)->String{squall::capsule::to_scenario(a)}
+fn _1182(a:u32)->Option<time_Duration>{squall::clock::cpu_time_of(a)}
+fn _1183()->u64{squall::clock::fresh_seed()}
+fn _1184()->String{squall::clock::now()}
+fn _1185(a:NaiveTime)->time_Duration{squall::clock::until(a)}
 const _:u64=squall::expectation::ACCIDENT;
-fn _1190(a:&Scenario,b:&Tally)->Coverage{squall::expectation::coverage(a,b)}
-fn _1191(a:&Scenario)->Vec<RatedGoal>{squall::expectation::due(a)}
-fn _1192(a:&Scenario,b:Option<Failure>)->Option<Failure>{squall::expectation::judged(a,b)}
-fn _1193(a:Rate)->u64{squall::expectation::runs_needed(a)}
-fn _1194(a:&Scenario)->BTreeSet<&'static str>{squall::expectation::tags(a)}
-fn _1195(a:&Timeline<'_>,b:u64,c:u64)->Vec<Sentence>{squall::explain::between(a,b,c)}
-fn _1196(a:&Timeline<'_>,b:Question)->Result<Explanation,NoSuchEvent>{squall::explain::explain(a,b)}
-fn _1197(a:&Timeline<'_>)->Option<u64>{squall::explain::failed_at(a)}
-fn _1198(a:u64)->String{squall::explain::span(a)}
-fn _1199(a:&Timeline<'_>,b:u64)->Result<(Vec<Sentence>,bool),NoSuchEvent>{squall::explain::why(a,b)}
-fn _1200(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->ExplorationReport{squall::explore::explore(a,b,c)}
-fn _1201(a:&mut dyn Write)->io_Result<()>{squall::export::csv_head(a)}
-fn _1202(a:&TraceEvent,b:&mut dyn Write)->io_Result<()>{squall::export::csv_line(a,b)}
-fn _1203(a:&Trace,b:export_Format,c:Option<&str>,d:&mut dyn Write)->Result<(),ExportError>{squall::export::write(a,b,c,d)}
-fn _1204(a:&str,b:&str)->Option<&'static str>{squall::features::exclusion(a,b)}
-fn _1205(a:&[&str])->Option<&'static str>{squall::features::triple_exclusion(a)}
-const fn _1206(a:FaultClass)->&'static str{squall::knobs::knobs(a)}
+fn _1187(a:&Scenario,b:&Tally)->Coverage{squall::expectation::coverage(a,b)}
+fn _1188(a:&Scenario)->Vec<RatedGoal>{squall::expectation::due(a)}
+fn _1189(a:&Scenario,b:Option<Failure>)->Option<Failure>{squall::expectation::judged(a,b)}
+fn _1190(a:Rate)->u64{squall::expectation::runs_needed(a)}
+fn _1191(a:&Scenario)->BTreeSet<&'static str>{squall::expectation::tags(a)}
+fn _1192(a:&Timeline<'_>,b:u64,c:u64)->Vec<Sentence>{squall::explain::between(a,b,c)}
+fn _1193(a:&Timeline<'_>,b:Question)->Result<Explanation,NoSuchEvent>{squall::explain::explain(a,b)}
+fn _1194(a:&Timeline<'_>)->Option<u64>{squall::explain::failed_at(a)}
+fn _1195(a:u64)->String{squall::explain::span(a)}
+fn _1196(a:&Timeline<'_>,b:u64)->Result<(Vec<Sentence>,bool),NoSuchEvent>{squall::explain::why(a,b)}
+fn _1197(a:&Exploration<'_>,b:&AtomicBool,c:impl FnMut(ExplorationProgress,&[ExplorationFailure]))->ExplorationReport{squall::explore::explore(a,b,c)}
+fn _1198(a:&mut dyn Write)->io_Result<()>{squall::export::csv_head(a)}
+fn _1199(a:&TraceEvent,b:&mut dyn Write)->io_Result<()>{squall::export::csv_line(a,b)}
+fn _1200(a:&Trace,b:export_Format,c:Option<&str>,d:&mut dyn Write)->Result<(),ExportError>{squall::export::write(a,b,c,d)}
+fn _1201(a:&str,b:&str)->Option<&'static str>{squall::features::exclusion(a,b)}
+fn _1202(a:&[&str])->Option<&'static str>{squall::features::triple_exclusion(a)}
+const fn _1203(a:FaultClass)->&'static str{squall::knobs::knobs(a)}
 const _:[&str;13]=squall::logbook::PROPERTIES;
-fn _1208(a:&[u8],b:u64)->u64{squall::logbook::digest(a,b)}
-fn _1209(a:&Scenario,b:&Parameters,c:u64)->Vec<(PlannedFault,Option<FaultOrigin>)>{squall::nemesis::attributed(a,b,c)}
-fn _1210(a:&Scenario,b:&Parameters,c:u64)->Vec<PlannedFault>{squall::nemesis::plan(a,b,c)}
+fn _1205(a:&[u8],b:u64)->u64{squall::logbook::digest(a,b)}
+fn _1206(a:&Scenario,b:&Parameters,c:u64)->Vec<(PlannedFault,Option<FaultOrigin>)>{squall::nemesis::attributed(a,b,c)}
+fn _1207(a:&Scenario,b:&Parameters,c:u64)->Vec<PlannedFault>{squall::nemesis::plan(a,b,c)}
 const _:i64=squall::operation::objects::ACCOUNTS;
 const _:i64=squall::operation::objects::OPENING_BALANCE;
 const _:&str=squall::panics::HARNESS;
 const _:&str=squall::panics::PANIC;
-fn _1215<T>(a:impl FnOnce()->T)->Result<T,Box<Failure>>{squall::panics::caught::<T>(a)}
-fn _1216(a:&str)->Cow<'_,str>{squall::plain::block(a)}
-fn _1217(a:&str)->Cow<'_,str>{squall::plain::line(a)}
-fn _1218(a:&str)->String{squall::plain::output(a)}
+fn _1212<T>(a:impl FnOnce()->T)->Result<T,Box<Failure>>{squall::panics::caught::<T>(a)}
+fn _1213(a:&str)->Cow<'_,str>{squall::plain::block(a)}
+fn _1214(a:&str)->Cow<'_,str>{squall::plain::line(a)}
+fn _1215(a:&str)->String{squall::plain::output(a)}
 const _:i64=squall::prelude::objects::ACCOUNTS;
 const _:i64=squall::prelude::objects::OPENING_BALANCE;
-fn _1221()->Option<String>{squall::program::host()}
-fn _1222()->&'static str{squall::program::name()}
+fn _1218()->Option<String>{squall::program::host()}
+fn _1219()->&'static str{squall::program::name()}
 const _:&str=squall::recovery::RECOVERS;
-fn _1224<S>(a:&S,b:&WorldOf<S>,c:&[FaultAction])->Vec<FaultAction> where S:system_System{squall::recovery::affordable::<S>(a,b,c)}
-fn _1225<S>(a:&S,b:&WorldOf<S>,c:&[simulator_NodeId],d:PermanentLoss,e:u64)->Vec<FaultAction> where S:system_System{squall::recovery::losses::<S>(a,b,c,d,e)}
-fn _1226<S>(a:&S,b:&WorldOf<S>,c:&BTreeSet<simulator_NodeId>,d:&Scenario,e:(Milestone,simulator_Time,simulator_Time))->Failure where S:system_System{squall::recovery::why_not::<S>(a,b,c,d,e)}
-fn _1227<S>(a:S)->&'static Info where S:system_System{squall::register::<S>(a)}
+fn _1221<S>(a:&S,b:&WorldOf<S>,c:&[FaultAction])->Vec<FaultAction> where S:system_System{squall::recovery::affordable::<S>(a,b,c)}
+fn _1222<S>(a:&S,b:&WorldOf<S>,c:&[simulator_NodeId],d:PermanentLoss,e:u64)->Vec<FaultAction> where S:system_System{squall::recovery::losses::<S>(a,b,c,d,e)}
+fn _1223<S>(a:&S,b:&WorldOf<S>,c:&BTreeSet<simulator_NodeId>,d:&Scenario,e:(Milestone,simulator_Time,simulator_Time))->Failure where S:system_System{squall::recovery::why_not::<S>(a,b,c,d,e)}
+fn _1224<S>(a:S)->&'static Info where S:system_System{squall::register::<S>(a)}
 const _:&str=squall::run::LINEARIZABLE;
 const _:&str=squall::run::MUST_NOT_HAPPEN;
-fn _1230(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::guarded(a,b,c)}
-fn _1231(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->RunReport{squall::run::guarded_with_sink(a,b,c,d)}
-fn _1232<S>(a:S)->&'static Info where S:system_System{squall::run::register::<S>(a)}
-fn _1233(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::run(a,b,c)}
-fn _1234(a:&Scenario,b:u64,c:RunOptions,d:&[Branch])->RunReport{squall::run::run_branched(a,b,c,d)}
-fn _1235(a:&Scenario,b:u64,c:RunOptions,d:(&[Branch],&[Branch]))->Vec<RunReport>{squall::run::run_futures(a,b,c,d)}
-fn _1236(a:&Scenario,b:u64,c:RunOptions,d:Steering<'_>)->RunReport{squall::run::run_steered(a,b,c,d)}
-fn _1237(a:&Scenario,b:u64,c:&RunPlan,d:&DecisionSource,e:(RunOptions,Option<Box<dyn TraceSink>>))->Result<RunReport,simulator_ConfigError>{squall::run::run_with_plan(a,b,c,d,e)}
+fn _1227(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::guarded(a,b,c)}
+fn _1228(a:&Scenario,b:u64,c:RunOptions,d:Option<Box<dyn TraceSink>>)->RunReport{squall::run::guarded_with_sink(a,b,c,d)}
+fn _1229<S>(a:S)->&'static Info where S:system_System{squall::run::register::<S>(a)}
+fn _1230(a:&Scenario,b:u64,c:RunOptions)->RunReport{squall::run::run(a,b,c)}
+fn _1231(a:&Scenario,b:u64,c:RunOptions,d:&[Branch])->RunReport{squall::run::run_branched(a,b,c,d)}
+fn _1232(a:&Scenario,b:u64,c:RunOptions,d:(&[Branch],&[Branch]))->Vec<RunReport>{squall::run::run_futures(a,b,c,d)}
+fn _1233(a:&Scenario,b:u64,c:RunOptions,d:Steering<'_>)->RunReport{squall::run::run_steered(a,b,c,d)}
+fn _1234(a:&Scenario,b:u64,c:&RunPlan,d:&DecisionSource,e:(RunOptions,Option<Box<dyn TraceSink>>))->Result<RunReport,simulator_ConfigError>{squall::run::run_with_plan(a,b,c,d,e)}
 const _:usize=squall::run_plan::FAULTS_MAX;
-fn _1239(a:&FaultAction)->bool{squall::run_plan::ends_a_fault(a)}
+fn _1236(a:&FaultAction)->bool{squall::run_plan::ends_a_fault(a)}
 const _:[&str;5]=squall::scenario::CLUSTER_KEYS;
 const _:&[(&str,&str)]=squall::scenario::FOR_ANY_SYSTEM;
 const _:usize=squall::scenario::MAX_CHOICES;
@@ -1248,9 +1245,9 @@ const _:u32=squall::scenario::MAX_NODES;
 const _:usize=squall::scenario::MAX_ORDERS;
 const _:usize=squall::scenario::MAX_TEXT;
 const _:&str=squall::scenario::SCHEMA;
-fn _1248(a:&Scenario)->Vec<Ineffective>{squall::scenario::idle(a)}
-fn _1249(a:&KnownNames)->serde_json_Value{squall::scenario::json_schema(a)}
-fn _1250(a:&KnownNames)->Vec<SchemaKey>{squall::scenario::keys(a)}
+fn _1245(a:&Scenario)->Vec<Ineffective>{squall::scenario::idle(a)}
+fn _1246(a:&KnownNames)->serde_json_Value{squall::scenario::json_schema(a)}
+fn _1247(a:&KnownNames)->Vec<SchemaKey>{squall::scenario::keys(a)}
 const _:&[Setting]=squall::scenario::log::ALL;
 const _:Setting=squall::scenario::log::CHECK_QUORUM;
 const _:Setting=squall::scenario::log::CODEC;
@@ -1265,106 +1262,109 @@ const _:Setting=squall::scenario::log::QUIESCE;
 const _:Setting=squall::scenario::log::SNAPSHOT_CHUNK;
 const _:Setting=squall::scenario::log::SNAPSHOT_TAIL;
 const _:Setting=squall::scenario::log::SNAPSHOT_THRESHOLD;
-fn _1265<'a>(a:&str,b:&[&'a str])->Option<&'a str>{squall::scenario::nearest(a,b)}
-fn _1266(a:&str,b:&str,c:&[(String,String)],d:&KnownNames)->Result<Scenario,ScenarioError>{squall::scenario::parse(a,b,c,d)}
-fn _1267(a:&Scenario,b:Option<&RunPlan>)->Option<Flips>{squall::setup::flips(a,b)}
-fn _1268(a:&Scenario)->NetworkConfig{squall::setup::network(a)}
-fn _1269<S>(a:&'static S,b:(&Scenario,&Parameters),c:Vec<PlannedFault>,d:WorldInputs<'_>,e:Option<Box<dyn TraceSink>>)->Result<WorldOf<S>,simulator_ConfigError> where S:system_System{squall::setup::world::<S>(a,b,c,d,e)}
-fn _1270(a:&Capsule,b:&shrink_Options,c:&AtomicBool,d:&mut dyn ShrinkObserver)->Result<Shrunk,ShrinkError>{squall::shrink::shrink(a,b,c,d)}
-fn _1271(){let _:&[_]=squall::swarm::CLASSES;}
-fn _1272(a:&Scenario,b:&Scenario)->Vec<String>{squall::swarm::difference(a,b)}
-fn _1273(a:&Scenario,b:u64)->Result<Cow<'_,Scenario>,ScenarioError>{squall::swarm::resolve(a,b)}
-fn _1274(a:impl FnMut()->Option<String>+Send+'static,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_run(a,b)}
-fn _1275(a:impl FnOnce(Box<dyn TraceSink>)+Send,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_runs(a,b)}
+fn _1262<'a>(a:&str,b:&[&'a str])->Option<&'a str>{squall::scenario::nearest(a,b)}
+fn _1263(a:&str,b:&str,c:&[(String,String)],d:&KnownNames)->Result<Scenario,ScenarioError>{squall::scenario::parse(a,b,c,d)}
+fn _1264(a:&Scenario,b:Option<&RunPlan>)->Option<Flips>{squall::setup::flips(a,b)}
+fn _1265(a:&Scenario)->NetworkConfig{squall::setup::network(a)}
+fn _1266<S>(a:&'static S,b:(&Scenario,&Parameters),c:Vec<PlannedFault>,d:WorldInputs<'_>,e:Option<Box<dyn TraceSink>>)->Result<WorldOf<S>,simulator_ConfigError> where S:system_System{squall::setup::world::<S>(a,b,c,d,e)}
+fn _1267(a:&Capsule,b:&shrink_Options,c:&AtomicBool,d:&mut dyn ShrinkObserver)->Result<Shrunk,ShrinkError>{squall::shrink::shrink(a,b,c,d)}
+fn _1268(){let _:&[_]=squall::swarm::CLASSES;}
+fn _1269(a:&Scenario,b:&Scenario)->Vec<String>{squall::swarm::difference(a,b)}
+fn _1270(a:&Scenario,b:u64)->Result<Cow<'_,Scenario>,ScenarioError>{squall::swarm::resolve(a,b)}
+fn _1271(a:impl FnMut()->Option<String>+Send+'static,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_run(a,b)}
+fn _1272(a:impl FnOnce(Box<dyn TraceSink>)+Send,b:impl FnOnce(Box<dyn TraceSink>))->Option<String>{squall::sweep::divergence::of_runs(a,b)}
 const _:&str=squall::sweep::isolate::NOT_STARTED;
 const _:&str=squall::sweep::isolate::PROCESS;
-fn _1278(a:&Sweep<'_>)->Option<Failure>{squall::sweep::isolate::one(a)}
-fn _1279(a:&Sweep<'_>,b:impl BufRead+Send,c:impl Write+Send)->io_Result<()>{squall::sweep::isolate::work(a,b,c)}
-fn _1280(a:&[Scenario],b:Vec<(usize,SweepReport)>)->SweepReport{squall::sweep::merge::in_turn(a,b)}
-fn _1281(a:&Sweep<'_>,b:SweepState,c:&AtomicBool,d:&mut dyn SweepObserver)->SweepReport{squall::sweep::resume(a,b,c,d)}
-fn _1282(a:&Sweep<'_>,b:&AtomicBool,c:&mut dyn SweepObserver)->SweepReport{squall::sweep::sweep(a,b,c)}
-fn _1283()->Vec<&'static Info>{squall::system::all()}
-fn _1284()->&'static Info{squall::system::default()}
-fn _1285(a:&str)->Result<&'static Info,UnknownSystem>{squall::system::find(a)}
-fn _1286(a:&Scenario)->&'static Info{squall::system::of(a)}
-fn _1287<S>(a:&S)->&'static Info where S:system_System{squall::system::register::<S>(a)}
+fn _1275(a:&sweep_Sweep<'_>)->Option<Failure>{squall::sweep::isolate::one(a)}
+fn _1276(a:&sweep_Sweep<'_>,b:impl BufRead+Send,c:impl Write+Send)->io_Result<()>{squall::sweep::isolate::work(a,b,c)}
+fn _1277(a:&[Scenario],b:Vec<(usize,SweepReport)>)->SweepReport{squall::sweep::merge::in_turn(a,b)}
+fn _1278(a:&sweep_Sweep<'_>,b:SweepState,c:&AtomicBool,d:&mut dyn SweepObserver)->SweepReport{squall::sweep::resume(a,b,c,d)}
+fn _1279(a:&sweep_Sweep<'_>,b:&AtomicBool,c:&mut dyn SweepObserver)->SweepReport{squall::sweep::sweep(a,b,c)}
+fn _1280()->Vec<&'static Info>{squall::system::all()}
+fn _1281()->&'static Info{squall::system::default()}
+fn _1282(a:&str)->Result<&'static Info,UnknownSystem>{squall::system::find(a)}
+fn _1283(a:&Scenario)->&'static Info{squall::system::of(a)}
+fn _1284<S>(a:&S)->&'static Info where S:system_System{squall::system::register::<S>(a)}
 const _:[u64;9]=squall::tally::RECOVERY_BOUNDS;
-fn _1289(a:&TraceFooter,b:Option<u64>)->Option<String>{squall::timeline::cut_short(a,b)}
-fn _1290(a:&Timeline<'_>)->Vec<Band>{squall::timeline::faults::bands(a)}
-fn _1291(a:&Timeline<'_>)->Option<History>{squall::timeline::operations::history(a)}
-fn _1292(a:&Timeline<'_>)->Operations{squall::timeline::operations::operations(a)}
-fn _1293(a:&TraceEvent)->Option<Endpoint>{squall::timeline::place(a)}
-fn _1294(a:u64)->String{squall::timeline::seconds(a)}
-fn _1295(a:&Timeline<'_>)->Vec<NodeLife>{squall::timeline::state::lives(a)}
-fn _1296(a:&RetainedLog,b:u64)->Option<u64>{squall::timeline::state::term_at(a,b)}
+fn _1286(a:&TraceFooter,b:Option<u64>)->Option<String>{squall::timeline::cut_short(a,b)}
+fn _1287(a:&Timeline<'_>)->Vec<Band>{squall::timeline::faults::bands(a)}
+fn _1288(a:&Timeline<'_>)->Option<History>{squall::timeline::operations::history(a)}
+fn _1289(a:&Timeline<'_>)->Operations{squall::timeline::operations::operations(a)}
+fn _1290(a:&TraceEvent)->Option<Endpoint>{squall::timeline::place(a)}
+fn _1291(a:u64)->String{squall::timeline::seconds(a)}
+fn _1292(a:&Timeline<'_>)->Vec<NodeLife>{squall::timeline::state::lives(a)}
+fn _1293(a:&RetainedLog,b:u64)->Option<u64>{squall::timeline::state::term_at(a,b)}
 const _:&str=squall::verdict::LINEARIZABLE;
 const _:u8=squall::verdict::OUR_PANIC;
 const _:&str=squall::verdict::RECOVERS;
 const _:usize=squall::view::SIZE_LEAST;
 const _:usize=squall::view::SIZE_MAX;
-fn _1302(a:&Trace,b:&Trace,c:usize)->Page{squall::view::comparison(a,b,c)}
-fn _1303(a:&Trace,b:usize)->Page{squall::view::page(a,b)}
-fn _1304(a:Vec<&OperationRecord>,b:&EffectIndexes)->ClientHistory{squall::workloads::history::history(a,b)}
-fn _1305(a:scenario_Model,b:&ClientHistory,c:&linearizability_Options)->Result<Report,ModelMismatch>{squall::workloads::history::judge(a,b,c)}
+fn _1299(a:&Trace,b:&Trace,c:usize)->Page{squall::view::comparison(a,b,c)}
+fn _1300(a:&Trace,b:usize)->Page{squall::view::page(a,b)}
+fn _1301(a:Vec<&OperationRecord>,b:&EffectIndexes)->ClientHistory{squall::workloads::history::history(a,b)}
+fn _1302(a:scenario_Model,b:&ClientHistory,c:&linearizability_Options)->Result<Report,ModelMismatch>{squall::workloads::history::judge(a,b,c)}
 fields!(state_Node {state:NodeState,log:RetainedLog,members:ActiveMembers});
-fn _1307(a:&mut state_Node,b:&TraceEvent){state_Node::take(a,b)}
+fn _1304(a:&mut state_Node,b:&TraceEvent){state_Node::take(a,b)}
 implements!(state_Node: Clone+Debug+Default+Eq+PartialEq+Auto);
+fields!(@['a][] sweep_Sweep<'a> {scenarios:&'a [Scenario],seeds:Seeds,bug:Option<&'static PlantedBug>,jobs:usize,time:Option<time_Duration>,max_fail:usize,verify_every:u64,isolation:Option<&'a Isolation>});
+implements!(@['a][] sweep_Sweep<'a>: Clone+Debug+Auto);
 fields!(system_Answer {sequence:u64,reply:Reply,applied:Option<u64>});
-fn _1310(a:u64,b:Reply)->system_Answer{system_Answer::new(a,b)}
+fn _1309(a:u64,b:Reply)->system_Answer{system_Answer::new(a,b)}
 implements!(system_Answer: Clone+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Answer,squall::system::Answer);
 fields!(system_Attempt {session:u32,sequence:u64});
 implements!(system_Attempt: Clone+Copy+Debug+Eq+PartialEq+Auto);
 same!(squall::prelude::Attempt,squall::system::Attempt);
 fields!(@['a][] system_Cluster<'a> {scenario:&'a Scenario,draw:&'a Parameters,flips:Option<Flips>,bug:Option<&'static PlantedBug>,node:Option<simulator_NodeId>});
-fn _1317<'a>(a:&'a Scenario,b:&'a Parameters)->system_Cluster<'a>{<system_Cluster<'a>>::new(a,b)}
-fn _1318<'a>(a:system_Cluster<'a>,b:simulator_NodeId)->system_Cluster<'a>{<system_Cluster<'a>>::at(a,b)}
-fn _1319<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::clients(a)}
-fn _1320<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::founders(a)}
-fn _1321<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::nodes(a)}
-fn _1322<'i0>(a:&system_Cluster<'i0>,b:&str)->&'static str{<system_Cluster<'i0>>::word(a,b)}
-fn _1323<'i0>(a:&system_Cluster<'i0>,b:&str)->Option<u64>{<system_Cluster<'i0>>::number_or_off(a,b)}
-fn _1324<'i0>(a:&system_Cluster<'i0>,b:&str)->bool{<system_Cluster<'i0>>::flag(a,b)}
-fn _1325<'i0>(a:&system_Cluster<'i0>,b:&str)->bool{<system_Cluster<'i0>>::has_bug(a,b)}
-fn _1326<'i0>(a:&system_Cluster<'i0>,b:&str)->u64{<system_Cluster<'i0>>::number(a,b)}
+fn _1316<'a>(a:&'a Scenario,b:&'a Parameters)->system_Cluster<'a>{<system_Cluster<'a>>::new(a,b)}
+fn _1317<'a>(a:system_Cluster<'a>,b:simulator_NodeId)->system_Cluster<'a>{<system_Cluster<'a>>::at(a,b)}
+fn _1318<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::clients(a)}
+fn _1319<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::founders(a)}
+fn _1320<'i0>(a:&system_Cluster<'i0>)->u16{<system_Cluster<'i0>>::nodes(a)}
+fn _1321<'i0>(a:&system_Cluster<'i0>,b:&str)->&'static str{<system_Cluster<'i0>>::word(a,b)}
+fn _1322<'i0>(a:&system_Cluster<'i0>,b:&str)->Option<u64>{<system_Cluster<'i0>>::number_or_off(a,b)}
+fn _1323<'i0>(a:&system_Cluster<'i0>,b:&str)->bool{<system_Cluster<'i0>>::flag(a,b)}
+fn _1324<'i0>(a:&system_Cluster<'i0>,b:&str)->bool{<system_Cluster<'i0>>::has_bug(a,b)}
+fn _1325<'i0>(a:&system_Cluster<'i0>,b:&str)->u64{<system_Cluster<'i0>>::number(a,b)}
 implements!(@['a][] system_Cluster<'a>: Clone+Copy+Debug+Auto);
 same!(squall::prelude::Cluster,squall::system::Cluster);
 bounded!(@[Z][Z:system_System] <Z as system_System>::Process: Process<Config:Send,Message:'static,Request:'static,Response:'static>+'static);
 const _:()={struct New<ZProcess,Z>(ZProcess,Z);impl<ZProcess,Z> system_System for New<ZProcess,Z> where Self:Sized+Send+Sync+'static,ZProcess:Process<Config:Send,Message:'static,Request:'static,Response:'static>+'static{type Process=ZProcess;fn name(self:&Self)->&'static str{loop{}}fn about(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}fn boot(self:&Self,_:&system_Cluster<'_>,_:simulator_NodeId)->ConfigOf<Self>{loop{}}fn request(self:&Self,_:operation_Operation,_:system_Attempt)->Option<RequestOf<Self>>{loop{}}fn is_idempotent(self:&Self,_:&operation_Operation)->bool{loop{}}fn answer(self:&Self,_:ResponseOf<Self>)->system_Answer{loop{}}fn scenarios(self:&Self)->Vec<(&'static str,&'static str)>{loop{}}fn message_kinds(self:&Self)->&'static [&'static str]{loop{}}fn settings(self:&Self)->&'static [Setting]{loop{}}fn has_client_connections(self:&Self)->bool{loop{}}fn copy(self:&Self,_:&ZProcess)->Option<ZProcess>{loop{}}fn status(self:&Self,_:&ZProcess)->Option<NodeStatus>{loop{}}fn log_properties(self:&Self)->Vec<&'static str>{loop{}}fn founded_at(self:&Self)->(u64,u64){loop{}}fn situations(self:&Self)->Vec<Situation>{loop{}}fn sometimes(self:&Self)->&'static [Sometimes]{loop{}}fn properties(self:&Self)->Vec<OwnProperty<ZProcess>>{loop{}}fn state(self:&Self,_:&ZProcess)->BTreeMap<String,String>{loop{}}fn observe<T>(self:&Self,_:&mut ZProcess,_:&mut T)->Result<(),T::Stop> where T:Reporter{loop{}}fn bugs(self:&Self)->&'static [PlantedBug]{loop{}}fn ladder(self:&Self)->&'static [PlantedBug]{loop{}}fn plant(self:&Self,_:&mut ZProcess,_:&PlantedBug){loop{}}fn drills(self:&Self)->&'static [PlantedBug]{loop{}}fn not_planted(self:&Self)->&'static [NotPlanted]{loop{}}fn is_led(self:&Self,_:&Survivors<'_,ZProcess>)->bool{loop{}}fn obstacle(self:&Self,_:&Survivors<'_,ZProcess>)->Option<Obstacle>{loop{}}fn progress(self:&Self,_:&ZProcess)->NodeProgress{loop{}}fn catch_up(self:&Self,_:&Survivors<'_,ZProcess>,_:&system_Cluster<'_>)->simulator_Duration{loop{}}fn waits_until(self:&Self,_:&ZProcess)->Option<LocalTime>{loop{}}fn can_do_without(self:&Self,_:&BTreeSet<simulator_NodeId>,_:&Survivors<'_,ZProcess>,_:(&BTreeSet<Vec<u16>>,&[operation_Operation]))->bool{loop{}}}};
 const _:()={struct New<ZProcess,Z>(ZProcess,Z);impl<ZProcess,Z> system_System for New<ZProcess,Z> where Self:Sized+Send+Sync+'static,ZProcess:Process<Config:Send,Message:'static,Request:'static,Response:'static>+'static{type Process=ZProcess;fn name(self:&Self)->&'static str{loop{}}fn models(self:&Self)->&'static [scenario_Model]{loop{}}fn boot(self:&Self,_:&system_Cluster<'_>,_:simulator_NodeId)->ConfigOf<Self>{loop{}}fn request(self:&Self,_:operation_Operation,_:system_Attempt)->Option<RequestOf<Self>>{loop{}}fn answer(self:&Self,_:ResponseOf<Self>)->system_Answer{loop{}}}};
-fn _1332<Z,T>(a:&Z,b:&mut Z::Process,c:&mut T)->Result<(),T::Stop> where Z:system_System,T:Reporter{<Z as system_System>::observe::<T>(a,b,c)}
-fn _1333<Z>(a:&Z)->&'static [&'static str] where Z:system_System{<Z as system_System>::message_kinds(a)}
-fn _1334<Z>(a:&Z)->&'static [NotPlanted] where Z:system_System{<Z as system_System>::not_planted(a)}
-fn _1335<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::bugs(a)}
-fn _1336<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::drills(a)}
-fn _1337<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::ladder(a)}
-fn _1338<Z>(a:&Z)->&'static [Setting] where Z:system_System{<Z as system_System>::settings(a)}
-fn _1339<Z>(a:&Z)->&'static [Sometimes] where Z:system_System{<Z as system_System>::sometimes(a)}
-fn _1340<Z>(a:&Z)->&'static [scenario_Model] where Z:system_System{<Z as system_System>::models(a)}
-fn _1341<Z>(a:&Z)->&'static str where Z:system_System{<Z as system_System>::about(a)}
-fn _1342<Z>(a:&Z)->&'static str where Z:system_System{<Z as system_System>::name(a)}
-fn _1343<Z>(a:&Z)->(u64,u64) where Z:system_System{<Z as system_System>::founded_at(a)}
-fn _1344<Z>(a:&Z)->Vec<&'static str> where Z:system_System{<Z as system_System>::log_properties(a)}
-fn _1345<Z>(a:&Z)->Vec<(&'static str,&'static str)> where Z:system_System{<Z as system_System>::scenarios(a)}
-fn _1346<Z>(a:&Z)->Vec<OwnProperty<Z::Process>> where Z:system_System{<Z as system_System>::properties(a)}
-fn _1347<Z>(a:&Z)->Vec<Situation> where Z:system_System{<Z as system_System>::situations(a)}
-fn _1348<Z>(a:&Z)->bool where Z:system_System{<Z as system_System>::has_client_connections(a)}
-fn _1349<Z>(a:&Z,b:&BTreeSet<simulator_NodeId>,c:&Survivors<'_,Z::Process>,d:(&BTreeSet<Vec<u16>>,&[operation_Operation]))->bool where Z:system_System{<Z as system_System>::can_do_without(a,b,c,d)}
-fn _1350<Z>(a:&Z,b:&Survivors<'_,Z::Process>)->Option<Obstacle> where Z:system_System{<Z as system_System>::obstacle(a,b)}
-fn _1351<Z>(a:&Z,b:&Survivors<'_,Z::Process>)->bool where Z:system_System{<Z as system_System>::is_led(a,b)}
-fn _1352<Z>(a:&Z,b:&Survivors<'_,Z::Process>,c:&system_Cluster<'_>)->simulator_Duration where Z:system_System{<Z as system_System>::catch_up(a,b,c)}
-fn _1353<Z>(a:&Z,b:&Z::Process)->BTreeMap<String,String> where Z:system_System{<Z as system_System>::state(a,b)}
-fn _1354<Z>(a:&Z,b:&Z::Process)->NodeProgress where Z:system_System{<Z as system_System>::progress(a,b)}
-fn _1355<Z>(a:&Z,b:&Z::Process)->Option<LocalTime> where Z:system_System{<Z as system_System>::waits_until(a,b)}
-fn _1356<Z>(a:&Z,b:&Z::Process)->Option<NodeStatus> where Z:system_System{<Z as system_System>::status(a,b)}
-fn _1357<Z>(a:&Z,b:&Z::Process)->Option<Z::Process> where Z:system_System{<Z as system_System>::copy(a,b)}
-fn _1358<Z>(a:&Z,b:&mut Z::Process,c:&PlantedBug) where Z:system_System{<Z as system_System>::plant(a,b,c)}
-fn _1359<Z>(a:&Z,b:&operation_Operation)->bool where Z:system_System{<Z as system_System>::is_idempotent(a,b)}
-fn _1360<Z>(a:&Z,b:&system_Cluster<'_>,c:simulator_NodeId)->ConfigOf<Z> where Z:system_System{<Z as system_System>::boot(a,b,c)}
-fn _1361<Z>(a:&Z,b:ResponseOf<Z>)->system_Answer where Z:system_System{<Z as system_System>::answer(a,b)}
-fn _1362<Z>(a:&Z,b:operation_Operation,c:system_Attempt)->Option<RequestOf<Z>> where Z:system_System{<Z as system_System>::request(a,b,c)}
+fn _1331<Z,T>(a:&Z,b:&mut Z::Process,c:&mut T)->Result<(),T::Stop> where Z:system_System,T:Reporter{<Z as system_System>::observe::<T>(a,b,c)}
+fn _1332<Z>(a:&Z)->&'static [&'static str] where Z:system_System{<Z as system_System>::message_kinds(a)}
+fn _1333<Z>(a:&Z)->&'static [NotPlanted] where Z:system_System{<Z as system_System>::not_planted(a)}
+fn _1334<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::bugs(a)}
+fn _1335<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::drills(a)}
+fn _1336<Z>(a:&Z)->&'static [PlantedBug] where Z:system_System{<Z as system_System>::ladder(a)}
+fn _1337<Z>(a:&Z)->&'static [Setting] where Z:system_System{<Z as system_System>::settings(a)}
+fn _1338<Z>(a:&Z)->&'static [Sometimes] where Z:system_System{<Z as system_System>::sometimes(a)}
+fn _1339<Z>(a:&Z)->&'static [scenario_Model] where Z:system_System{<Z as system_System>::models(a)}
+fn _1340<Z>(a:&Z)->&'static str where Z:system_System{<Z as system_System>::about(a)}
+fn _1341<Z>(a:&Z)->&'static str where Z:system_System{<Z as system_System>::name(a)}
+fn _1342<Z>(a:&Z)->(u64,u64) where Z:system_System{<Z as system_System>::founded_at(a)}
+fn _1343<Z>(a:&Z)->Vec<&'static str> where Z:system_System{<Z as system_System>::log_properties(a)}
+fn _1344<Z>(a:&Z)->Vec<(&'static str,&'static str)> where Z:system_System{<Z as system_System>::scenarios(a)}
+fn _1345<Z>(a:&Z)->Vec<OwnProperty<Z::Process>> where Z:system_System{<Z as system_System>::properties(a)}
+fn _1346<Z>(a:&Z)->Vec<Situation> where Z:system_System{<Z as system_System>::situations(a)}
+fn _1347<Z>(a:&Z)->bool where Z:system_System{<Z as system_System>::has_client_connections(a)}
+fn _1348<Z>(a:&Z,b:&BTreeSet<simulator_NodeId>,c:&Survivors<'_,Z::Process>,d:(&BTreeSet<Vec<u16>>,&[operation_Operation]))->bool where Z:system_System{<Z as system_System>::can_do_without(a,b,c,d)}
+fn _1349<Z>(a:&Z,b:&Survivors<'_,Z::Process>)->Option<Obstacle> where Z:system_System{<Z as system_System>::obstacle(a,b)}
+fn _1350<Z>(a:&Z,b:&Survivors<'_,Z::Process>)->bool where Z:system_System{<Z as system_System>::is_led(a,b)}
+fn _1351<Z>(a:&Z,b:&Survivors<'_,Z::Process>,c:&system_Cluster<'_>)->simulator_Duration where Z:system_System{<Z as system_System>::catch_up(a,b,c)}
+fn _1352<Z>(a:&Z,b:&Z::Process)->BTreeMap<String,String> where Z:system_System{<Z as system_System>::state(a,b)}
+fn _1353<Z>(a:&Z,b:&Z::Process)->NodeProgress where Z:system_System{<Z as system_System>::progress(a,b)}
+fn _1354<Z>(a:&Z,b:&Z::Process)->Option<LocalTime> where Z:system_System{<Z as system_System>::waits_until(a,b)}
+fn _1355<Z>(a:&Z,b:&Z::Process)->Option<NodeStatus> where Z:system_System{<Z as system_System>::status(a,b)}
+fn _1356<Z>(a:&Z,b:&Z::Process)->Option<Z::Process> where Z:system_System{<Z as system_System>::copy(a,b)}
+fn _1357<Z>(a:&Z,b:&mut Z::Process,c:&PlantedBug) where Z:system_System{<Z as system_System>::plant(a,b,c)}
+fn _1358<Z>(a:&Z,b:&operation_Operation)->bool where Z:system_System{<Z as system_System>::is_idempotent(a,b)}
+fn _1359<Z>(a:&Z,b:&system_Cluster<'_>,c:simulator_NodeId)->ConfigOf<Z> where Z:system_System{<Z as system_System>::boot(a,b,c)}
+fn _1360<Z>(a:&Z,b:ResponseOf<Z>)->system_Answer where Z:system_System{<Z as system_System>::answer(a,b)}
+fn _1361<Z>(a:&Z,b:operation_Operation,c:system_Attempt)->Option<RequestOf<Z>> where Z:system_System{<Z as system_System>::request(a,b,c)}
 implements!(@[Z][Z:system_System] Z: Sized+Send+Sync+'static);
 same!(squall::prelude::System,squall::system::System);
+alias!(timeline_Row = usize);
 #[cfg(feature="squall-cli")] pub use squall::command::{CommandContext,CommandOutcome,CustomCommand,Ending as command_Ending};
 #[cfg(feature="squall-cli")] use anstyle::{Style};
 #[cfg(feature="squall-cli")] use clap::{ArgMatches,Command as clap_Command};
