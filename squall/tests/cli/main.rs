@@ -17,6 +17,7 @@ mod list;
 mod newcomer;
 #[cfg(feature = "queue")]
 mod queue;
+mod released;
 mod run;
 mod shards;
 mod sweep;

@@ -168,6 +168,8 @@ impl ReportedState {
     pub fn of(timeline: &Timeline<'_>) -> Self {
         timeline.events.iter().fold(Self::default(), |mut tells, event| {
             match &*event.kind {
+                // Such a trace has no `recovered`, and its nodes report their logs even if none has an entry yet.
+                "role" if timeline.trace.header.is_first_schema() => (tells.roles, tells.log) = (true, true),
                 "role" | "vote" => tells.roles = true,
                 "recovered" => (tells.roles, tells.log) = (true, true),
                 "append" | "truncate" | "compact" | "snapshot" | "install" | "commit" | "apply" => tells.log = true,

@@ -1,0 +1,164 @@
+//! What users stored with a release opens in this one.
+//!
+//! `tests/released/COMMIT` holds a file of every stored format, written by that release's own code. These files never
+//! change: a test that fails here needs a migration, not new files. A new release adds its folder to [`RELEASES`].
+
+mod binary;
+mod results;
+mod sweeps;
+mod traces;
+
+use super::{Called, command, folder};
+use serde_json::{Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const FIRST: &str = "5bdf62f";
+const SECOND: &str = "1ba2e8a";
+const RELEASES: [&str; 2] = [FIRST, SECOND];
+
+/// How the planted bug `E1` fails, in every file that holds a failure.
+const SIGNATURE: &str = "one-durable-vote/vote-not-durable";
+
+fn frozen(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
+}
+
+/// A copy of a release's files, in which commands run.
+struct Stored(PathBuf);
+
+impl Stored {
+    fn copy(release: &str) -> Self {
+        let test = std::thread::current().name().unwrap_or("main").replace("::", "-");
+        let to = folder(&format!("{test}-{release}"));
+        copy_folder(&frozen(release), &to);
+        Self(to)
+    }
+
+    /// Runs a command line and checks its exit code.
+    #[track_caller]
+    fn run(&self, line: &str, code: i32) -> Called {
+        let called = self.call(line);
+        assert_eq!(called.code, Some(code), "{line} in {}: {called:?}", self.0.display());
+        called
+    }
+
+    fn call(&self, line: &str) -> Called {
+        let mut command = command();
+        command.current_dir(&self.0).env("SQUALL_JOBS", "1");
+        command.args(line.split(' ')).output().unwrap().into()
+    }
+
+    /// Runs a command line and returns its JSON.
+    #[track_caller]
+    fn ask(&self, line: &str, code: i32) -> Value {
+        self.run(&format!("{line} --format json"), code).json()
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+    }
+
+    fn read_json(&self, name: &str) -> Value {
+        serde_json::from_str(&self.read(name)).unwrap()
+    }
+
+    /// Replaces the first `from` in a file.
+    fn edit(&self, name: &str, from: &str, to: &str) {
+        let text = self.read(name);
+        assert!(text.contains(from), "{name} has no {from}");
+        fs::write(self.0.join(name), text.replacen(from, to, 1)).unwrap();
+    }
+}
+
+fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
+        let entry = entry.unwrap();
+        if entry.path().is_dir() {
+            copy_folder(&entry.path(), &to.join(entry.file_name()));
+        } else {
+            fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_seed_of_a_stored_scenario_is_the_same_run() {
+    for stored in RELEASES.map(Stored::copy) {
+        let then = stored.read_json("json/run.json");
+        let now = stored.ask("run scenarios/small.toml --seed 1 --history again.jsonl", 0);
+        for field in ["events", "end_ns", "operations", "committed"] {
+            assert_eq!(now[field], then[field], "{field}");
+        }
+        assert_eq!(stored.read("again.jsonl"), stored.read("histories/pass.jsonl"));
+        let shrunk = stored.ask("run scenarios/shrunk.toml --seed 1 --bug E1", 100);
+        assert_eq!(shrunk["failure"]["signature"], SIGNATURE);
+        assert_eq!(
+            shrunk["draw"]["nodes"],
+            stored.read_json("json/shrink.json")["after"]["nodes"]
+        );
+        let starter = stored.ask("run scenarios/starter.toml --seed 1 --set workload.operations=2", 0);
+        assert_eq!(starter["scenario"], "starter");
+    }
+}
+
+#[test]
+fn a_capsule_replays_event_for_event() {
+    for stored in RELEASES.map(Stored::copy) {
+        for (name, signature) in [("e1", json!(SIGNATURE)), ("pass", Value::Null)] {
+            let file = format!("capsules/{name}.capsule.json");
+            let replayed = stored.ask(&format!("replay {file} --expect same"), 0);
+            assert_eq!(replayed["run"]["failure"]["signature"], signature);
+            assert_eq!(replayed["run"]["digest"], stored.read_json(&file)["outcome"]["digest"]);
+        }
+        let found = stored.ask("replay explored", 0);
+        assert_eq!(found["comparison"]["stale"], false, "{found}");
+        assert_eq!(found["run"]["failure"]["signature"], SIGNATURE);
+    }
+}
+
+#[test]
+fn the_corpus_is_found_where_the_first_release_kept_it() {
+    let stored = Stored::copy(FIRST);
+    copy_folder(&stored.0.join("capsules"), &stored.0.join("scenarios/corpus"));
+    let count = |line: &str| stored.ask(line, 0).as_array().unwrap().len();
+    assert_eq!(count("corpus verify"), 2);
+    stored.run("corpus add capsules/e1.capsule.json", 0);
+    assert!(
+        !stored.0.join("corpus").exists(),
+        "a second corpus would hide the first"
+    );
+    stored.run("corpus verify corpus", 3);
+    stored.run("corpus add capsules/e1.capsule.json --dir corpus", 0);
+    assert_eq!(count("corpus list"), 1);
+    assert!(
+        stored
+            .run("corpus list", 0)
+            .err
+            .contains("scenarios/corpus is left out")
+    );
+}
+
+#[test]
+fn histories_and_witnesses_keep_their_verdicts() {
+    for stored in RELEASES.map(Stored::copy) {
+        let operations = stored.read("histories/pass.jsonl").lines().count();
+        for how in ["", " --verify histories/pass.witness.json"] {
+            let checked = stored.ask(&format!("check histories/pass.jsonl --model kv{how}"), 0);
+            assert_eq!(
+                (&checked["verdict"], &checked["operations"]),
+                (&json!("linearizable"), &json!(operations))
+            );
+        }
+        let invoked = stored.read("histories/pass.edn").matches(":invoke").count();
+        assert_eq!(
+            stored.ask("check histories/pass.edn --model kv", 0)["operations"],
+            invoked
+        );
+        assert_eq!(
+            stored.ask("check histories/stale.jsonl", 100)["verdict"],
+            "not-linearizable"
+        );
+    }
+}

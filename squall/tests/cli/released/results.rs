@@ -1,0 +1,89 @@
+//! Stored JSON results. Squall does not read them, but programs do, so each command still writes all their fields.
+//!
+//! Each line of `tests/released/commands.txt` is the name of a result in `json/` and the command that wrote it.
+
+use super::{FIRST, RELEASES, Stored, frozen};
+use serde_json::Value;
+
+/// Fields whose values are facts about the run or the history, and so never change.
+const FACTS: [&str; 9] = [
+    "draw",
+    "verdict",
+    "signature",
+    "exit_code",
+    "end_ns",
+    "committed",
+    "seed",
+    "model",
+    "same",
+];
+
+/// Fields that went with a change of the schema's name: `with_news` counted for a search that `squall-explore/2` lacks.
+const OF_RETIRED_SCHEMAS: [&str; 1] = ["explore.with_news"];
+
+/// Adds to `lost` each field of `then` that `now` lacks or has with another type, and each fact that changed.
+fn find_lost(path: &str, then: &Value, now: Option<&Value>, lost: &mut Vec<String>) {
+    match (then, now) {
+        (_, None) if OF_RETIRED_SCHEMAS.contains(&path) => {}
+        (_, None) => lost.push(format!("{path} is gone")),
+        (Value::Object(fields), Some(now)) => {
+            for (name, value) in fields {
+                find_lost(&format!("{path}.{name}"), value, now.get(name), lost);
+            }
+        }
+        // Lists of sentences and steps may grow or shrink, so the first item stands for all.
+        (Value::Array(items), Some(Value::Array(now))) => {
+            if let Some(first) = items.first() {
+                find_lost(&format!("{path}.0"), first, now.first(), lost);
+            }
+        }
+        (_, Some(now)) => {
+            let is_fact = path.split('.').any(|name| FACTS.contains(&name));
+            let is_retyped = !then.is_null() && std::mem::discriminant(then) != std::mem::discriminant(now);
+            if is_retyped || is_fact && then != now {
+                lost.push(format!("{path} was {then} and is {now}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn every_field_of_a_stored_result_is_still_written() {
+    let commands = std::fs::read_to_string(frozen("commands.txt")).unwrap();
+    for release in RELEASES {
+        let (stored, mut lost) = (Stored::copy(release), Vec::new());
+        for (name, line) in commands.lines().map(|line| line.split_once(' ').unwrap()) {
+            let now = stored.call(&format!("{line} --format json")).json();
+            find_lost(
+                name,
+                &stored.read_json(&format!("json/{name}.json")),
+                Some(&now),
+                &mut lost,
+            );
+        }
+        let then = stored.read_json("sweep/results.json");
+        let line = "sweep scenarios/small.toml --seeds 0..3 --bug E1 --set workload.keys=[1,2] --max-fail 0";
+        let now = stored.ask(line, 100);
+        find_lost("sweep", &then, Some(&now), &mut lost);
+        assert!(lost.is_empty(), "since {release}: {lost:#?}");
+    }
+}
+
+#[test]
+fn the_log_settings_in_draw_keep_their_units() {
+    let line = "run scenarios/small.toml --seed 1 --set cluster.lease=1% --set cluster.quiesce=2s";
+    let draw = &Stored::copy(FIRST).ask(line, 0)["draw"];
+    assert_eq!(draw["lease_drift_ppm"], 10_000);
+    assert_eq!(draw["quiesce_ns"], 2_000_000_000);
+}
+
+#[test]
+fn a_strategy_of_the_first_release_runs_its_successor_and_says_so() {
+    let stored = Stored::copy(FIRST);
+    for strategy in ["coverage", "pct"] {
+        let line = format!("explore scenarios/small.toml --runs 1 --strategy {strategy} --format json");
+        let explored = stored.run(&line, 0);
+        assert_eq!(explored.json()["strategy"], "branch");
+        assert!(explored.err.contains("was replaced by branch"), "{explored:?}");
+    }
+}
