@@ -81,6 +81,9 @@ pub mod history;
 pub mod linearizability;
 pub mod models;
 pub mod properties;
+#[cfg(feature = "recorded")]
+#[doc(hidden)]
+pub mod recorded;
 mod sort;
 mod text;
 pub mod transactions;

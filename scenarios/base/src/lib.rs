@@ -12,5 +12,20 @@ pub mod plain;
 pub mod program;
 pub mod threads;
 
+#[cfg(feature = "cli")]
+pub mod exit;
+#[cfg(feature = "cli")]
+pub mod file_error;
+#[cfg(feature = "cli")]
+pub mod json_log;
+#[cfg(feature = "cli")]
+pub mod notices;
+#[cfg(feature = "cli")]
+pub mod seed;
+#[cfg(feature = "cli")]
+pub mod shell;
+#[cfg(feature = "cli")]
+pub mod text;
+
 /// The tool's name and version, as written to traces.
 pub const TOOL: &str = concat!("squall ", env!("CARGO_PKG_VERSION"));

@@ -1,13 +1,16 @@
 //! Custom commands that a program adds to the engine's. They are registered by its `main`, appear in `--help`, and
 //! share the global options, formats, signal handling and exit codes.
 
-pub use super::output::{BAD, GOOD, grouped, span};
-pub use super::seed::{parse_size, parse_time};
+pub use crate::shared::parse::{parse_size, parse_time};
+pub use squall_base::text::style::{BAD, GOOD};
+pub use squall_base::text::{grouped, span};
 
-use super::output;
-use super::signals::{self, interruption};
-use super::{Done, Global, OutputFormat, exit};
+use crate::error::{self, Done};
+use crate::terminal::options::{Global, OutputFormat};
+use crate::terminal::output;
+use crate::terminal::signals::{self, interruption};
 use clap::ArgMatches;
+use squall_base::exit;
 use squall_engine::verdict::FailureKind;
 use std::fmt::Display;
 use std::sync::OnceLock;
@@ -106,7 +109,7 @@ impl CustomCommand {
     /// Runs the command and prints its result.
     pub(super) fn run(&self, arguments: &ArgMatches, global: &Global) -> Done {
         if !matches!(global.format, OutputFormat::Human | OutputFormat::Json) {
-            return Err(super::no_such_format());
+            return Err(error::no_such_format());
         }
         let interrupted = interruption();
         let context = CommandContext {

@@ -1,23 +1,27 @@
 //! `squall corpus`: a directory of saved capsules that are replayed whenever the code changes.
 
-use super::ci::{self, Reports, Suite};
-use super::error::CliError;
-use super::expected::{self, ExpectedOutcome};
-use super::files::{self, Draft};
-use super::output::{self, BAD, GOOD, Table, grouped};
-use super::subject::quoted;
-use super::{Done, Global, artifacts, exit, seed};
+use crate::error::{CliError, Done};
+use crate::shared::publish::{Reports, publish};
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, Args, Command, Subcommand, ValueHint};
 use serde::Serialize;
-use squall_base::atomic_file;
-use squall_base::program;
-use squall_engine::capsule::{Capsule, Expectation, Outcome, compare};
+use squall_base::file_error::FileError;
+use squall_base::seed::parse_seed;
+use squall_base::shell::quote;
+use squall_base::text::grouped;
+use squall_base::text::style::{BAD, GOOD};
+use squall_base::text::table::Table;
+use squall_base::{exit, program};
+use squall_engine::capsule::{Expectation, compare};
 use squall_engine::run::RunOptions;
+use squall_report::ci::Suite;
+use squall_report::expected::{self, ExpectedOutcome};
+use squall_search::store::corpus::{CorpusEntry, Removed, add, read_entries, remove_needless};
 use std::ffi::OsStr;
-use std::fmt::Write;
-use std::fs;
+use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -32,7 +36,7 @@ Examples:
 /// Arguments of `squall corpus`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct CorpusArgs {
+pub(crate) struct CorpusArgs {
     #[command(subcommand)]
     what: CorpusCommand,
 }
@@ -78,13 +82,14 @@ enum CorpusCommand {
 
 impl CorpusArgs {
     /// Returns whether the subcommand is `verify`.
-    pub fn verifies(&self) -> bool {
+    pub(crate) fn verifies(&self) -> bool {
         matches!(self.what, CorpusCommand::Verify { .. })
     }
 }
 
 /// The default corpus directory.
 const DEFAULT: &str = "corpus";
+
 /// The default directory of the first release. A project that has only this one goes on using it.
 const FORMER_DEFAULT: &str = "scenarios/corpus";
 
@@ -139,148 +144,21 @@ impl TypedValueParser for DirParser {
 }
 
 /// Runs `squall corpus`.
-pub fn corpus(args: &CorpusArgs, global: &Global) -> Done {
+pub(crate) fn corpus(args: &CorpusArgs, global: &Global) -> Done {
     match &args.what {
         CorpusCommand::Add {
             capsules,
             dir,
             expect_pass,
-        } => add(capsules, dir.locate(global), *expect_pass, global),
+        } => {
+            let text = add(capsules, dir.locate(global), *expect_pass)?;
+            output::result(global, &text, || text.clone())?;
+            Ok(exit::PASSED)
+        }
         CorpusCommand::List { dir } => list(dir.locate(global), global),
         CorpusCommand::Verify { dir, same, reports } => verify(dir.locate(global), *same, reports, global),
         CorpusCommand::Prune { dir } => prune(dir.locate(global), global),
     }
-}
-
-/// A capsule in the corpus.
-pub struct CorpusEntry {
-    pub path: PathBuf,
-    pub capsule: Capsule,
-}
-
-impl CorpusEntry {
-    /// Returns the key that identifies the capsule's failure. The corpus needs only one capsule per key.
-    fn failure(&self) -> (Option<&str>, Option<&str>, Expectation) {
-        let bug = self.capsule.bug.map(|bug| bug.id);
-        (bug, self.capsule.signature(), self.capsule.outcome.verdict)
-    }
-
-    /// Returns whether the capsule expects this failure with this planted bug, and still reproduces it.
-    pub fn shows(&self, bug: Option<&str>, signature: &str) -> bool {
-        self.failure() == (bug, Some(signature), Expectation::Fail)
-            && compare(&self.capsule, RunOptions::default()).0.outcome == Outcome::Reproduced
-    }
-
-    fn name(&self) -> String {
-        self.path.file_name().unwrap_or_default().display().to_string()
-    }
-}
-
-/// Reads all capsules in a directory, sorted by name.
-pub fn entries(dir: &Path) -> Result<Vec<CorpusEntry>, CliError> {
-    let unreadable = |error| CliError::Unreadable {
-        path: dir.to_owned(),
-        error,
-    };
-    let mut paths = Vec::new();
-    for entry in fs::read_dir(dir).map_err(unreadable)? {
-        let path = entry.map_err(unreadable)?.path();
-        if files::is_capsule(&path) {
-            paths.push(path);
-        }
-    }
-    paths.sort();
-    let read = |path: PathBuf| {
-        let capsule = files::capsule(&path)?;
-        Ok(CorpusEntry { path, capsule })
-    };
-    paths.into_iter().map(read).collect()
-}
-
-fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool, global: &Global) -> Done {
-    artifacts::folder(dir)?;
-    let mut there = entries(dir)?;
-    let mut text = String::new();
-    // Read and replay all capsules before adding any.
-    let mut tried = Vec::new();
-    for path in capsules {
-        let mut capsule = files::capsule(path)?;
-        if expect_pass {
-            capsule.outcome.verdict = Expectation::Pass;
-        }
-        let (comparison, report) = compare(&capsule, RunOptions::default());
-        let ended = report.failure.as_ref().map(|failure| failure.signature.as_str());
-        let is_met = match capsule.outcome.verdict {
-            Expectation::Pass => ended.is_none(),
-            Expectation::Fail => comparison.outcome == Outcome::Reproduced,
-        };
-        if !is_met {
-            return Err(CliError::BadFile {
-                path: path.clone(),
-                what: format!(
-                    "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
-                    ended.unwrap_or("pass")
-                ),
-            });
-        }
-        tried.push((path, capsule));
-    }
-    for (path, capsule) in tried {
-        let entry = CorpusEntry {
-            path: dir.join(artifacts::folder_name(&name_of(&capsule)) + ".capsule.json"),
-            capsule,
-        };
-        let smaller = there.iter().find(|kept| {
-            kept.failure() == entry.failure() && kept.capsule.outcome.events <= entry.capsule.outcome.events
-        });
-        if let Some(kept) = smaller {
-            let _ = writeln!(
-                text,
-                "{}: {} has the same failure and is not larger",
-                path.display(),
-                kept.name()
-            );
-            continue;
-        }
-        let entry = CorpusEntry {
-            path: free(entry.path.clone(), &entry, &there),
-            capsule: entry.capsule,
-        };
-        Draft::create(&entry.path)?.write_capsule(&entry.capsule)?;
-        let _ = writeln!(text, "{}: added as {}", path.display(), entry.path.display());
-        there.retain(|kept| kept.path != entry.path);
-        there.push(entry);
-    }
-    output::result(global, &text, || text.clone())?;
-    Ok(exit::PASSED)
-}
-
-/// Returns `path`, with a numeric suffix if needed to avoid overwriting the capsule of a different failure.
-fn free(path: PathBuf, entry: &CorpusEntry, there: &[CorpusEntry]) -> PathBuf {
-    let is_free = |path: &Path| {
-        there
-            .iter()
-            .all(|kept| kept.path != path || kept.failure() == entry.failure())
-    };
-    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let stem = name.strip_suffix(".capsule.json").unwrap_or(&name).to_owned();
-    let others = (2..).map(|number| path.with_file_name(format!("{stem}-{number}.capsule.json")));
-    let mut paths = std::iter::once(path.clone()).chain(others);
-    paths.find(|path| is_free(path)).unwrap_or(path)
-}
-
-fn name_of(capsule: &Capsule) -> String {
-    let bug = capsule
-        .bug
-        .map_or_else(|| "none".to_owned(), |bug| bug.id.to_ascii_lowercase());
-    let ends = match capsule.outcome.verdict {
-        Expectation::Pass => "-passes",
-        Expectation::Fail => "",
-    };
-    format!(
-        "{bug}-{}{ends}",
-        capsule.signature().unwrap_or(&capsule.origin.scenario)
-    )
 }
 
 /// One row in the output of `list` and `verify`.
@@ -344,7 +222,7 @@ fn table(lines: &[CorpusRow]) -> String {
 }
 
 fn list(dir: &Path, global: &Global) -> Done {
-    let lines: Vec<CorpusRow> = entries(dir)?.iter().map(CorpusRow::new).collect();
+    let lines: Vec<CorpusRow> = read_entries(dir)?.iter().map(CorpusRow::new).collect();
     output::result(global, &lines, || table(&lines))?;
     Ok(exit::PASSED)
 }
@@ -353,13 +231,14 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
     if matches!(dir.try_exists(), Ok(false)) {
         let what = "no such directory; name the one with your capsules, as in `squall corpus verify DIR`, or start \
                     one with `squall corpus add CAPSULE`";
-        return Err(CliError::BadFile {
+        return Err(FileError::BadFile {
             path: dir.to_owned(),
             what: program::named(what).into_owned(),
-        });
+        }
+        .into());
     }
-    let drafts = reports.drafts();
-    let entries = entries(dir)?;
+    let drafts = reports.drafts(global);
+    let entries = read_entries(dir)?;
     if entries.is_empty() {
         return Err(CliError::Nothing(format!(
             "{}: there is no capsule in it",
@@ -377,8 +256,8 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
         let file = entry.path.display().to_string();
         let failure = missed.as_ref().map(|(failure, _)| failure);
         if let Some(failure) = failure {
-            let replay = format!("{} replay {}", program::name(), quoted(&file));
-            let seed = seed::parse(&entry.capsule.origin.seed).ok();
+            let replay = format!("{} replay {}", program::name(), quote(&file));
+            let seed = parse_seed(&entry.capsule.origin.seed).ok();
             output::found(global, seed, &entry.capsule.origin.scenario, failure, &replay);
         }
         cases.push(expected::case(&entry.capsule, &file, &comparison, failure));
@@ -404,37 +283,19 @@ fn verify(dir: &Path, same: bool, reports: &Reports, global: &Global) -> Done {
         cases,
     };
     let verdict = || format!("{style}{word}{style:#} {} capsules\n", lines.len());
-    ci::result(global, drafts, &lines, &suite, || table(&lines) + &verdict());
+    publish(global, drafts, &lines, &suite, || table(&lines) + &verdict());
     Ok(code)
 }
 
 fn prune(dir: &Path, global: &Global) -> Done {
-    let entries = entries(dir)?;
+    let entries = read_entries(dir)?;
+    let removed = remove_needless(&entries)?;
     let mut text = String::new();
-    let mut gone = Vec::new();
-    for (number, entry) in entries.iter().enumerate() {
-        let size = |entry: &CorpusEntry| entry.capsule.outcome.events;
-        let smaller = entries
-            .iter()
-            .enumerate()
-            .find(|(other, kept)| kept.failure() == entry.failure() && (size(kept), *other) < (size(entry), number));
-        let ends_otherwise = || {
-            let (comparison, _) = compare(&entry.capsule, RunOptions::default());
-            entry.capsule.outcome.verdict == Expectation::Fail && comparison.outcome != Outcome::Reproduced
-        };
-        let why = match smaller {
-            Some((_, kept)) => format!("{} is smaller", kept.name()),
-            None if ends_otherwise() => "its failure is gone".to_owned(),
-            None => continue,
-        };
-        atomic_file::remove(&entry.path).map_err(|error| CliError::Unwritable {
-            path: entry.path.clone(),
-            error,
-        })?;
-        let _ = writeln!(text, "removed {}: {why}", entry.name());
-        gone.push(entry.name());
+    for Removed { name, why } in &removed {
+        let _ = writeln!(text, "removed {name}: {why}");
     }
-    let _ = writeln!(text, "{} of {} capsules removed", gone.len(), entries.len());
-    output::result(global, &gone, || text)?;
+    let _ = writeln!(text, "{} of {} capsules removed", removed.len(), entries.len());
+    let names: Vec<&String> = removed.iter().map(|removed| &removed.name).collect();
+    output::result(global, &names, || text)?;
     Ok(exit::PASSED)
 }

@@ -1,18 +1,23 @@
 //! `squall explain`: describes a failure in prose.
 
-use super::output::{self, BAD, DIM, GOOD, indented, labelled, width, wrapped};
-use super::signals;
-use super::when::{self, ForkBudget, ForkSource};
-use super::{Done, Global, exit, failure_path, replay, run, seed, sweep};
-use crate::error::CliError;
-use anstream::adapter::strip_str;
+use crate::error::{CliError, Done};
+use crate::shared::args::{self, processors};
+use crate::shared::parse;
+use crate::terminal::options::Global;
+use crate::terminal::output::{self, layout};
+use crate::terminal::progress;
+use crate::terminal::signals::{self, interruption};
 use clap::Args;
+use indicatif::ProgressBar;
 use serde::Serialize;
-use simulator::trace::format::Trace;
-use squall_story::explain::{self, Columns, Explanation, NoSuchEvent, NodeSummary, Question, Sentence};
-use squall_story::timeline::{Timeline, seconds};
-use std::fmt::Write as _;
-use std::iter::once;
+use squall_base::exit;
+use squall_base::text::layout::Layout;
+use squall_report::explanation::{LAST, render_columns, render_story, sentences};
+use squall_report::when::WhenResult;
+use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};
+use squall_search::store::rerun;
+use squall_story::explain::{self, NoSuchEvent, Question, Sentence};
+use squall_story::timeline::Timeline;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -27,17 +32,12 @@ Examples:
   squall explain trace.jsonl --columns --legend --last 20
   squall explain trace.jsonl --when            when the failure became inevitable";
 
-/// The default number of recent events shown per node.
-const LAST: usize = 6;
-/// The least width at which an event's description is shown beside the nodes' columns.
-const DESCRIPTION_LEAST: usize = 24;
-
 /// Arguments of `squall explain`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct ExplainArgs {
+pub(crate) struct ExplainArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = args::failure_parser())]
     trace: PathBuf,
     /// Explain this event instead of the failure
     #[arg(long, value_name = "SEQ")]
@@ -52,10 +52,10 @@ pub struct ExplainArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=100_000), requires = "when")]
     futures: u32,
     /// With --when: stop starting futures after this long
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = seed::parse_time, requires = "when")]
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse::parse_time, requires = "when")]
     time: Duration,
     /// With --when: how much later than the run itself a future may fail, in simulated time
-    #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = seed::parse_time, requires = "when")]
+    #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = parse::parse_time, requires = "when")]
     within: Duration,
     /// With --when: number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), requires = "when")]
@@ -72,56 +72,48 @@ pub struct ExplainArgs {
 }
 
 /// Runs `squall explain`.
-pub fn explain(args: &ExplainArgs, global: &Global) -> Done {
-    let trace = run::trace_of(&args.trace)?;
+pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
+    let trace = rerun::trace_of(&args.trace)?;
     let timeline = Timeline::new(&trace);
     if args.when {
-        return inevitable(args, &timeline, global);
+        return explain_when(args, &timeline, global);
     }
     if let Some(seq) = args.why {
-        let (chain, more) = explain::why(&timeline, seq).map_err(|error| wrong("--why", &error))?;
+        let (chain, more) = explain::why(&timeline, seq).map_err(|error| refuse_event("--why", &error))?;
         let why = WhyResult {
             schema: "squall-why/1",
             chain,
             more,
         };
-        output::result(global, &why, || why.text())?;
+        output::result(global, &why, || why.text(layout()))?;
         return Ok(exit::PASSED);
     }
     let question = Question {
         at: args.at,
         last: args.last.into(),
     };
-    let explanation = explain::explain(&timeline, question).map_err(|error| wrong("--at", &error))?;
+    let explanation = explain::explain(&timeline, question).map_err(|error| refuse_event("--at", &error))?;
     output::result(global, &explanation, || {
-        let columns = columns(&explanation.columns, args.legend);
+        let columns = render_columns(&explanation.columns, args.legend, layout());
         if args.columns {
             columns
         } else {
-            text(&explanation) + &columns
+            render_story(&explanation, layout()) + &columns
         }
     })?;
     Ok(exit::PASSED)
 }
 
-/// Renders the explanation of a trace as plain text for a file.
-pub fn plain_text(trace: &Trace) -> String {
-    let question = Question { at: None, last: LAST };
-    let explanation = explain::explain(&Timeline::new(trace), question).expect("no event was asked for");
-    let whole = text(&explanation) + &columns(&explanation.columns, true);
-    strip_str(&whole).to_string()
-}
-
-fn inevitable(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> Done {
+fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> Done {
     let Some(failed_at) = explain::failed_at(timeline) else {
         let why = timeline.cut_short().unwrap_or_else(|| "this run passed".to_owned());
         return Err(CliError::Usage(format!("--when needs a failure, but {why}")));
     };
     let header = &timeline.trace.header;
-    let fork_source = match replay::capsule_of(&args.trace, header)? {
+    let fork_source = match rerun::read_embedded_capsule(&args.trace, header)? {
         Some(capsule) => ForkSource::Capsule(Box::new(capsule)),
         None => {
-            let (subject, seed) = replay::recorded(&args.trace, header)?;
+            let (subject, seed) = rerun::read_subject(&args.trace, header, global.system())?;
             ForkSource::of_seed(subject, seed)?
         }
     };
@@ -129,14 +121,27 @@ fn inevitable(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) -> D
         futures: args.futures,
         time: args.time,
         slack: u64::try_from(args.within.as_nanos()).unwrap_or(u64::MAX),
-        jobs: args.jobs.map_or_else(sweep::processors, usize::from),
+        jobs: args.jobs.map_or_else(processors, usize::from),
     };
-    let when = when::when(&fork_source, timeline, failed_at, effort, global);
-    output::result(global, &when, || when.text())?;
+    let bar = ForkBar(progress::bar(
+        global,
+        "{wide_bar} {human_pos}/{human_len} futures  ETA {eta}",
+    ));
+    let signature = &timeline.trace.footer.verdict;
+    let forks = forks::search_forks(&fork_source, signature, failed_at, effort, &interruption(), &bar);
+    bar.0.iter().for_each(ProgressBar::finish_and_clear);
+    if forks.incomplete {
+        output::notice(
+            global,
+            &"the time was up before all futures had been followed: increase --time",
+        );
+    }
+    let when = WhenResult::new(forks, timeline, failed_at);
+    output::result(global, &when, || when.text(layout()))?;
     Ok(signals::ended_early().unwrap_or(exit::PASSED))
 }
 
-fn wrong(option: &str, error: &NoSuchEvent) -> CliError {
+fn refuse_event(option: &str, error: &NoSuchEvent) -> CliError {
     CliError::Usage(format!("{option}: {error}"))
 }
 
@@ -152,268 +157,25 @@ struct WhyResult {
 }
 
 impl WhyResult {
-    fn text(&self) -> String {
+    fn text(&self, layout: Layout) -> String {
         let more = if self.more { "… and what caused that\n" } else { "" };
-        format!("{more}{}", sentences(&self.chain))
+        format!("{more}{}", sentences(&self.chain, layout))
     }
 }
 
-fn text(explanation: &Explanation) -> String {
-    let mut text = head(explanation);
-    if let Some(moment) = &explanation.moment {
-        let _ = writeln!(
-            text,
-            "\n{DIM}The nodes{DIM:#} at {}, event {}",
-            seconds(moment.t),
-            moment.seq
-        );
-        text += &nodes(explanation);
-        text += &indented(&hanging(&explanation.remarks.join("\n"), width() - 2), 2);
-    }
-    let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
-    if explanation.story_left_out > 0 {
-        let _ = writeln!(text, "  ({} earlier events are left out)", explanation.story_left_out);
-    }
-    text += &sentences(&explanation.story);
-    let _ = writeln!(
-        text,
-        "\n{DIM}The last events of each node (--legend explains the symbols){DIM:#}"
-    );
-    text
-}
+/// The progress bar of `--when`, if one is drawn.
+struct ForkBar(Option<ProgressBar>);
 
-/// Renders the heading, which names the run and the violation.
-fn head(explanation: &Explanation) -> String {
-    let mut text = String::new();
-    let run = format!("{}  {}", explanation.seed, explanation.scenario);
-    let cut_short = explanation.cut_short.as_deref().map_or_else(String::new, |cut_short| {
-        indented(&wrapped(cut_short, width() - 5).join("\n"), 5)
-    });
-    let Some(property) = &explanation.property else {
-        let mark = match cut_short.is_empty() {
-            true => format!("{GOOD}PASS{GOOD:#}"),
-            false => format!("{BAD}CUT SHORT{BAD:#}"),
-        };
-        return format!("{mark} {run}\n{cut_short}");
-    };
-    let fits = "FAIL ".len() + run.len() + 2 + explanation.verdict.len() <= width();
-    let gap = if fits { "  " } else { "\n     " };
-    let _ = writeln!(text, "{BAD}FAIL{BAD:#} {run}{gap}{BAD}{}{BAD:#}", explanation.verdict);
-    text += &cut_short;
-    if let Some(message) = &explanation.message {
-        text += &indented(&paragraphs(message, width() - 5), 5);
-    }
-    if let Some(about) = property.about {
-        let source = property
-            .source
-            .map_or_else(String::new, |source| format!(" ({source})"));
-        let rule = format!("{}: {about}{source}", property.name);
-        text.push('\n');
-        text += &labelled("property", &[wrapped(&rule, width() - 14).join("\n            ")]);
-    }
-    if let Some(bug) = &explanation.bug {
-        text += &labelled("planted", &[wrapped(bug, width() - 14).join("\n            ")]);
-    }
-    if let Some(operations) = &explanation.operations {
-        text.push('\n');
-        text += &indented(&hanging(operations, width() - 2), 2);
-    }
-    text
-}
-
-/// Wraps each line separately.
-fn paragraphs(text: &str, width: usize) -> String {
-    let lines: Vec<String> = text.lines().flat_map(|line| wrapped(line, width)).collect();
-    lines.join("\n")
-}
-
-/// Wraps the lines that are too long, indenting their continuations.
-fn hanging(text: &str, width: usize) -> String {
-    let fit = |line: &str| {
-        if line.chars().count() <= width {
-            return line.to_owned();
+impl ForkObserver for ForkBar {
+    fn plan(&self, futures: u64) {
+        if let Some(bar) = &self.0 {
+            bar.set_length(bar.length().unwrap_or(0) + futures);
         }
-        let indent = &line[..line.len() - line.trim_start().len()];
-        let lines = wrapped(line, width.saturating_sub(indent.len() + 2));
-        format!("{indent}{}", lines.join(&format!("\n{indent}  ")))
-    };
-    text.lines().map(fit).collect::<Vec<_>>().join("\n")
-}
-
-/// Renders columns, each a heading followed by its cells. The first `left` are aligned left. Columns that do not fit
-/// continue in another table, which repeats the first.
-fn tables(columns: &[Vec<String>], left: usize, width: usize) -> String {
-    let widest = |column: &Vec<String>| column.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
-    let fits = |count: &usize| columns[..*count].iter().map(|column| widest(column) + 2).sum::<usize>() <= width + 2;
-    let count = (2..=columns.len()).rfind(fits).unwrap_or(2);
-    let (shown, rest) = columns.split_at(count);
-    let row = |number: usize| shown.iter().map(move |column| column[number].as_str());
-    let mut table = output::Table::new(left, row(0));
-    (1..shown[0].len()).for_each(|number| table.row(row(number)));
-    match rest {
-        [] => table.text(),
-        _ => table.text() + "\n" + &tables(&[&shown[..1], rest].concat(), 1, width),
     }
-}
 
-/// Renders one row per node, with the state that the nodes in this trace report and the property's ingredients.
-fn nodes(explanation: &Explanation) -> String {
-    let tells = explanation.tells;
-    let log = |node: &NodeSummary| {
-        let spans = node.log.iter().flat_map(|log| &log.spans).map(|(term, first, last)| {
-            let term = if *term == 0 { "?".to_owned() } else { format!("T{term}") };
-            if first == last {
-                format!("{term}:{last}")
-            } else {
-                format!("{term}:{first}–{last}")
-            }
-        });
-        let spans: Vec<String> = spans.collect();
-        let cut = node
-            .log
-            .as_ref()
-            .is_some_and(|log| log.spans.first().map_or(log.last > 0, |(_, first, _)| *first > 1));
-        format!("{}{}", if cut { "… " } else { "" }, spans.join(" "))
-    };
-    let dash = || "–".to_owned();
-    let number = |number: Option<u64>| number.map_or_else(dash, |number| number.to_string());
-    let of_log = |node: &NodeSummary, of: &dyn Fn(&explain::LogSummary) -> u64| number(node.log.as_ref().map(of));
-    let stand = |node: &NodeSummary| format!("{}{}", node.stand, if node.paused { ", paused" } else { "" });
-    let vote = |node: &NodeSummary| {
-        let vote = node.elected.as_ref().and_then(|elected| elected.vote);
-        vote.map_or_else(dash, |vote| format!("n{vote}"))
-    };
-    type Cell<'c> = Box<dyn Fn(&NodeSummary) -> String + 'c>;
-    // Each column has a name, a flag for whether this trace has data for it, and a cell renderer.
-    let role = if tells.words || !tells.roles { "state" } else { "role" };
-    let all: [(&str, bool, Cell<'_>); 9] = [
-        ("  node", true, Box::new(|node| format!("  {}", node.node))),
-        (role, true, Box::new(stand)),
-        ("log by terms", tells.log, Box::new(log)),
-        ("epoch", tells.epochs, Box::new(|node| number(node.epoch))),
-        (
-            "term",
-            tells.roles,
-            Box::new(|node| number(node.elected.as_ref().map(|elected| elected.term))),
-        ),
-        ("vote", tells.roles, Box::new(vote)),
-        ("commit", tells.log, Box::new(|node| of_log(node, &|log| log.commit))),
-        ("applied", tells.log, Box::new(|node| of_log(node, &|log| log.applied))),
-        ("last", tells.log, Box::new(|node| of_log(node, &|log| log.last))),
-    ];
-    let mut columns: Vec<Vec<String>> = Vec::new();
-    for (name, _, cell) in all.iter().filter(|(_, told, _)| *told) {
-        columns.push(
-            once((*name).to_owned())
-                .chain(explanation.nodes.iter().map(cell))
-                .collect(),
-        );
-    }
-    for column in &explanation.ingredients {
-        let cells = column.cells.iter().map(|cell| cell.clone().unwrap_or_else(dash));
-        columns.push(once(column.name.clone()).chain(cells).collect());
-    }
-    tables(&columns, if tells.log { 3 } else { 2 }, width())
-}
-
-/// Truncates `text` to at most `most` characters at a word boundary.
-fn cut(text: &str, most: usize) -> String {
-    if text.chars().count() <= most {
-        return text.to_owned();
-    }
-    let end = text.char_indices().nth(most.saturating_sub(2)).map_or(0, |(at, _)| at);
-    let words = text[..end].rfind(' ').map_or(&text[..end], |space| &text[..space]);
-    format!("{words} …")
-}
-
-/// Renders each sentence with its time, event number and location, wrapped as needed.
-pub fn sentences(sentences: &[Sentence]) -> String {
-    let widest = |text: &dyn Fn(&Sentence) -> String| sentences.iter().map(|one| text(one).len()).max().unwrap_or(0);
-    let (times, seqs) = (widest(&|one| seconds(one.t)), widest(&|one| one.seq.to_string()));
-    let places = widest(&|one| one.place.clone());
-    let indent = times + seqs + places + 9;
-    let mut text = String::new();
-    for one in sentences {
-        let lines = wrapped(&one.text, width().saturating_sub(indent).max(40));
-        let _ = writeln!(
-            text,
-            "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {:<places$}  {}",
-            seconds(one.t),
-            one.seq,
-            one.place,
-            lines.join(&format!("\n{:indent$}", ""))
-        );
-    }
-    text
-}
-
-/// Renders one line per event: the time, the event number, a cell in its node's column, and a description.
-fn columns(columns: &Columns, legend: bool) -> String {
-    let mut text = String::new();
-    if legend {
-        text += &indented(&hanging(&columns.legend.join("\n"), width() - 2), 2);
-    }
-    let cells = columns.lines.iter().map(|line| line.cell.chars().count());
-    let cell = cells.chain(columns.nodes.iter().map(String::len)).max().unwrap_or(1);
-    let (times, seqs) = (
-        columns
-            .lines
-            .iter()
-            .map(|line| seconds(line.t).len())
-            .max()
-            .unwrap_or(0),
-        columns
-            .lines
-            .iter()
-            .map(|line| line.seq.to_string().len())
-            .max()
-            .unwrap_or(0),
-    );
-    let names: Vec<String> = columns.nodes.iter().map(|node| format!("{node:<cell$}")).collect();
-    let indent = times + seqs + 5;
-    let _ = writeln!(text, "{DIM}{:indent$}  {}{DIM:#}", "", names.join("  ").trim_end());
-    let room = width().saturating_sub(indent + (cell + 2) * columns.nodes.len() + 2);
-    // With many nodes, the description gets a line of its own.
-    let (gap, room) = match room {
-        ..DESCRIPTION_LEAST => ("\n      ", width() - 6),
-        _ => ("  ", room),
-    };
-    for line in &columns.lines {
-        let shown = |node: usize| {
-            if node == line.node {
-                format!("{:<cell$}", line.cell)
-            } else {
-                format!("{:<cell$}", "·")
-            }
-        };
-        let cells: Vec<String> = (0..columns.nodes.len()).map(shown).collect();
-        let cells = cells.join("  ");
-        let _ = writeln!(
-            text,
-            "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {}{gap}{}",
-            seconds(line.t),
-            line.seq,
-            if gap.starts_with('\n') {
-                cells.trim_end()
-            } else {
-                &cells
-            },
-            cut(&line.text, room)
-        );
-    }
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_does_not_fit_continues_below() {
-        let columns = [["node", "n0"], ["role", "up"], ["lease", "1 s"]].map(|cells| cells.map(String::from).to_vec());
-        let at = |width| strip_str(&tables(&columns, 2, width)).to_string();
-        assert_eq!(at(17), "node  role  lease\nn0    up      1 s\n");
-        assert_eq!(at(16), "node  role\nn0    up\n\nnode  lease\nn0      1 s\n");
-        assert_eq!(hanging("a  b\n one two three", 10), "a  b\n one two\n   three");
+    fn advance(&self) {
+        if let Some(bar) = &self.0 {
+            bar.inc(1);
+        }
     }
 }

@@ -1,35 +1,39 @@
 //! `squall explore`: searches for deep bugs by branching from rare moments.
 
-use super::error::CliError;
-use super::output::{self, BAD, GOOD, counted, grouped, span};
-use super::signals::{self, interruption};
-use super::subject::{Changes, Subject, quoted};
-use super::sweep::processors;
-use super::{Done, Global, ProgressMode, artifacts, exit, seed};
+use crate::error::{CliError, Done};
+use crate::shared::args::{Changes, parse_strategy, processors};
+use crate::shared::parse;
+use crate::terminal::options::{Global, ProgressMode};
+use crate::terminal::signals::{self, interruption};
+use crate::terminal::{output, progress};
 use clap::Args;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::ProgressBar;
 use serde::Serialize;
-use squall_base::TOOL;
-use squall_base::program;
+use squall_base::notices::attempt;
+use squall_base::seed::{format_seed, parse_seed};
+use squall_base::shell::quote;
+use squall_base::text::style::{BAD, GOOD};
+use squall_base::text::{counted, grouped, span};
+use squall_base::{TOOL, exit, program};
 use squall_engine::capsule::Capsule;
 use squall_engine::run::RunOptions;
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::Failure;
+use squall_search::error::LoadError;
 use squall_search::explore::{
     Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy,
 };
+use squall_search::store::failures;
+use squall_search::subject::Subject;
 use std::fmt::Write as _;
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The time limit if neither `--runs` nor `--time` is given.
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
+
 /// The default directory for capsules. It is created only if there are any.
 const OUT_DEFAULT: &str = "target/squall";
-
-/// The time between lines of progress where no bar is drawn.
-const LINE_EVERY: Duration = Duration::from_secs(10);
 
 const EXAMPLES: &str = "\
 A sweep finds shallow bugs and checks coverage goals. This finds bugs that need several rare things in one run.
@@ -44,7 +48,7 @@ Examples:
 /// Arguments of `squall explore`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct ExploreArgs {
+pub(crate) struct ExploreArgs {
     /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
@@ -52,7 +56,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "STRATEGY", default_value = "branch", value_parser = parse_strategy)]
     strategy: Strategy,
     /// The first seed, for both the runs and the search's choices
-    #[arg(long, value_name = "SEED", default_value = "0", value_parser = seed::parse, allow_negative_numbers = true)]
+    #[arg(long, value_name = "SEED", default_value = "0", value_parser = parse_seed, allow_negative_numbers = true)]
     seed: u64,
     /// Number of plain seeds before the search steers (default: as long as they reach new states)
     #[arg(long, value_name = "N")]
@@ -61,7 +65,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
     /// Stop starting runs after this long (default: 60s, unless --runs is given)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
@@ -76,42 +80,30 @@ pub struct ExploreArgs {
     changes: Changes,
 }
 
-/// Parses the name of a strategy.
-pub fn parse_strategy(text: &str) -> Result<Strategy, String> {
-    // Scripts written for the first release name the searches that `branch` replaced.
-    if matches!(text, "coverage" | "pct") {
-        let replaced = format!("--strategy {text} was replaced by branch, which is used instead");
-        output::warn(&CliError::Usage(replaced));
-        return Ok(Strategy::Branch);
-    }
-    let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
-    named.ok_or_else(|| "write branch or random".to_owned())
-}
-
 /// Runs `squall explore`.
-pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
-    let subjects = Subject::load_all(&args.scenarios, &args.changes)?;
+pub(crate) fn explore(args: &ExploreArgs, global: &Global) -> Done {
+    let subjects = args.changes.loader(global).load_all(&args.scenarios)?;
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let exploration = Exploration {
         scenarios: &scenarios,
         strategy: args.strategy,
         seed: args.seed,
         plain: args.plain,
-        bug: args.changes.bug()?,
+        bug: args.changes.bug(global)?,
         jobs: args.jobs.map_or_else(processors, usize::from),
         runs: args.runs,
         time: args.time.or(args.runs.is_none().then_some(TIME_DEFAULT)),
         max_fail: args.max_fail,
     };
     let interrupted = interruption();
-    let bar = bar(global, &exploration);
+    let bar = create_bar(global, &exploration);
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
     let mut failures = Vec::new();
-    let mut next_line = LINE_EVERY;
+    let mut next_line = progress::HEARTBEAT;
     let report = squall_search::explore::explore(&exploration, &interrupted, |progress, found| {
         // Save each failure right away, so that the file in its replay command cannot be lost.
         for found in &found[failures.len()..] {
-            let failed = ExploreFailure::new(found, &subjects, out);
+            let failed = ExploreFailure::new(found, &subjects, out, global);
             let tell = || {
                 output::found_in(
                     global,
@@ -121,15 +113,12 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
                     &failed.replay,
                 );
             };
-            match &bar {
-                Some(bar) => bar.suspend(tell),
-                None => tell(),
-            }
+            progress::suspend(bar.as_ref(), tell);
             failures.push(failed);
         }
-        shown(bar.as_ref(), &exploration, progress);
+        show_progress(bar.as_ref(), &exploration, progress);
         if bar.is_none() && global.progress != ProgressMode::None && progress.elapsed >= next_line {
-            next_line = progress.elapsed + LINE_EVERY;
+            next_line = progress.elapsed + progress::HEARTBEAT;
             output::notice(
                 global,
                 &format_args!("{} s: {}", progress.elapsed.as_secs(), counts(progress)),
@@ -151,23 +140,17 @@ pub fn explore(args: &ExploreArgs, global: &Global) -> Done {
     Ok(result.exit_code)
 }
 
-fn bar(global: &Global, exploration: &Exploration<'_>) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
-    draws.then(|| {
-        let target = ProgressDrawTarget::stderr_with_hz(5);
-        let bar = ProgressBar::with_draw_target(None, target);
-        let style = ProgressStyle::with_template("{wide_bar} {msg}  ETA {eta}");
-        bar.set_style(style.expect("the template is a constant"));
+fn create_bar(global: &Global, exploration: &Exploration<'_>) -> Option<ProgressBar> {
+    progress::bar(global, "{wide_bar} {msg}  ETA {eta}").inspect(|bar| {
         bar.set_length(match (exploration.runs, exploration.time) {
             (Some(runs), _) => runs,
             (None, Some(time)) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX),
             (None, None) => 1,
         });
-        bar
     })
 }
 
-fn shown(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: ExplorationProgress) {
+fn show_progress(bar: Option<&ProgressBar>, exploration: &Exploration<'_>, progress: ExplorationProgress) {
     let Some(bar) = bar else { return };
     let elapsed = u64::try_from(progress.elapsed.as_millis()).unwrap_or(u64::MAX);
     bar.set_position(if exploration.runs.is_some() {
@@ -224,25 +207,25 @@ struct ExploreFailure {
 }
 
 impl ExploreFailure {
-    fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path) -> Self {
-        let Candidate { scenario, seed: of, .. } = found.candidate;
+    fn new(found: &ExplorationFailure, subjects: &[Subject], out: &Path, global: &Global) -> Self {
+        let Candidate { scenario, seed, .. } = found.candidate;
         let subject = &subjects[scenario];
         let (mut failure, is_plain) = (found.failure.clone(), found.candidate.is_plain());
-        let write = || -> Result<PathBuf, CliError> {
+        let write = || -> Result<PathBuf, LoadError> {
             let capsule = Capsule::of_candidate(&subject.name, &subject.scenario, &found.candidate, subject.bug);
-            let capsule = capsule.map_err(|error| CliError::NoCapsule {
-                seed: seed::shown(of),
+            let capsule = capsule.map_err(|error| LoadError::NoCapsule {
+                seed: format_seed(seed),
                 error: Box::new(error),
             })?;
             // The capsule leaves out faults that had no effect, so it numbers its events differently.
             if !is_plain && let Some(replayed) = capsule.run(RunOptions::default()).failure {
                 failure = replayed;
             }
-            artifacts::write_capsule(out, &found.failure.signature, &capsule)
+            Ok(failures::write_capsule(out, &found.failure.signature, &capsule)?)
         };
-        let capsule = output::catch_panic(write).inspect_err(output::warn).ok();
+        let capsule = attempt(global, write);
         let replay = match &capsule {
-            _ if is_plain => subject.replay_line(of),
+            _ if is_plain => subject.replay_line(seed),
             Some(path) => format!("{} --expect fail", command("replay", path)),
             None => "none: its capsule could not be written; the same exploration finds it again".to_owned(),
         };
@@ -251,7 +234,7 @@ impl ExploreFailure {
             count: found.count,
             run: found.run,
             scenario: subject.scenario.name.clone(),
-            seed: seed::shown(of),
+            seed: format_seed(seed),
             capsule,
             replay,
         }
@@ -260,7 +243,7 @@ impl ExploreFailure {
 
 /// Returns the command line that applies `verb` to a capsule.
 fn command(verb: &str, capsule: &Path) -> String {
-    format!("{} {verb} {}", program::name(), quoted(&capsule.to_string_lossy()))
+    format!("{} {verb} {}", program::name(), quote(&capsule.to_string_lossy()))
 }
 
 impl ExploreResult {
@@ -276,7 +259,7 @@ impl ExploreResult {
             },
             interrupted: report.interrupted,
             strategy: exploration.strategy,
-            seed: seed::shown(exploration.seed),
+            seed: format_seed(exploration.seed),
             runs: report.runs,
             steered: report.steered,
             states: report.states,

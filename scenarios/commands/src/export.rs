@@ -1,10 +1,17 @@
 //! `squall export`: converts a trace to the formats of other tools.
 
-use super::error::CliError;
-use super::files::{Draft, TraceReader};
-use super::{Done, Global, exit, failure_path, output, run};
+use crate::error::{CliError, Done};
+use crate::shared::args;
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::{Args, ValueEnum};
 use simulator::trace::format::{self, TraceFooter};
+use squall_base::exit;
+use squall_base::file_error::FileError;
+use squall_search::error::LoadError;
+use squall_search::store::draft::Draft;
+use squall_search::store::rerun;
+use squall_search::store::trace::TraceReader;
 use squall_story::export::{self, ExportError, Format};
 use squall_story::timeline;
 use std::io::{self, Write};
@@ -25,9 +32,9 @@ Examples:
 /// Arguments of `squall export`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct ExportArgs {
+pub(crate) struct ExportArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = args::failure_parser())]
     trace: PathBuf,
     /// The output format
     #[arg(long, value_enum, value_name = "FORMAT")]
@@ -58,7 +65,7 @@ impl ExportArgs {
 }
 
 /// Runs `squall export`.
-pub fn export(args: &ExportArgs, global: &Global) -> Done {
+pub(crate) fn export(args: &ExportArgs, global: &Global) -> Done {
     let format = match args.to {
         ExportFormat::Perfetto => Format::Perfetto,
         ExportFormat::Shiviz => Format::Shiviz,
@@ -75,7 +82,7 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
     if matches!(format, Format::Jsonl | Format::Csv) {
         return line_by_line(args, format, global);
     }
-    let trace = run::trace_of(&args.trace)?;
+    let trace = rerun::trace_of(&args.trace)?;
     report_truncation(&trace.footer, trace.events.iter().map(|event| event.seq).max(), global);
     if trace.header.is_first_schema() {
         output::notice(global, &timeline::first_schema::CAVEAT);
@@ -84,10 +91,11 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
     let mut text = Vec::new();
     export::write(&trace, format, args.key.as_deref(), &mut text).map_err(|error| match error {
         ExportError::Io(error) => CliError::Stdout(error),
-        other => CliError::BadFile {
+        other => FileError::BadFile {
             path: args.trace.clone(),
             what: other.to_string(),
-        },
+        }
+        .into(),
     })?;
     match args.file() {
         None => output::raw(&text)?,
@@ -101,7 +109,7 @@ pub fn export(args: &ExportArgs, global: &Global) -> Done {
 
 /// Streams the formats that need only one event at a time.
 fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
-    let mut trace = run::reader_of(&args.trace)?.allow_truncated();
+    let mut trace = rerun::reader_of(&args.trace)?.allow_truncated();
     let Some(path) = args.file() else {
         let mut out = output::pieces();
         let written = lines(&mut trace, format, &mut out).and_then(|last| {
@@ -111,7 +119,7 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
         return match written {
             // A broken pipe just means that the reader has seen enough.
             Err(StreamError::Write(error)) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::Stdout(error)),
-            Err(StreamError::Read(error)) => Err(error),
+            Err(StreamError::Read(error)) => Err(error.into()),
             Ok(last) => {
                 report_truncation(footer(&trace), last, global);
                 Ok(exit::PASSED)
@@ -127,19 +135,19 @@ fn line_by_line(args: &ExportArgs, format: Format, global: &Global) -> Done {
             report_truncation(footer(&trace), last, global);
             Ok(exit::PASSED)
         }
-        Err(StreamError::Read(error)) => Err(error),
-        Err(StreamError::Write(error)) => Err(writing.failed(error)),
+        Err(StreamError::Read(error)) => Err(error.into()),
+        Err(StreamError::Write(error)) => Err(writing.failed(error).into()),
     }
 }
 
 /// An error on either side of a streaming export.
 enum StreamError {
-    Read(CliError),
+    Read(LoadError),
     Write(io::Error),
 }
 
-impl From<CliError> for StreamError {
-    fn from(error: CliError) -> Self {
+impl From<LoadError> for StreamError {
+    fn from(error: LoadError) -> Self {
         Self::Read(error)
     }
 }

@@ -1,88 +1,71 @@
 //! The command line: argument parsing, dispatch and exit codes.
 //!
-//! Each command has its own module. Shared code is in `subject` (scenario selection and overrides), `seed` (seed
-//! syntax), `output` (formats), `files` (file I/O) and `error`. Standard output carries results and nothing else.
+//! Each command has its own module, and none imports another. They share `terminal` (global options, output, progress
+//! and signals), `shared` (arguments, publishing and child processes) and `error`. The work is done by the crates below
+//! this one. Standard output carries results and nothing else.
 
-mod artifacts;
+#![warn(unreachable_pub)]
+
 mod bugs;
 mod campaign;
 mod check;
-mod ci;
 pub mod command;
-mod commit;
 mod corpus;
 mod diff;
 mod error;
-mod expected;
 mod explain;
 mod explore;
 mod export;
-mod failure_path;
-mod files;
 mod fleet;
-mod isolate;
-mod journal;
+mod help;
 mod list;
 mod manual;
 mod merge;
 mod new;
-mod operations;
-mod output;
-mod pairs;
-mod progress;
-mod recording;
 mod replay;
-mod results;
 mod run;
 mod schema;
-mod seed;
-mod shard;
+mod shared;
 mod shrink;
-mod signals;
-mod subject;
 mod sweep;
+mod terminal;
 mod view;
-mod when;
-mod zstd;
+mod worker;
 
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
-use error::CliError;
+use crate::bugs::BugsArgs;
+use crate::campaign::CampaignArgs;
+use crate::check::CheckArgs;
+use crate::corpus::CorpusArgs;
+use crate::diff::DiffArgs;
+use crate::error::{CliError, Done, no_such_format};
+use crate::explain::ExplainArgs;
+use crate::explore::ExploreArgs;
+use crate::export::ExportArgs;
+use crate::fleet::FleetArgs;
+use crate::help::{renamed, with_fitted_examples};
+use crate::list::ListArgs;
+use crate::manual::{CompletionsArgs, ManArgs};
+use crate::merge::MergeArgs;
+use crate::new::NewArgs;
+use crate::replay::ReplayArgs;
+use crate::run::RunArgs;
+use crate::schema::SchemaArgs;
+use crate::shrink::ShrinkArgs;
+use crate::sweep::SweepArgs;
+use crate::terminal::options::{Color, Global, OutputFormat};
+use crate::terminal::output::{self, layout};
+use crate::terminal::signals;
+use crate::view::ViewArgs;
+use crate::worker::WorkerArgs;
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 #[cfg(feature = "bugs")]
-use squall_base::atomic_file::fault::{self, Injected};
-use squall_base::program;
-use squall_engine::system::{self, Info};
+use squall_base::atomic_file::fault;
+use squall_base::{exit, program};
+use squall_engine::system;
 #[cfg(feature = "bugs")]
-use std::io::Write;
+use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
-use std::sync::OnceLock;
-
-/// Returns the system to use when a file names none: `--system`, or else the program's first.
-fn system() -> &'static Info {
-    SYSTEM.get().copied().unwrap_or_else(system::default)
-}
-
-static SYSTEM: OnceLock<&'static Info> = OnceLock::new();
-
-/// Exit codes that are not verdicts; those are in `FailureKind::exit_code`.
-mod exit {
-    /// Everything passed.
-    pub const PASSED: u8 = 0;
-    /// An error that was not caused by the input, such as a failed write.
-    pub const TROUBLE: u8 = 1;
-    /// The command line is invalid.
-    pub const USAGE: u8 = 2;
-    /// A file cannot be read or created, or its content is invalid.
-    pub const BAD_FILE: u8 = 3;
-    /// Nothing was selected to run.
-    pub const NOTHING: u8 = 4;
-    /// The tool itself panicked.
-    pub const OUR_PANIC: u8 = squall_engine::verdict::OUR_PANIC;
-    /// An expected failure was not reproduced.
-    pub const NOT_REPRODUCED: u8 = 97;
-    /// Ctrl-C; other signals have codes of their own.
-    pub const INTERRUPTED: u8 = 130;
-}
 
 /// The widest that help text gets, in columns.
 const HELP_WIDTH: usize = 100;
@@ -123,131 +106,51 @@ struct Cli {
     command: CliCommand,
 }
 
-#[derive(Args, Debug)]
-#[command(next_help_heading = "Global options")]
-struct Global {
-    /// Output format: text, a single JSON document, or a CI report
-    #[arg(
-        long,
-        global = true,
-        value_enum,
-        default_value_t,
-        env = "SQUALL_FORMAT",
-        value_name = "FORMAT"
-    )]
-    format: OutputFormat,
-    /// Print only results and errors
-    #[arg(short, long, global = true, conflicts_with = "verbose")]
-    quiet: bool,
-    /// Print more: the tables of a sweep, zero counters, and details of failures as they are found
-    #[arg(short, long, global = true)]
-    verbose: bool,
-    /// When to use colours; `auto` respects NO_COLOR and CLICOLOR_FORCE
-    #[arg(
-        long,
-        global = true,
-        value_enum,
-        default_value_t,
-        env = "SQUALL_COLOR",
-        hide_short_help = true,
-        value_name = "WHEN"
-    )]
-    color: Color,
-    /// How progress is shown, on standard error; `auto` draws a bar on a terminal and writes a line every 10 s
-    /// elsewhere
-    #[arg(
-        long,
-        global = true,
-        value_enum,
-        default_value_t,
-        env = "SQUALL_PROGRESS",
-        hide_short_help = true,
-        value_name = "HOW"
-    )]
-    progress: ProgressMode,
-    /// The system under test, unless a file names it (default: the first in `squall list systems`)
-    #[arg(long, global = true, value_name = "NAME")]
-    system: Option<String>,
-    /// For tests: make the n-th write call fail
-    #[cfg(feature = "bugs")]
-    #[arg(long, global = true, hide = true, value_name = "HOW:N")]
-    inject: Option<Injected>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum OutputFormat {
-    #[default]
-    Human,
-    Json,
-    /// A Markdown summary (run, sweep, merge, fleet report, campaign run, replay, corpus verify and bugs)
-    Markdown,
-    /// JUnit XML (run, sweep, merge, fleet report, campaign run, replay and corpus verify)
-    Junit,
-    /// GitHub annotations (run, sweep, merge, fleet report, campaign run, replay and corpus verify)
-    Github,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum Color {
-    #[default]
-    Auto,
-    Always,
-    Never,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-enum ProgressMode {
-    #[default]
-    Auto,
-    Plain,
-    None,
-}
-
 #[derive(Debug, Subcommand)]
 enum CliCommand {
     /// Run one seed of a scenario and check everything
-    Run(run::RunArgs),
+    Run(RunArgs),
     /// Run many seeds of many scenarios on all cores
-    Sweep(sweep::SweepArgs),
+    Sweep(SweepArgs),
     /// Rerun a capsule or a trace and compare the result
-    Replay(replay::ReplayArgs),
+    Replay(ReplayArgs),
     /// Merge the sweeps of several machines
-    Merge(merge::MergeArgs),
+    Merge(MergeArgs),
     /// Sweep nightly, running new seeds and retrying known failures
-    Campaign(campaign::CampaignArgs),
+    Campaign(CampaignArgs),
     /// Sweep on many machines
-    Fleet(fleet::FleetArgs),
+    Fleet(FleetArgs),
     /// Explain what went wrong in a failed run and how it happened
-    Explain(explain::ExplainArgs),
+    Explain(ExplainArgs),
     /// Shrink a run while preserving its failure
-    Shrink(shrink::ShrinkArgs),
+    Shrink(ShrinkArgs),
     /// Manage and replay a directory of capsules
-    Corpus(corpus::CorpusArgs),
+    Corpus(CorpusArgs),
     /// Render a trace as a single HTML page
-    View(view::ViewArgs),
+    View(ViewArgs),
     /// Convert a trace to another tool's format
-    Export(export::ExportArgs),
+    Export(ExportArgs),
     /// Find where two traces or two digest files diverge
-    Diff(diff::DiffArgs),
+    Diff(DiffArgs),
     /// Check a recorded history against a model
-    Check(check::CheckArgs),
+    Check(CheckArgs),
     /// Search for deep bugs by branching from rare moments
-    Explore(explore::ExploreArgs),
+    Explore(ExploreArgs),
     /// Measure how long it takes to find the planted bugs
-    Bugs(bugs::BugsArgs),
+    Bugs(BugsArgs),
     /// List scenarios, models, properties, faults and more
-    List(list::ListArgs),
+    List(ListArgs),
     /// Create a file from a template
-    New(new::NewArgs),
+    New(NewArgs),
     /// Print the JSON Schema of a file format
-    Schema(schema::SchemaArgs),
+    Schema(SchemaArgs),
     /// Print shell completions
-    Completions(manual::CompletionsArgs),
+    Completions(CompletionsArgs),
     /// Print or write the manual pages
-    Man(manual::ManArgs),
+    Man(ManArgs),
     /// For internal use
     #[command(hide = true)]
-    Worker(isolate::WorkerArgs),
+    Worker(WorkerArgs),
 }
 
 /// Builds the clap command under this program's name.
@@ -257,66 +160,7 @@ fn command() -> clap::Command {
         None => command::added(Cli::command()),
         Some(_) => renamed(command::added(Cli::command())).name(name).bin_name(name),
     };
-    with_fitted_examples(command, output::width().min(HELP_WIDTH))
-}
-
-/// Moves the descriptions of examples below their commands wherever the two columns do not fit the width.
-fn with_fitted_examples(mut command: clap::Command, width: usize) -> clap::Command {
-    let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    let start = format!("  {} ", program::name());
-    if text
-        .lines()
-        .any(|line| line.starts_with(&start) && line.chars().count() > width)
-    {
-        let stacked = |line: &str| match line.strip_prefix(&start).and_then(|rest| rest.split_once("  ")) {
-            Some((arguments, about)) => format!("{start}{arguments}\n      {}", about.trim_start()),
-            None => line.to_owned(),
-        };
-        command = command.after_help(text.lines().map(stacked).collect::<Vec<_>>().join("\n"));
-    }
-    command.mut_subcommands(|command| with_fitted_examples(command, width))
-}
-
-/// Replaces the scenario and planted bugs in help examples if this program's system does not have them.
-fn with_own_names(text: &str, system: &Info) -> String {
-    let mut text = text.to_owned();
-    let has = |scenario: &str| system.scenarios.iter().any(|builtin| builtin.name == scenario);
-    if let (false, Some(last)) = (has("leader-isolation"), system.scenarios.last()) {
-        text = text.replace("leader-isolation", last.name);
-    }
-    if let (Err(_), Some(first)) = (system.bug("L2"), system.bugs.first()) {
-        for ours in ["--bug L2", "--bug E7"] {
-            text = text.replace(ours, &format!("--bug {}", first.id));
-        }
-    }
-    text
-}
-
-/// Substitutes this program's name in the help of a command and its subcommands.
-fn renamed(mut command: clap::Command) -> clap::Command {
-    let said = |text: Option<&clap::builder::StyledStr>| {
-        let text = text.map(|text| text.ansi().to_string());
-        text.map(|text| with_own_names(&program::named(&text), system::default()))
-    };
-    if let Some(text) = said(command.get_about()) {
-        command = command.about(text);
-    }
-    if let Some(text) = said(command.get_long_about()) {
-        command = command.long_about(text);
-    }
-    if let Some(text) = said(command.get_after_help()) {
-        command = command.after_help(text);
-    }
-    command = command.mut_args(|mut arg| {
-        if let Some(text) = said(arg.get_help()) {
-            arg = arg.help(text);
-        }
-        if let Some(text) = said(arg.get_long_help()) {
-            arg = arg.long_help(text);
-        }
-        arg
-    });
-    command.mut_subcommands(renamed)
+    with_fitted_examples(command, layout().width.min(HELP_WIDTH))
 }
 
 /// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the
@@ -340,23 +184,18 @@ pub fn main() -> ExitCode {
     refuse_two_folders(&matches);
     if let Some((own, arguments)) = command::called(&matches) {
         let global = Global::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-        return ended(&global, false, || own.run(arguments, &global));
+        return run_command(&global, false, || own.run(arguments, &global));
     }
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let is_bare = matches!(&cli.command, CliCommand::Worker(args) if args.is_bare());
-    ended(&cli.global, is_bare, || dispatch(&cli))
+    run_command(&cli.global, is_bare, || dispatch(&cli))
 }
 
 /// Runs a command with the global options and returns the exit code. With `is_bare`, installs no signal handlers.
-fn ended(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> ExitCode {
-    if let Some(name) = &global.system {
-        match system::find(name) {
-            Ok(system) => _ = SYSTEM.set(system),
-            Err(error) => {
-                output::print_error(&CliError::UnknownSystem(error));
-                return ExitCode::from(exit::USAGE);
-            }
-        }
+fn run_command(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> ExitCode {
+    if let Some(Err(error)) = global.system.as_deref().map(system::find) {
+        output::print_error(&CliError::UnknownSystem(error));
+        return ExitCode::from(exit::USAGE);
     }
     let choice = match global.color {
         Color::Auto => anstream::ColorChoice::Auto,
@@ -388,15 +227,6 @@ fn ended(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done) -> Ex
     ExitCode::from(code)
 }
 
-/// Forwards `--inject` to a child process.
-fn pass_on_faults(global: &Global, command: &mut std::process::Command) {
-    #[cfg(feature = "bugs")]
-    if let Some(fault) = global.inject {
-        command.arg("--inject").arg(fault.to_string());
-    }
-    let _ = (global, command);
-}
-
 fn dispatch(cli: &Cli) -> Done {
     let global = &cli.global;
     match &cli.command {
@@ -419,14 +249,10 @@ fn dispatch(cli: &Cli) -> Done {
         CliCommand::List(args) => list::list(args, global),
         CliCommand::New(args) => new::new(args, global),
         CliCommand::Schema(args) => schema::schema(args, global),
-        CliCommand::Completions(args) => manual::completions(args),
-        CliCommand::Man(args) => manual::man(args, global),
-        CliCommand::Worker(args) => isolate::worker(args, global),
+        CliCommand::Completions(args) => manual::completions(args, global, command()),
+        CliCommand::Man(args) => manual::man(args, global, command()),
+        CliCommand::Worker(args) => worker::worker(args, global),
     }
-}
-
-fn no_such_format() -> CliError {
-    CliError::Usage("this command has no such format; use --format human or json".to_owned())
 }
 
 impl CliCommand {
@@ -446,8 +272,6 @@ impl CliCommand {
         }
     }
 }
-
-type Done = Result<u8, CliError>;
 
 #[cfg(test)]
 mod tests {

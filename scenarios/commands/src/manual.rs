@@ -1,15 +1,18 @@
 //! `squall completions` and `squall man`: generates shell completions and man pages from the argument definitions.
 
-use super::files::Draft;
-use super::output::{self, notice};
-use super::subject::{Changes, Subject};
-use super::{Done, Global, artifacts, exit};
+use crate::error::Done;
+use crate::terminal::options::Global;
+use crate::terminal::output::{self, notice};
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Args, Command};
 use clap_complete::Shell;
 use clap_mangen::Man;
-use squall_base::program;
+use squall_base::{exit, program};
 use squall_engine::expectation::tags;
+use squall_engine::system::Info;
+use squall_search::store::draft::Draft;
+use squall_search::store::files;
+use squall_search::subject::Loader;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -27,7 +30,7 @@ Examples:
 /// Arguments of `squall completions`.
 #[derive(Args, Debug)]
 #[command(after_help = SHELLS)]
-pub struct CompletionsArgs {
+pub(crate) struct CompletionsArgs {
     /// The shell to generate completions for
     #[arg(value_enum)]
     shell: Shell,
@@ -36,18 +39,18 @@ pub struct CompletionsArgs {
 /// Arguments of `squall man`.
 #[derive(Args, Debug)]
 #[command(after_help = PAGES)]
-pub struct ManArgs {
+pub(crate) struct ManArgs {
     /// Write a page for every command into this directory, creating it if needed
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
 /// Runs `squall completions`.
-pub fn completions(args: &CompletionsArgs) -> Done {
+pub(crate) fn completions(args: &CompletionsArgs, global: &Global, whole: Command) -> Done {
     let mut script = Vec::new();
     clap_complete::generate(
         args.shell,
-        &mut with_names(super::command(), args.shell),
+        &mut with_names(whole, args.shell, global.system()),
         program::name(),
         &mut script,
     );
@@ -56,15 +59,14 @@ pub fn completions(args: &CompletionsArgs) -> Done {
 }
 
 /// Adds the known scenario, tag, bug and system names as completion candidates.
-fn with_names(command: Command, shell: Shell) -> Command {
-    let system = super::system();
+fn with_names(command: Command, shell: Shell, system: &'static Info) -> Command {
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
     let systems: Vec<&'static str> = squall_engine::system::all()
         .into_iter()
         .map(|system| system.name)
         .collect();
-    let subjects = Subject::load_all(&[], &Changes::default()).unwrap_or_default();
+    let subjects = Loader::new(system).load_all(&[]).unwrap_or_default();
     let tags: BTreeSet<_> = subjects.iter().flat_map(|subject| tags(&subject.scenario)).collect();
     let names = |arg: &str| match arg {
         // Zsh would then offer only these names, but a scenario can also be a file.
@@ -86,14 +88,13 @@ fn with_names(command: Command, shell: Shell) -> Command {
 }
 
 /// Runs `squall man`.
-pub fn man(args: &ManArgs, global: &Global) -> Done {
-    let mut whole = super::command();
+pub(crate) fn man(args: &ManArgs, global: &Global, mut whole: Command) -> Done {
     whole.build();
     let Some(dir) = &args.dir else {
         output::raw(&page(whole))?;
         return Ok(exit::PASSED);
     };
-    artifacts::folder(dir)?;
+    files::create_folder(dir)?;
     let all = pages(&whole, program::name());
     for (name, page) in &all {
         Draft::create(&dir.join(format!("{name}.1")))?.write(|out| out.write_all(page))?;
@@ -122,8 +123,8 @@ fn page(command: Command) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Cli;
     use super::*;
+    use crate::Cli;
     use clap::CommandFactory;
 
     #[test]
@@ -149,7 +150,12 @@ mod tests {
         raft_kv::known();
         for shell in Shell::value_variants() {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut with_names(Cli::command(), *shell), "squall", &mut script);
+            clap_complete::generate(
+                *shell,
+                &mut with_names(Cli::command(), *shell, squall_engine::system::default()),
+                "squall",
+                &mut script,
+            );
             let script = String::from_utf8(script).expect("UTF-8");
             for command in Cli::command().get_subcommands() {
                 assert!(script.contains(command.get_name()), "{shell}: {}", command.get_name());

@@ -1,22 +1,22 @@
 //! `squall new`: creates a file from a template.
 
-use super::error::CliError;
-use super::files::Draft;
-use super::output;
-use super::{Done, Global, exit};
+use crate::error::Done;
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::{Args, Subcommand};
-use squall_base::atomic_file;
-use squall_base::program;
+use squall_base::file_error::FileError;
+use squall_base::{atomic_file, exit, program};
+use squall_search::store::draft::Draft;
 use std::fmt::Write as _;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
 /// The template for a new scenario.
-pub const TEMPLATE: &str = include_str!("template.toml");
+pub(crate) const TEMPLATE: &str = include_str!("template.toml");
 
 /// Arguments of `squall new`.
 #[derive(Args, Debug)]
-pub struct NewArgs {
+pub(crate) struct NewArgs {
     #[command(subcommand)]
     what: NewCommand,
 }
@@ -32,9 +32,9 @@ enum NewCommand {
 }
 
 /// Returns the template, followed by a comment that describes every kind of fault.
-fn template() -> String {
+fn template(global: &Global) -> String {
     let mut text = format!("{}\n# All kinds of fault:\n", program::named(TEMPLATE));
-    for key in squall_engine::scenario::keys(&super::system().known) {
+    for key in squall_engine::scenario::keys(&global.system().known) {
         if let Some((kind, "kind")) = key.of_fault() {
             let _ = writeln!(text, "#   {kind:<16} {}", key.about);
         }
@@ -43,28 +43,28 @@ fn template() -> String {
 }
 
 /// Runs `squall new`.
-pub fn new(args: &NewArgs, global: &Global) -> Done {
+pub(crate) fn new(args: &NewArgs, global: &Global) -> Done {
     let NewCommand::Scenario { name } = &args.what;
     let Some(name) = name else {
-        let text = template();
+        let text = template(global);
         output::result(global, &text, || text.clone())?;
         return Ok(exit::PASSED);
     };
     // The schema includes the system's own settings, so each system has its own file.
-    let schema = format!("squall-{}.schema.json", super::system().name);
-    let text = format!("#:schema ./{schema}\n{}", template().replace("my-scenario", name));
+    let schema = format!("squall-{}.schema.json", global.system().name);
+    let text = format!("#:schema ./{schema}\n{}", template(global).replace("my-scenario", name));
     // Parsing validates the name.
-    squall_engine::scenario::parse(name, &text, &[], &super::system().known)?;
+    squall_engine::scenario::parse(name, &text, &[], &global.system().known)?;
     let path = PathBuf::from(format!("{name}.toml"));
     let written = atomic_file::write_new(&path, text.as_bytes());
-    written.map_err(|error| CliError::BadFile {
+    written.map_err(|error| FileError::BadFile {
         path: path.clone(),
         what: match error.kind() {
             ErrorKind::AlreadyExists => "it exists already: choose another name, or remove it first".to_owned(),
             _ => format!("it cannot be written: {error}"),
         },
     })?;
-    let json = squall_engine::scenario::json_schema(&super::system().known);
+    let json = squall_engine::scenario::json_schema(&global.system().known);
     Draft::create(schema.as_ref())?.write(|out| writeln!(out, "{json:#}"))?;
     output::notice(
         global,

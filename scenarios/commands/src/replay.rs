@@ -1,26 +1,28 @@
 //! `squall replay`: reruns a recorded run and checks whether it is the same.
 
-use super::ci::{self, Suite};
-use super::error::CliError;
-use super::expected::{self, ExpectedOutcome};
-use super::files::TraceReader;
-use super::output::{BAD, notice};
-use super::results::{self, RunResult};
-use super::run::{self, Outputs};
-use super::subject::{self, Changes, Subject};
-use super::{Done, Global, exit, failure_path, files, seed};
-use clap::Args;
-use serde::{Deserialize, Serialize};
+use crate::error::{CliError, Done};
+use crate::shared::args::{self, Changes};
+use crate::shared::one_run::{self, Outputs};
+use crate::shared::publish::publish;
+use crate::terminal::options::Global;
+use crate::terminal::output::{layout, notice};
+use clap::{Args, ValueEnum};
+use serde::Serialize;
 use simulator::DigestAlgorithm;
-use simulator::trace::format::TraceHeader;
-use squall_base::program;
+use squall_base::seed::{format_seed, parse_seed};
+use squall_base::text::layout::Layout;
+use squall_base::text::style::BAD;
+use squall_base::{exit, program};
 use squall_engine::capsule::{Capsule, Comparison, Size, is_same_digest};
-use squall_engine::run::{RunOptions, guarded_with_sink};
-use squall_engine::scenario;
-use squall_engine::system;
 use squall_engine::verdict::FailureKind;
-use squall_search::sweep::divergence;
-use std::fmt::Write;
+use squall_report::ci::Suite;
+use squall_report::expected::{self, ExpectedOutcome};
+use squall_report::run::{ReplayComparison, RunResult};
+use squall_search::store::files;
+use squall_search::store::rerun::{find_difference, read_embedded_capsule, read_subject};
+use squall_search::store::trace::TraceReader;
+use squall_search::subject;
+use std::fmt::Write as _;
 use std::path::Path;
 
 const EXAMPLES: &str = "\
@@ -40,13 +42,13 @@ Examples:
 /// Arguments of `squall replay`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct ReplayArgs {
+pub(crate) struct ReplayArgs {
     /// A capsule (.capsule.json), a trace (optionally compressed), a failure directory from a sweep, or a seed
-    #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = failure_path::parse_or_seed)]
+    #[arg(value_name = "CAPSULE|TRACE|SEED", value_parser = args::parse_or_seed)]
     what: String,
     /// How a capsule's run must end (default: as recorded in the capsule)
     #[arg(long, value_enum, value_name = "HOW")]
-    expect: Option<ExpectedOutcome>,
+    expect: Option<Expect>,
     /// With a seed: a built-in scenario or a path to a .toml file (default: storm)
     scenario: Option<String>,
     #[command(flatten)]
@@ -55,33 +57,8 @@ pub struct ReplayArgs {
     changes: Changes,
 }
 
-/// The `run` key of a trace header, which describes the run apart from its seed.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct RunDescription {
-    /// The scenario's built-in name or path, as given on the command line.
-    pub name: String,
-    /// The scenario as TOML, with overrides applied.
-    pub toml: String,
-    /// The `--set` overrides.
-    pub set: Vec<(String, String)>,
-    /// The planted bug's id.
-    pub bug: Option<String>,
-    /// The contents of the capsule, if the run came from one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub capsule: Option<String>,
-    /// The capsule's path.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub file: Option<String>,
-    /// The program that ran it, unless that is `squall`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub program: Option<String>,
-    /// The system, if that program needs `--system`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub system: Option<String>,
-}
-
 /// Runs `squall replay`.
-pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
+pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     let path = Path::new(&args.what);
     let is_capsule = path.exists() && files::is_capsule(path);
     if args.expect.is_some() && !is_capsule {
@@ -91,14 +68,14 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     }
     if is_capsule {
         reject_overrides(args, "a capsule")?;
-        return capsule(&files::capsule(path)?, &args.what, args, global);
+        return replay_capsule(&files::read_capsule(path)?, &args.what, args, global);
     }
-    if let Ok(seed) = seed::parse(&args.what) {
+    if let Ok(seed) = parse_seed(&args.what) {
         let name = args.scenario.as_deref().unwrap_or(subject::DEFAULT);
-        return run::seeded(&Subject::load(name, &args.changes)?, seed, &args.outputs, global);
+        return one_run::run_seed(&args.changes.loader(global).load(name)?, seed, &args.outputs, global);
     }
     if !path.exists() {
-        let seed = seed::parse(&args.what).expect_err("it is not a seed");
+        let seed = parse_seed(&args.what).expect_err("it is not a seed");
         return Err(CliError::Usage(format!(
             "`{}` is neither a file nor a seed: {seed}",
             args.what
@@ -106,19 +83,19 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
     }
     reject_overrides(args, "a trace")?;
     let (header, footer) = TraceReader::open(path)?.ends()?;
-    if let Some(of) = capsule_of(path, &header)? {
-        return capsule(&of, &args.what, args, global);
+    if let Some(embedded) = read_embedded_capsule(path, &header)? {
+        return replay_capsule(&embedded, &args.what, args, global);
     }
-    let (subject, seed) = recorded(path, &header)?;
+    let (subject, seed) = read_subject(path, &header, global.system())?;
     notice(
         global,
-        &format_args!("seed {}  {}", seed::shown(seed), subject.scenario.name),
+        &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
     );
-    let drafts = args.outputs.reports.drafts();
+    let drafts = args.outputs.reports.drafts(global);
     let digest = DigestAlgorithm::of_recorded(&footer.digest);
-    let (report, mut result) = run::recorded(&subject, seed, digest, &args.outputs, global);
+    let (report, mut result) = one_run::run_and_record(&subject, seed, digest, &args.outputs, global);
     let same = is_same_digest(&result.digest, &footer.digest);
-    result.comparison = Some(results::ReplayComparison {
+    result.comparison = Some(ReplayComparison {
         same,
         recorded_digest: footer.digest,
         recorded_verdict: footer.verdict,
@@ -126,11 +103,13 @@ pub fn replay(args: &ReplayArgs, global: &Global) -> Done {
         first_difference: if same {
             None
         } else {
-            difference(path, &subject, report.seed)?
+            find_difference(path, &subject, report.seed)?
         },
     });
     let suite = result.suite(program::named("squall replay"), &subject);
-    ci::result(global, drafts, &result, &suite, || result.rest(global.verbose));
+    publish(global, drafts, &result, &suite, || {
+        result.rest(global.verbose, layout())
+    });
     Ok(if same {
         result.exit_code()
     } else {
@@ -149,10 +128,12 @@ fn reject_overrides(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
 }
 
 /// Replays a capsule and reports the outcome.
-fn capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) -> Done {
-    let drafts = args.outputs.reports.drafts();
-    let (comparison, result) = run::recorded_capsule(capsule, file, &args.outputs, global);
-    let expected = args.expect.unwrap_or_else(|| capsule.outcome.verdict.into());
+fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) -> Done {
+    let drafts = args.outputs.reports.drafts(global);
+    let (comparison, result) = one_run::replay_and_record(capsule, file, &args.outputs, global);
+    let expected = args
+        .expect
+        .map_or_else(|| capsule.outcome.verdict.into(), ExpectedOutcome::from);
     let missed = expected.missed(&comparison, result.ended());
     let replayed = ReplayResult {
         schema: "squall-replay/1",
@@ -176,7 +157,9 @@ fn capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) ->
             missed.as_ref().map(|(failure, _)| failure),
         )],
     };
-    ci::result(global, drafts, &replayed, &suite, || replayed.rest(global.verbose));
+    publish(global, drafts, &replayed, &suite, || {
+        replayed.rest(global.verbose, layout())
+    });
     Ok(missed.map_or(exit::PASSED, |(_, code)| code))
 }
 
@@ -199,8 +182,8 @@ struct ReplayResult<'a> {
 
 impl ReplayResult<'_> {
     /// Renders the text that follows the run's heading.
-    fn rest(&self, all: bool) -> String {
-        let mut text = self.run.rest(all);
+    fn rest(&self, all: bool, layout: Layout) -> String {
+        let mut text = self.run.rest(all, layout);
         if let Some((same, differs)) = self.comparison.parts {
             let _ = writeln!(
                 text,
@@ -217,79 +200,23 @@ impl ReplayResult<'_> {
     }
 }
 
-/// Returns the capsule embedded in a trace header, if there is one.
-///
-/// # Errors
-/// Fails if the embedded capsule is invalid.
-pub fn capsule_of(path: &Path, header: &TraceHeader) -> Result<Option<Capsule>, CliError> {
-    let text = header
-        .run
-        .as_ref()
-        .and_then(|run| run.get("capsule"))
-        .and_then(|text| text.as_str());
-    let parse = |text| Capsule::parse("the header", text);
-    text.map(parse).transpose().map_err(|error| CliError::Capsule {
-        path: path.to_owned(),
-        error: Box::new(error),
-    })
+/// How a capsule's run must end.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Expect {
+    /// With the capsule's failure
+    Fail,
+    /// Without a failure
+    Pass,
+    /// With the capsule's digest: every event is the same
+    Same,
 }
 
-/// Repeats a traced run and describes where it diverges from the trace.
-fn difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<String>, CliError> {
-    let mut recorded = TraceReader::open(trace)?;
-    if recorded.header().is_first_schema() {
-        // Line by line, even the same run would differ from its second event on.
-        let remedy = "the trace has the schema squall-trace/1: write this run with --trace, and `squall diff` finds \
-                      the first step that differs";
-        return Ok(Some(program::named(remedy).into_owned()));
+impl From<Expect> for ExpectedOutcome {
+    fn from(expect: Expect) -> Self {
+        match expect {
+            Expect::Fail => Self::Fail,
+            Expect::Pass => Self::Pass,
+            Expect::Same => Self::Same,
+        }
     }
-    let next = move || recorded.next_line().ok().flatten().map(str::to_owned);
-    let options = RunOptions {
-        bug: subject.bug,
-        ..RunOptions::default()
-    };
-    Ok(divergence::of_run(next, |sink| {
-        guarded_with_sink(&subject.scenario, seed, options, Some(sink));
-    }))
-}
-
-/// Returns the subject and seed that a trace header describes.
-///
-/// # Errors
-/// Fails if the header is incomplete.
-pub fn recorded(path: &Path, header: &TraceHeader) -> Result<(Subject, u64), CliError> {
-    let bad = |what: &str| CliError::BadFile {
-        path: path.to_owned(),
-        what: format!("line 1: {what}"),
-    };
-    let remedy = program::named("record the trace again, with `squall run … --trace`");
-    let seed = header
-        .seed()
-        .ok_or_else(|| bad(&format!("`seed` is invalid; {remedy}")))?;
-    let run = header
-        .run
-        .clone()
-        .ok_or_else(|| bad(&format!("`run` is missing, so the scenario is unknown; {remedy}")))?;
-    let run: RunDescription = serde_json::from_value(run).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
-    let source = format!(
-        "scenario in the header of {}",
-        path.file_name().unwrap_or_default().display()
-    );
-    let scenario = scenario::parse(&source, &run.toml, &[], &super::system().known)?;
-    let bug = run
-        .bug
-        .as_deref()
-        .map(|bug| system::of(&scenario).bug(bug))
-        .transpose()?;
-    Ok((
-        Subject {
-            name: run.name,
-            scenario,
-            set: run.set,
-            bug,
-            isolated: None,
-            warnings: Vec::new(),
-        },
-        seed,
-    ))
 }

@@ -1,19 +1,22 @@
 //! `squall schema`: the formats that the tool reads and writes, as JSON Schemas.
 
-use super::journal::Header;
-use super::sweep::SweepResult;
-use super::{Done, Global, exit};
-use super::{operations, output};
+use crate::error::Done;
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::{Args, ValueEnum};
 use schemars::JsonSchema;
-use schemars::generate::SchemaSettings;
-use squall_engine::capsule;
-use squall_engine::scenario;
+use squall_base::exit;
+use squall_engine::{capsule, scenario};
+use squall_report::check::document;
+use squall_report::operations;
+use squall_report::schema::schema_of;
+use squall_report::sweep::document::SweepResult;
+use squall_search::store::header::Header;
 use squall_search::sweep::journal::Record;
 
 /// Arguments of `squall schema`.
 #[derive(Args, Debug)]
-pub struct SchemaArgs {
+pub(crate) struct SchemaArgs {
     /// The file format
     #[arg(value_enum)]
     what: SchemaKind,
@@ -46,22 +49,16 @@ enum JournalLine {
     Record(Record),
 }
 
-/// Returns the JSON Schema of a serialized `T`.
-pub fn written<T: JsonSchema>() -> serde_json::Value {
-    let generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
-    generator.into_root_schema_for::<T>().to_value()
-}
-
 /// Runs `squall schema`.
-pub fn schema(args: &SchemaArgs, global: &Global) -> Done {
+pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
     let schema = match args.what {
         SchemaKind::Capsule => capsule::json_schema(),
         SchemaKind::Trace => simulator::trace::json_schema(),
         SchemaKind::History => operations::json_schema(),
-        SchemaKind::Results => written::<SweepResult>(),
-        SchemaKind::Journal => written::<JournalLine>(),
-        SchemaKind::Verdict => super::check::verdict_schema(),
-        SchemaKind::Scenario => scenario::json_schema(&super::system().known),
+        SchemaKind::Results => schema_of::<SweepResult>(),
+        SchemaKind::Journal => schema_of::<JournalLine>(),
+        SchemaKind::Verdict => document::verdict_schema(),
+        SchemaKind::Scenario => scenario::json_schema(&global.system().known),
     };
     let text = || format!("{schema:#}\n");
     output::result(global, &schema, text)?;

@@ -1,11 +1,15 @@
 //! `squall view`: a trace as one HTML page.
 
-use super::error::CliError;
-use super::files::Draft;
-use super::output;
-use super::{Done, Global, exit, failure_path, run, seed};
+use crate::error::{CliError, Done};
+use crate::shared::{args, parse};
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::Args;
 use serde::Serialize;
+use squall_base::exit;
+use squall_base::text::grouped;
+use squall_search::store::draft::Draft;
+use squall_search::store::rerun;
 use squall_story::timeline;
 use squall_story::view::{self, SIZE_LEAST, SIZE_MAX};
 use std::path::{Path, PathBuf};
@@ -22,15 +26,15 @@ Examples:
 /// Arguments of `squall view`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct ViewArgs {
+pub(crate) struct ViewArgs {
     /// A trace (optionally compressed), a capsule (.json) to run for its trace, or a failure directory from a sweep
-    #[arg(value_name = "TRACE|CAPSULE", value_parser = failure_path::parser())]
+    #[arg(value_name = "TRACE|CAPSULE", value_parser = args::failure_parser())]
     trace: PathBuf,
     /// Output file, or `-` for standard output (default: next to the trace)
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// A second trace or capsule, shown below the first on the same time axis
-    #[arg(long, value_name = "TRACE", value_parser = failure_path::parser())]
+    #[arg(long, value_name = "TRACE", value_parser = args::failure_parser())]
     compare: Option<PathBuf>,
     /// Open the page in a browser
     #[arg(long)]
@@ -41,7 +45,7 @@ pub struct ViewArgs {
 }
 
 fn parse_size(text: &str) -> Result<u64, String> {
-    let size = seed::parse_size(text)?;
+    let size = parse::parse_size(text)?;
     let range = SIZE_LEAST as u64..=1_000_000_000;
     range
         .contains(&size)
@@ -50,9 +54,9 @@ fn parse_size(text: &str) -> Result<u64, String> {
 }
 
 /// Runs `squall view`.
-pub fn view(args: &ViewArgs, global: &Global) -> Done {
-    let trace = run::trace_of(&args.trace)?;
-    let other = args.compare.as_deref().map(run::trace_of).transpose()?;
+pub(crate) fn view(args: &ViewArgs, global: &Global) -> Done {
+    let trace = rerun::trace_of(&args.trace)?;
+    let other = args.compare.as_deref().map(rerun::trace_of).transpose()?;
     let output = args.output.clone().unwrap_or_else(|| beside(&args.trace));
     let draft = (output != Path::new("-")).then(|| Draft::create(&output)).transpose()?;
     if draft.is_none() && args.open {
@@ -137,19 +141,19 @@ struct ViewResult {
 
 impl ViewResult {
     fn text(&self) -> String {
-        let events = output::grouped(self.events as u64);
+        let events = grouped(self.events as u64);
         let shown = match self.events - self.shown {
             0 => format!("all {events} events"),
             _ => format!(
                 "{} of {events} events: --max-size makes room for more",
-                output::grouped(self.shown as u64)
+                grouped(self.shown as u64)
             ),
         };
         let cut_short = self.cut_short.as_ref().map(|sentence| format!("{sentence}\n"));
         format!(
             "{}  {} bytes, {shown}\n{}",
             self.page,
-            output::grouped(self.bytes as u64),
+            grouped(self.bytes as u64),
             cut_short.unwrap_or_default()
         )
     }

@@ -10,3 +10,22 @@ pub mod campaign;
 pub mod explore;
 pub mod host;
 pub mod sweep;
+
+#[cfg(feature = "cli")]
+pub mod commit;
+#[cfg(feature = "cli")]
+pub mod error;
+#[cfg(feature = "cli")]
+pub mod forks;
+#[cfg(feature = "cli")]
+pub mod night;
+#[cfg(feature = "cli")]
+pub mod shard;
+#[cfg(feature = "cli")]
+pub mod shard_folders;
+#[cfg(feature = "cli")]
+pub mod store;
+#[cfg(feature = "cli")]
+pub mod subject;
+#[cfg(feature = "cli")]
+pub mod workers;

@@ -6,6 +6,8 @@
 
 #![warn(unreachable_pub)]
 
+#[cfg(feature = "cli")]
+pub mod diff;
 pub mod explain;
 pub mod export;
 pub mod timeline;

@@ -3,25 +3,23 @@
 //! This module holds the shared arguments and the `list` subcommand. `run` measures each bug, and `compare` compares
 //! whole measurements across strategies or ablations.
 
-mod chart;
 mod compare;
 mod run;
-mod trials;
 
-use super::error::CliError;
-use super::output::{self, Table, width, wrapped};
-use super::subject::{Changes, Subject};
-use super::sweep::processors;
-use super::{Done, Global, ProgressMode, exit, files};
+use crate::bugs::compare::{AblateArgs, CompareArgs};
+use crate::bugs::run::BugsRunArgs;
+use crate::error::{CliError, Done};
+use crate::shared::args::processors;
+use crate::shared::publish::publish_bug_list;
+use crate::terminal::options::Global;
+use crate::terminal::progress;
 use clap::{Args, Subcommand};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use serde::Serialize;
+use indicatif::ProgressBar;
 use squall_engine::scenario::Scenario;
-use squall_engine::system::NotPlanted;
 use squall_engine::system::PlantedBug;
-use squall_search::bugs::{Quantile, TrialProgress};
-use std::fmt::Write;
-use std::io::IsTerminal;
+use squall_search::bugs::TrialProgress;
+use squall_search::store::files;
+use squall_search::subject::Loader;
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
@@ -40,7 +38,7 @@ Examples:
 /// Arguments of `squall bugs`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct BugsArgs {
+pub(crate) struct BugsArgs {
     #[command(subcommand)]
     action: BugsCommand,
 }
@@ -50,11 +48,11 @@ enum BugsCommand {
     /// List the planted bugs, and explain why others are not planted
     List,
     /// Sweep each bug until it is found or its budget runs out
-    Run(run::BugsRunArgs),
+    Run(BugsRunArgs),
     /// Compare the strategies of `squall explore` at equal CPU time
-    Compare(compare::CompareArgs),
+    Compare(CompareArgs),
     /// Measure detection with one part of the harness disabled at a time
-    Ablate(compare::AblateArgs),
+    Ablate(AblateArgs),
 }
 
 /// Arguments shared by all measurements: the bugs, the scenarios and the resource limits.
@@ -84,114 +82,20 @@ struct MeasurementArgs {
 }
 
 /// Runs `squall bugs`.
-pub fn bugs(args: &BugsArgs, global: &Global) -> Done {
+pub(crate) fn bugs(args: &BugsArgs, global: &Global) -> Done {
     match &args.action {
-        BugsCommand::List => list(global),
+        BugsCommand::List => publish_bug_list(global),
         BugsCommand::Run(args) => run::run(args, global),
         BugsCommand::Compare(args) => compare::compare(args, global),
         BugsCommand::Ablate(args) => compare::ablate(args, global),
     }
 }
 
-/// One element of the JSON array that `squall bugs list` prints.
-#[derive(Debug, Serialize)]
-struct BugListing {
-    /// The ID to pass to `--bug`.
-    name: &'static str,
-    /// The long name.
-    title: &'static str,
-    /// A description of the bug, or the reason it is not planted.
-    about: &'static str,
-    /// Whether `--bug` accepts this bug.
-    planted: bool,
-    /// The documented bugs that this one is modelled on.
-    origin: &'static str,
-    /// The property that it breaks; null for a control.
-    breaks: Option<&'static str>,
-    exposed_by: &'static str,
-    masked_by: &'static str,
-}
-
-/// Runs `squall bugs list` and `squall list bugs`.
-pub fn list(global: &Global) -> Done {
-    let system = super::system();
-    let planted = system.bugs.iter().chain(system.ladder).map(BugListing::planted);
-    let not_planted = system.not_planted.iter().map(BugListing::not_planted);
-    let entries: Vec<BugListing> = planted.chain(not_planted).collect();
-    output::result(global, &entries, || catalogue(&entries))?;
-    Ok(exit::PASSED)
-}
-
-impl BugListing {
-    fn planted(bug: &PlantedBug) -> Self {
-        Self {
-            name: bug.id,
-            title: bug.name,
-            about: bug.about,
-            planted: true,
-            origin: bug.origin,
-            breaks: bug.breaks,
-            exposed_by: bug.exposed_by,
-            masked_by: bug.masked_by,
-        }
-    }
-
-    fn not_planted(bug: &NotPlanted) -> Self {
-        Self {
-            name: bug.id,
-            title: bug.name,
-            about: bug.reason,
-            planted: false,
-            origin: "",
-            breaks: None,
-            exposed_by: "",
-            masked_by: "",
-        }
-    }
-}
-
-fn catalogue(entries: &[BugListing]) -> String {
-    let mut table = Table::new(
-        2,
-        [
-            "bug",
-            "what is wrong, what it breaks, what exposes it and what hides it",
-        ],
-    );
-    for bug in entries {
-        if !bug.planted {
-            rows(
-                &mut table,
-                bug.name,
-                &format!("{}: not planted: {}.", bug.title, bug.about),
-            );
-            continue;
-        }
-        let breaks = bug.breaks.unwrap_or("nothing: a control");
-        let mut about = format!("{}: {}. Breaks: {breaks}.", bug.title, bug.about);
-        if !bug.exposed_by.is_empty() {
-            let _ = write!(about, " Exposed by: {}.", bug.exposed_by);
-        }
-        if !bug.masked_by.is_empty() {
-            let _ = write!(about, " Hidden by: {}.", bug.masked_by);
-        }
-        if !bug.origin.is_empty() {
-            let _ = write!(about, " Modelled on: {}.", bug.origin);
-        }
-        rows(&mut table, bug.name, &about);
-    }
-    table.text()
-}
-
-fn rows(table: &mut Table, id: &str, about: &str) {
-    for (line, part) in wrapped(about, width() - 6).into_iter().enumerate() {
-        table.row([if line == 0 { id } else { "" }, &part]);
-    }
-}
-
 impl MeasurementArgs {
-    fn scenarios(&self) -> Result<Vec<Scenario>, CliError> {
-        load(&self.scenario)
+    /// Loads the named scenarios, or all built-in ones if none is named.
+    fn scenarios(&self, global: &Global) -> Result<Vec<Scenario>, CliError> {
+        let subjects = Loader::new(global.system()).load_all(&self.scenario)?;
+        Ok(subjects.into_iter().map(|subject| subject.scenario).collect())
     }
 
     fn jobs(&self) -> usize {
@@ -199,15 +103,9 @@ impl MeasurementArgs {
     }
 }
 
-/// Loads the named scenarios, or all built-in ones if `names` is empty.
-fn load(names: &[String]) -> Result<Vec<Scenario>, CliError> {
-    let subjects = Subject::load_all(names, &Changes::default())?;
-    Ok(subjects.into_iter().map(|subject| subject.scenario).collect())
-}
-
-fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> {
+fn choose_bugs(args: &MeasurementArgs, global: &Global) -> Result<Vec<&'static PlantedBug>, CliError> {
     if args.ladder {
-        return match super::system().ladder {
+        return match global.system().ladder {
             [] => Err(CliError::Nothing(
                 "this build of the system has no ladder: leave out --ladder".to_owned(),
             )),
@@ -216,14 +114,14 @@ fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> 
     }
     let mut names = args.names.clone();
     if let Some(path) = &args.list {
-        let text = files::scenario(path)?;
+        let text = files::read_scenario(path)?;
         let lines = text
             .lines()
             .map(|line| line.split('#').next().unwrap_or_default().trim());
         names.extend(lines.filter(|line| !line.is_empty()).map(str::to_owned));
     }
     if names.is_empty() && args.list.is_none() {
-        return Ok(super::system().bugs.iter().collect());
+        return Ok(global.system().bugs.iter().collect());
     }
     if names.is_empty() {
         return Err(CliError::Nothing(
@@ -232,7 +130,7 @@ fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> 
     }
     let mut bugs: Vec<&'static PlantedBug> = Vec::new();
     for name in &names {
-        let bug = super::system().bug(name)?;
+        let bug = global.system().bug(name)?;
         if bugs.iter().all(|other| other.id != bug.id) {
             bugs.push(bug);
         }
@@ -240,42 +138,14 @@ fn chosen(args: &MeasurementArgs) -> Result<Vec<&'static PlantedBug>, CliError> 
     Ok(bugs)
 }
 
-fn bar(global: &Global) -> Option<ProgressBar> {
-    let draws = !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal();
-    draws.then(|| {
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5));
-        let style = ProgressStyle::with_template("{wide_bar} {human_pos}/{human_len} trials  {msg}  ETA {eta}");
-        bar.set_style(style.expect("the template is a constant"));
-        bar
-    })
+fn create_bar(global: &Global) -> Option<ProgressBar> {
+    progress::bar(global, "{wide_bar} {human_pos}/{human_len} trials  {msg}  ETA {eta}")
 }
 
-/// Prints a notice without corrupting the progress bar.
-fn print_notice(bar: Option<&ProgressBar>, global: &Global, text: &dyn std::fmt::Display) {
-    match bar {
-        Some(bar) => bar.suspend(|| output::notice(global, text)),
-        None => output::notice(global, text),
-    }
-}
-
-fn shown(bar: Option<&ProgressBar>, progress: TrialProgress) {
+fn show_progress(bar: Option<&ProgressBar>, progress: TrialProgress) {
     if let Some(bar) = bar {
         bar.set_length(progress.total);
         bar.set_position(progress.done);
         bar.set_message(format!("{} found", progress.found));
     }
-}
-
-fn text_of(quantile: Option<Quantile>, show: impl Fn(u64) -> String) -> String {
-    match quantile {
-        None => "–".to_owned(),
-        Some(Quantile::Exactly(value)) => show(value),
-        Some(Quantile::MoreThan(value)) => format!(">{}", show(value)),
-    }
-}
-
-/// Formats microseconds as seconds with two decimals.
-pub fn seconds(us: u64) -> String {
-    let hundredths = us.div_ceil(10_000);
-    format!("{}.{:02}", output::grouped(hundredths / 100), hundredths % 100)
 }

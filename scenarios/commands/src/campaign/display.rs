@@ -1,106 +1,122 @@
-//! A night's progress output on standard error.
+//! Shows a night as it happens, and has its failures saved.
 
-use super::ledger_file::LedgerWriter;
-use crate::output::{self, grouped};
-use crate::subject::Subject;
-use crate::{Global, progress};
+use crate::shared::saving::Saver;
+use crate::terminal::options::{Global, OutputFormat};
+use crate::terminal::{output, progress};
 use indicatif::ProgressBar;
-use squall_base::clock::Stopwatch;
-use squall_search::campaign::{Entry, Found, KnownFailure, Ledger, RunSpec};
-use squall_search::sweep::{Group, SweepObserver, SweepProgress, Tally};
+use squall_base::text::grouped;
+use squall_base::text::style::{BAD, GOOD};
+use squall_engine::shrink::Options;
+use squall_report::campaign::night;
+use squall_report::sweep::SavedFailure;
+use squall_search::campaign::FailureStatus;
+use squall_search::error::LoadError;
+use squall_search::night::retry::RetryResult;
+use squall_search::night::{NightObserver, NightProgress};
+use squall_search::subject::Subject;
+use squall_search::sweep::Group;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// A night's progress display: a bar on a terminal, or a line every ten seconds elsewhere.
-pub struct NightProgress {
+/// Shows a night: a bar on a terminal, or a line every ten seconds elsewhere. Also saves its failures.
+pub(crate) struct NightDisplay<'a> {
+    global: &'a Global,
+    folder: &'a Path,
+    interrupted: &'a AtomicBool,
     bar: Option<ProgressBar>,
     is_plain: bool,
-    /// The number of runs in finished batches.
-    runs: u64,
-    /// The number of failed runs in finished batches.
-    failed: u64,
     /// When the last line was printed.
     last: Duration,
+    /// The artifacts saved tonight and the seed they came from, by signature.
+    saved: BTreeMap<String, (u64, SavedFailure)>,
 }
 
-impl NightProgress {
-    pub fn new(global: &Global) -> Self {
+impl<'a> NightDisplay<'a> {
+    /// Creates the display of a night of the campaign in `folder`.
+    pub(crate) fn new(global: &'a Global, folder: &'a Path, interrupted: &'a AtomicBool) -> Self {
         let (bar, is_plain) = progress::spinner(global);
         Self {
+            global,
+            folder,
+            interrupted,
             bar,
             is_plain,
-            runs: 0,
-            failed: 0,
             last: Duration::ZERO,
+            saved: BTreeMap::new(),
         }
-    }
-
-    /// Adds a finished batch to the totals.
-    pub fn count(&mut self, tally: &Tally) {
-        self.runs += tally.runs;
-        self.failed += tally.failed;
     }
 
     /// Clears the progress bar.
-    pub fn finish(&self) {
+    pub(crate) fn finish(&self) {
         self.bar.iter().for_each(ProgressBar::finish_and_clear);
     }
+
+    /// Returns the artifacts that were saved tonight for a failure, unless they came from another seed.
+    pub(crate) fn find_saved(&self, group: &Group, seed: u64) -> Option<SavedFailure> {
+        let (from, saved) = self.saved.get(&group.failure.signature)?;
+        (*from == seed).then(|| saved.clone())
+    }
 }
 
-/// Displays a batch's progress and reports failures that are new to the campaign or have regressed.
-pub struct BatchDisplay<'a> {
-    pub global: &'a Global,
-    pub subject: &'a Subject,
-    /// The results of earlier batches and nights.
-    pub ledger: &'a Ledger,
-    /// Records each failure before it is printed.
-    pub writer: &'a mut LedgerWriter,
-    /// Measures the time since the night started.
-    pub watch: Stopwatch,
-    pub shown: &'a mut NightProgress,
-}
-
-impl SweepObserver for BatchDisplay<'_> {
-    fn progress(&mut self, progress: &SweepProgress) {
-        let shown = &mut *self.shown;
-        let line = format!(
-            "{} runs, {} failed; {}",
-            grouped(shown.runs + progress.done),
-            grouped(shown.failed + progress.failed),
-            self.subject.scenario.name
+impl NightObserver for NightDisplay<'_> {
+    fn report_retry(&mut self, tried: &RetryResult, was_fixed: bool) {
+        let style = if tried.now == Some(FailureStatus::Passes) {
+            GOOD
+        } else {
+            BAD
+        };
+        let what = match (tried.now, &tried.why) {
+            (Some(FailureStatus::Fails), _) if was_fixed => "fails again".to_owned(),
+            (Some(now), _) => night::describe_status(now).to_owned(),
+            (None, why) => format!("could not be tried: {}", why.as_deref().unwrap_or("reason unknown")),
+        };
+        let text = format!(
+            "known {}  {style}{what}{style:#}\n      replay: {}\n",
+            tried.signature, tried.replay
         );
-        if let Some(bar) = &shown.bar {
-            bar.set_message(line);
-            bar.tick();
-        } else if shown.is_plain && self.watch.elapsed() >= shown.last + progress::HEARTBEAT {
-            shown.last = self.watch.elapsed();
-            output::notice(self.global, &format_args!("{} s: {line}", shown.last.as_secs()));
+        match self.global.format {
+            OutputFormat::Human => output::ahead(&text),
+            _ => output::notice(self.global, &text.trim_end()),
         }
     }
 
-    fn found(&mut self, group: &Group) {
-        if self
-            .ledger
-            .find(&group.failure.signature)
-            .is_some_and(KnownFailure::is_open)
-        {
-            return;
+    fn report_progress(&mut self, progress: NightProgress<'_>) {
+        let line = format!(
+            "{} runs, {} failed; {}",
+            grouped(progress.runs),
+            grouped(progress.failed),
+            progress.scenario
+        );
+        if let Some(bar) = &self.bar {
+            bar.set_message(line);
+            bar.tick();
+        } else if self.is_plain && progress.elapsed >= self.last + progress::HEARTBEAT {
+            self.last = progress.elapsed;
+            output::notice(self.global, &format_args!("{} s: {line}", self.last.as_secs()));
         }
-        let of = group.seed.unwrap_or_default();
-        let replay = self.subject.replay_of(of, &group.failure);
-        self.writer.write(&Entry::Found(Box::new(Found {
-            run: RunSpec {
-                scenario: self.subject.name.clone(),
-                set: self.subject.set.clone(),
-                bug: self.subject.bug.map(|bug| bug.id.to_owned()),
-                seed: of,
-            },
-            failure: group.failure.clone(),
-        })));
-        let scenario = &self.subject.scenario.name;
-        let tell = || output::found(self.global, group.seed, scenario, &group.failure, &replay);
-        match &self.shown.bar {
-            Some(bar) => bar.suspend(tell),
-            None => tell(),
-        }
+    }
+
+    fn report_failure(&mut self, subject: &Subject, group: &Group) {
+        let replay = subject.replay_of(group.seed.unwrap_or_default(), &group.failure);
+        progress::suspend(self.bar.as_ref(), || {
+            output::found(self.global, group.seed, &subject.scenario.name, &group.failure, &replay);
+        });
+    }
+
+    fn report_error(&mut self, error: LoadError) {
+        output::print_error(&error.into());
+    }
+
+    fn save_failure(&mut self, subject: &Subject, group: &Group, seed: u64, shrink: Option<Options>) {
+        let saver = Saver {
+            global: self.global,
+            out: self.folder,
+            shrink,
+            interrupted: self.interrupted,
+        };
+        let saved = saver.save(subject, group, seed);
+        self.saved.insert(group.failure.signature.clone(), (seed, saved));
     }
 }

@@ -1,95 +1,99 @@
 //! `squall campaign run`: its arguments, and the assembly of a night's result.
 
-use super::ledger_file::LedgerFile;
-use super::outlook::Outlook;
-use super::result::{NightResult, RetryResult, Weight, head, weight};
-use super::runner::NightRunner;
-use super::{page, write_page};
-use crate::ci::{self, Reports};
-use crate::commit;
-use crate::corpus;
-use crate::error::CliError;
-use crate::isolate::IsolateArgs;
-use crate::journal::build;
-use crate::signals::{self, interruption};
-use crate::subject::{Changes, Subject};
-use crate::sweep::{self, FailureGroup, SweepResult, processors};
-use crate::{Done, Global, exit, output, seed};
+use crate::campaign::display::NightDisplay;
+use crate::error::{CliError, Done};
+use crate::shared::args::{Changes, IsolateArgs, processors};
+use crate::shared::parse;
+use crate::shared::publish::{Reports, publish};
+use crate::terminal::options::Global;
+use crate::terminal::output::{self, layout};
+use crate::terminal::signals::{self, interruption};
 use chrono::NaiveTime;
 use clap::Args;
 use squall_base::program;
-use squall_engine::scenario::Scenario;
-use squall_engine::verdict::FailureKind;
+use squall_base::seed::parse_seed;
+use squall_report::campaign::night::{NightResult, head};
+use squall_report::campaign::page;
+use squall_report::sweep::document::{FailureGroup, SweepResult};
+use squall_report::sweep::{self, SavedFailure};
 use squall_search::campaign::{Entry, FailureStatus, Ledger, Night};
-use squall_search::host;
-use squall_search::sweep::merge::in_turn;
+use squall_search::night::outcome::{attribute_to_first_runs, merge_batches};
+use squall_search::night::outlook::Outlook;
+use squall_search::night::retry::RetryResult;
+use squall_search::night::weight::{self, Weight};
+use squall_search::night::{NightPlan, NightRunner};
+use squall_search::store::header::build;
+use squall_search::store::ledger::LedgerFile;
+use squall_search::store::{corpus, failures};
+use squall_search::subject::Subject;
 use squall_search::sweep::{Group, SweepReport};
-use std::path::PathBuf;
+use squall_search::{commit, host};
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Arguments of `squall campaign run`.
 #[derive(Args, Debug)]
-pub struct NightArgs {
+pub(crate) struct NightArgs {
     /// The campaign directory; created if it does not exist
     #[arg(value_name = "DIR")]
-    pub folder: PathBuf,
+    pub(crate) folder: PathBuf,
     /// Built-in scenarios or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
-    pub scenarios: Vec<String>,
+    pub(crate) scenarios: Vec<String>,
     /// Run only the scenarios with this tag (`squall list tags`); if repeated, all tags must match
     #[arg(long, value_name = "TAG")]
-    pub tag: Vec<String>,
+    pub(crate) tag: Vec<String>,
     #[command(flatten)]
-    pub budget: NightBudget,
+    pub(crate) budget: NightBudget,
     /// Multiply a scenario's share of the night, as in storm=5, or skip it with 0; may be repeated
     #[arg(long, value_name = "SCENARIO=N", value_parser = parse_weight)]
-    pub weight: Vec<(String, u64)>,
+    pub(crate) weight: Vec<(String, u64)>,
     /// First seed for scenarios that are new to the campaign, so that parallel campaigns can run different seeds
-    #[arg(long, value_name = "SEED", value_parser = seed::parse, default_value = "0")]
-    pub first_seed: u64,
+    #[arg(long, value_name = "SEED", value_parser = parse_seed, default_value = "0")]
+    pub(crate) first_seed: u64,
     /// The commit of the code under test (default: Git's HEAD in the current directory)
     #[arg(long, value_name = "COMMIT")]
-    pub commit: Option<String>,
+    pub(crate) commit: Option<String>,
     /// A directory of capsules (`squall corpus`); a failure that one of them reproduces is not new and is not shrunk
     /// again
     #[arg(long, value_name = "DIR")]
-    pub corpus: Option<PathBuf>,
+    pub(crate) corpus: Option<PathBuf>,
     /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
-    pub jobs: Option<u16>,
+    pub(crate) jobs: Option<u16>,
     /// Time limit for shrinking each new failure (500ms, 60s)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
-    pub shrink_time: Duration,
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time, default_value = "20s")]
+    pub(crate) shrink_time: Duration,
     #[command(flatten)]
-    pub isolate: IsolateArgs,
+    pub(crate) isolate: IsolateArgs,
     #[command(flatten)]
-    pub reports: Reports,
+    pub(crate) reports: Reports,
     #[command(flatten)]
-    pub changes: Changes,
+    pub(crate) changes: Changes,
 }
 
 /// The limits on a night. It ends when the first one is reached.
 #[derive(Args, Debug)]
 #[group(required = true, multiple = true)]
-pub struct NightBudget {
+pub(crate) struct NightBudget {
     /// End the night after this long (500ms, 60s, 10m, 8h)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
-    pub time: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
+    pub(crate) time: Option<Duration>,
     /// End the night when the local clock next shows this time (07:00)
     #[arg(long, value_name = "HH:MM", value_parser = parse_time_of_day)]
-    pub until: Option<NaiveTime>,
+    pub(crate) until: Option<NaiveTime>,
     /// End the night after this much CPU time, summed over all threads (90m, 100h)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
-    pub cpu_time: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
+    pub(crate) cpu_time: Option<Duration>,
     /// End the night after this many runs, unless --time runs out first
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub runs: Option<u64>,
+    pub(crate) runs: Option<u64>,
 }
 
 impl NightArgs {
     /// Returns the number of threads to use.
-    pub fn jobs(&self) -> usize {
+    pub(crate) fn jobs(&self) -> usize {
         self.jobs.map_or_else(processors, usize::from)
     }
 }
@@ -109,29 +113,29 @@ fn parse_weight(text: &str) -> Result<(String, u64), String> {
 }
 
 /// Runs `squall campaign run`.
-pub fn run(args: &NightArgs, global: &Global) -> Done {
+pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     let interrupted = interruption();
-    let mut subjects = Subject::tagged(Subject::load_all(&args.scenarios, &args.changes)?, &args.tag)?;
+    let mut subjects = Subject::keep_tagged(args.changes.loader(global).load_all(&args.scenarios)?, &args.tag)?;
     let is_here = |name: &str| subjects.iter().any(|subject| subject.name == name);
     if let Some((name, _)) = args.weight.iter().find(|(name, _)| !is_here(name)) {
         let what = format!("--weight {name}: that scenario is not part of this night");
         return Err(CliError::Usage(what));
     }
     for subject in &mut subjects {
-        subject.warn(global);
+        output::print_warnings(global, subject);
         subject.isolated = args.isolate.limits();
     }
-    let corpus = args.corpus.as_deref().map(corpus::entries).transpose()?;
+    let corpus = args.corpus.as_deref().map(corpus::read_entries).transpose()?;
     if corpus.as_ref().is_some_and(Vec::is_empty) {
         output::notice(
             global,
             &program::named("--corpus: the directory has no capsule; add one with `squall corpus add`"),
         );
     }
-    let drafts = args.reports.drafts();
+    let drafts = args.reports.drafts(global);
     let mut book = LedgerFile::open(&args.folder)?;
-    let of = |subject: &Subject| weight(&book.ledger, subject, &args.weight);
-    let weights: Vec<Weight> = subjects.iter().map(of).collect();
+    let weigh = |subject: &Subject| weight::weigh(&book.ledger, subject, &args.weight);
+    let weights: Vec<Weight> = subjects.iter().map(weigh).collect();
     if weights.iter().all(|weight| weight.weight == 0) {
         let what = "every scenario has weight 0: there is nothing to run".to_owned();
         return Err(CliError::Nothing(what));
@@ -145,35 +149,62 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         host: host::name(),
     };
     let before = book.ledger.clone();
-    book.add(Entry::Night(code.clone()));
+    book.add(Entry::Night(code.clone()), global);
     let number = book.ledger.nights.len();
-    output::notice(global, &head(number, &code, &weights));
-    let mut dark = NightRunner::new(args, global, &subjects, interrupted, book, corpus.unwrap_or_default());
-    let retried = dark.try_again();
-    dark.sweep(&weights);
-    let reports = std::mem::take(&mut dark.reports);
-    let (ran, mut report) = all_of(&subjects, reports, dark.interrupted.load(Ordering::Relaxed));
+    output::notice(global, &head(number, &code, &weights, layout()));
+    let plan = NightPlan {
+        folder: &args.folder,
+        system: global.system(),
+        subjects: &subjects,
+        corpus: corpus.as_deref().unwrap_or_default(),
+        time: args
+            .budget
+            .until
+            .map(host::until)
+            .into_iter()
+            .chain(args.budget.time)
+            .min(),
+        cpu_time: args.budget.cpu_time,
+        runs: args.budget.runs,
+        first_seed: args.first_seed,
+        jobs: args.jobs(),
+        shrink_time: args.shrink_time,
+        isolated: args.isolate.limits(),
+        interrupted: &interrupted,
+    };
+    let mut runner = NightRunner::new(plan, book, global);
+    let mut display = NightDisplay::new(global, &args.folder, &interrupted);
+    let retried = runner.retry_all(&mut display);
+    runner.sweep(&weights, &mut display);
+    display.finish();
+    let reports = std::mem::take(&mut runner.reports);
+    let (ran, mut report) = merge_batches(&subjects, reports, interrupted.load(Ordering::Relaxed));
     if ran.is_empty() && retried.is_empty() {
         let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
     }
     if !report.interrupted {
-        dark.book.add(Entry::End(report.took()));
+        runner.book.add(Entry::End(report.took()), global);
     }
     let exit_code = match report.interrupted {
         true => signals::exit_code(),
-        false => exit_code(&before, &retried, &report),
+        false => squall_search::night::outcome::exit_code(&before, &retried, &report),
     };
     let was_fixed = |signature: &String| before.find(signature).is_some_and(|known| !known.is_open());
     let signatures = report.groups.iter().map(|group| group.failure.signature.clone());
     let back: Vec<String> = signatures.filter(was_fixed).collect();
-    as_first_seen(&before, &ran, &mut report);
-    let keep = |subject: &Subject, group: &Group, of: u64| dark.kept(subject, group, of);
-    let failures = sweep::failures(&ran, &report, keep);
-    let known = still_failing(&dark, &before, &retried, &report);
+    attribute_to_first_runs(&before, &ran, &mut report);
+    let keep = |subject: &Subject, group: &Group, seed: u64| {
+        display.find_saved(group, seed).unwrap_or_else(|| SavedFailure {
+            folder: runner.find_earlier_folder(subject, group, seed),
+            shrunk: None,
+        })
+    };
+    let failures = sweep::list_failures(&ran, &report, keep);
+    let known = list_still_failing(&args.folder, &before, &retried, &report);
     let result = SweepResult::new(&ran, &report, failures, args.jobs()).with_known(known, exit_code);
-    let found = dark.book.ledger.known[before.known.len()..].iter();
-    let found = found.filter(|known| !dark.in_corpus.contains_key(&known.failure.signature));
+    let found = runner.book.ledger.known[before.known.len()..].iter();
+    let found = found.filter(|known| !runner.in_corpus.contains_key(&known.failure.signature));
     let night = NightResult {
         schema: "squall-night/1",
         night: number,
@@ -184,69 +215,26 @@ pub fn run(args: &NightArgs, global: &Global) -> Done {
         new: found.map(|known| known.failure.signature.clone()).collect(),
         back,
         retried,
-        in_corpus: &dark.in_corpus,
-        outlook: Outlook::of(&dark.book.ledger),
+        in_corpus: &runner.in_corpus,
+        outlook: Outlook::of(&runner.book.ledger),
         sweep: &result,
     };
     let suite = result.suite(&ran);
-    ci::result(global, drafts, &night, &suite, || night.text(global.verbose));
-    sweep::write(global, &args.folder, &result);
-    write_page(global, &args.folder, &page::page(&dark.book.ledger, &args.folder));
+    publish(global, drafts, &night, &suite, || night.text(global.verbose, layout()));
+    sweep::write_results(global, &args.folder, &result);
+    page::write_page(&runner.book.ledger, &args.folder, global);
     Ok(exit_code)
 }
 
-/// Returns the exit code of the most severe failure, whether it came from the sweep or from a retry.
-fn exit_code(before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> u8 {
-    let kind = |tried: &RetryResult| match tried.now {
-        Some(FailureStatus::Passes) => None,
-        Some(FailureStatus::Flaky) => Some(FailureKind::NonDeterminism),
-        Some(FailureStatus::Fails | FailureStatus::Otherwise) => Some(before.find(&tried.signature)?.failure.kind),
-        None => Some(FailureKind::Inconclusive),
-    };
-    let gravest = retried.iter().filter_map(kind).chain(report.gravest()).max();
-    gravest.map_or(exit::PASSED, FailureKind::exit_code)
-}
-
-/// Returns the subjects that ran and the merged report of their batches.
-fn all_of(subjects: &[Subject], reports: Vec<(usize, SweepReport)>, interrupted: bool) -> (Vec<Subject>, SweepReport) {
-    let has_run = |(_, report): &&(usize, SweepReport)| report.scenarios[0].runs > 0;
-    let mut ran: Vec<usize> = reports.iter().filter(has_run).map(|(place, _)| *place).collect();
-    ran.sort_unstable();
-    ran.dedup();
-    let subjects: Vec<Subject> = ran.iter().map(|place| subjects[*place].clone()).collect();
-    let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let placed = |(place, report)| Some((ran.binary_search(&place).ok()?, report));
-    let report = in_turn(&scenarios, reports.into_iter().filter_map(placed).collect());
-    (subjects, SweepReport { interrupted, ..report })
-}
-
-/// Attributes each known failure to the run that first hit it, because that run has the story and the page.
-fn as_first_seen(before: &Ledger, ran: &[Subject], report: &mut SweepReport) {
-    for group in &mut report.groups {
-        let known = before.find(&group.failure.signature).filter(|known| known.is_open());
-        let Some(known) = known else { continue };
-        let is_its = |subject: &Subject| subject.name == known.run.scenario && subject.set == known.run.set;
-        if let Some(place) = ran.iter().position(is_its) {
-            group.failure = known.failure.clone();
-            (group.scenario, group.seed) = (place, Some(known.run.seed));
-        }
-    }
-}
-
 /// Returns the failures of earlier nights that still fail, except those that new seeds hit again.
-fn still_failing(
-    dark: &NightRunner<'_>,
-    before: &Ledger,
-    retried: &[RetryResult],
-    report: &SweepReport,
-) -> Vec<FailureGroup> {
+fn list_still_failing(out: &Path, before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> Vec<FailureGroup> {
     let is_told = |signature: &str| report.groups.iter().any(|group| group.failure.signature == signature);
     let failing = retried
         .iter()
         .filter(|tried| tried.now != Some(FailureStatus::Passes) && !is_told(&tried.signature));
     let group = |tried: &RetryResult| {
         let known = before.find(&tried.signature)?;
-        let folder = Some(dark.folder(&tried.signature)).filter(|folder| folder.is_dir());
+        let folder = Some(failures::folder_of(out, &tried.signature)).filter(|folder| folder.is_dir());
         Some(FailureGroup::known(known, tried.replay.clone(), folder))
     };
     failing.filter_map(group).collect()

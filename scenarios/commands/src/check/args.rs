@@ -4,7 +4,6 @@ use checker::history::{Clock, History, Keys, OwnedValue};
 use checker::linearizability::Options;
 use checker::transactions::Level;
 use clap::{Args, ValueEnum};
-use std::fmt;
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
@@ -37,7 +36,7 @@ pub(super) const AUTO: &str = "auto";
 /// Arguments of `squall check`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct CheckArgs {
+pub(crate) struct CheckArgs {
     /// A history file, or a test directory (Jepsen's `store/…`, etcd's robustness tests); `-` reads standard input, and
     /// .zst files are decompressed
     pub(super) history: String,
@@ -158,16 +157,5 @@ fn consistency(text: &str) -> Result<Consistency, String> {
             let levels = Level::ALL.map(Level::name).join(", ");
             format!("expected linearizable, sequential, stale:BOUND, or for transactions {levels}")
         }),
-    }
-}
-
-impl fmt::Display for Consistency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Linearizable => f.write_str("linearizable"),
-            Self::Sequential => f.write_str("sequential"),
-            Self::Stale(bound) => write!(f, "stale:{bound}"),
-            Self::Isolation(level) => level.fmt(f),
-        }
     }
 }

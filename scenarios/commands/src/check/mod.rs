@@ -1,39 +1,44 @@
 //! `squall check`: checks a recorded history against a model.
 
 mod args;
-mod balances;
-mod document;
 mod isolation;
-mod store;
 
-use super::error::CliError;
-use super::files::Draft;
-use super::output::{self, BAD, GOOD, catch_panic, notice};
-use super::{Done, Global, exit, files, progress};
-use args::{AUTO, Consistency, HistoryTimeUnit, KeysIn};
+pub(crate) use args::CheckArgs;
+
+use crate::check::args::{AUTO, Consistency, HistoryTimeUnit, KeysIn};
+use crate::error::{CliError, Done};
+use crate::terminal::options::Global;
+use crate::terminal::output::{self, layout, notice};
+use crate::terminal::progress;
 use checker::consistency::{SequentialVerdict, check_sequential_history, with_stale_reads};
-use checker::history::{Clock, Format, History, Import};
+use checker::history::{Clock, Format, History, HistoryError, Keys};
 use checker::linearizability::{
     CheckError, Guide, Options, Report, Spent, Verdict, check_history, check_history_guided, has_answers, page,
     picture, verify_history,
 };
 use checker::models;
-use document::{CheckResult, SequentialResult, VerifyResult};
-use squall_base::TOOL;
+use checker::recorded::balances;
+use checker::recorded::test_directory::{self, HISTORIES};
 use squall_base::clock::Stopwatch;
+use squall_base::text::plural;
+use squall_base::text::style::{BAD, GOOD};
+use squall_base::{TOOL, exit, notices};
 use squall_engine::verdict::FailureKind;
+use squall_report::check::document::{CheckResult, SequentialResult, VerifyResult};
+use squall_report::check::{TestDirectory, count_operations, render_left_out, render_report};
+use squall_search::error::LoadError;
+use squall_search::store::draft::Draft;
+use squall_search::store::{files, history};
+use std::fs;
+use std::io::{BufRead, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use store::TestDirectory;
-
-pub use args::CheckArgs;
-pub use document::verdict_schema;
 
 /// The maximum number of client names to print.
 const NAMES_SHOWN_MAX: usize = 16;
 
 /// Runs `squall check`.
-pub fn check(args: &CheckArgs, global: &Global) -> Done {
+pub(crate) fn check(args: &CheckArgs, global: &Global) -> Done {
     let started = Stopwatch::start();
     let limit = args.time.map(Duration::from_secs);
     let should_stop = || limit.is_some_and(|limit| started.elapsed() >= limit);
@@ -48,7 +53,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     }
     let store = Some(Path::new(&args.history))
         .filter(|path| path.is_dir())
-        .map(store::find)
+        .map(find_directory)
         .transpose()?;
     let (mut history, format) = match &store {
         Some(store) => {
@@ -57,9 +62,9 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
                 .as_deref()
                 .map_or_else(String::new, |name| format!("{}: ", squall_base::plain::line(name)));
             notice(global, &format_args!("test: {name}{}", store.shown()));
-            store.read(args.keys.into())?
+            read_directory(store, args.keys.into())?
         }
-        None => read(args, global)?,
+        None => read_file(args, global)?,
     };
     if format.has_operations() && args.keys != KeysIn::Auto {
         return Err(CliError::Usage(format!(
@@ -73,7 +78,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     }
     options.steps_max = args.budget(&history);
     report_interpretation(global, args, &history);
-    let (model, is_guessed) = model(args, &history)?;
+    let (model, is_guessed) = choose_model(args, &history)?;
     if is_guessed {
         notice(
             global,
@@ -119,7 +124,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
     }
     let history = match args.consistency {
         Consistency::Sequential => {
-            return sequential(args, global, &history, model, &options, &should_stop);
+            return check_sequential(args, global, &history, model, &options, &should_stop);
         }
         Consistency::Stale(bound) => {
             let by = match (format.has_operations(), history.has_event_times()) {
@@ -134,7 +139,7 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
             with_stale_reads(&history, bound)
         }
         Consistency::Isolation(level) => {
-            return isolation::isolation(args, global, &history, model, level, &should_stop);
+            return isolation::check_isolation(args, global, &history, model, level, &should_stop);
         }
         Consistency::Linearizable => history,
     };
@@ -143,14 +148,19 @@ pub fn check(args: &CheckArgs, global: &Global) -> Done {
         ..Guide::default()
     };
     let report = check_history_guided(&history, model, &options, guide)?;
+    let stale = match args.consistency {
+        Consistency::Stale(bound) => Some(bound),
+        _ => None,
+    };
     let result = CheckResult {
         model_guessed: is_guessed,
         store,
-        anomalies: isolation::named(args, &history, &report, &should_stop),
-        ..CheckResult::new(args, &report, history.clock())
+        anomalies: isolation::name_anomalies(args, &history, &report, &should_stop),
+        ..CheckResult::new(&args.history, stale, &report, history.clock(), layout())
     };
     output::verdict(global, &result, result.verdict, || {
-        text(&report, result.verdict) + &isolation::render_anomalies(&result.anomalies)
+        render_report(&report, result.verdict, layout())
+            + &squall_report::check::isolation::render_anomalies(&result.anomalies)
     });
     if let Some(compared) = result
         .store
@@ -196,7 +206,7 @@ fn report_interpretation(global: &Global, args: &CheckArgs, history: &History) {
             &format_args!(
                 "ignored: {} field{} that say nothing about an operation: {}",
                 import.passed_fields,
-                if import.passed_fields == 1 { "" } else { "s" },
+                plural(import.passed_fields as u64),
                 names.join(", ")
             ),
         );
@@ -209,25 +219,33 @@ fn report_interpretation(global: &Global, args: &CheckArgs, history: &History) {
     }
 }
 
-fn read(args: &CheckArgs, global: &Global) -> Result<(History, Format), CliError> {
+fn read_file(args: &CheckArgs, global: &Global) -> Result<(History, Format), CliError> {
     let keys = args.keys.into();
-    let size = std::fs::metadata(&args.history).map_or(0, |metadata| metadata.len());
-    if size < files::LARGE_HISTORY {
-        return files::history(&args.history, None, keys);
+    if args.history == "-" {
+        return Ok(history::read_history("-", Box::new(std::io::stdin()), keys)?);
+    }
+    let file = files::open(Path::new(&args.history))?;
+    let size = file.metadata().map_or(0, |metadata| metadata.len());
+    if size < LARGE_HISTORY {
+        return Ok(history::read_history(&args.history, Box::new(file), keys)?);
     }
     let bar = progress::reading(global, size);
     if bar.is_none() {
         notice(global, &format_args!("{}: reading {} MiB", args.history, size >> 20));
     }
-    let history = files::history(&args.history, bar.as_ref(), keys);
+    let source: Box<dyn std::io::Read + Send> = match &bar {
+        Some(bar) => Box::new(bar.wrap_read(file)),
+        None => Box::new(file),
+    };
+    let history = history::read_history(&args.history, source, keys);
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }
-    history
+    Ok(history?)
 }
 
 /// Returns the model to use and whether it was guessed.
-fn model<'a>(args: &'a CheckArgs, history: &History) -> Result<(&'a str, bool), CliError> {
+fn choose_model<'a>(args: &'a CheckArgs, history: &History) -> Result<(&'a str, bool), CliError> {
     if args.model != AUTO {
         return Ok((&args.model, false));
     }
@@ -250,7 +268,7 @@ fn model<'a>(args: &'a CheckArgs, history: &History) -> Result<(&'a str, bool), 
 
 /// Verifies a witness file against the history. An invalid witness proves nothing about the history.
 fn verify(args: &CheckArgs, global: &Global, history: &History, model: &str, path: &Path) -> Done {
-    let witness = files::witness(path, history)?;
+    let witness = history::read_witness(path, history)?;
     let verified = verify_history(history, model, args.initial.as_ref(), &witness).map_err(CheckError::from)?;
     let operations = history.operations().len();
     let (verdict, exit_code, reason) = match verified {
@@ -276,14 +294,14 @@ fn verify(args: &CheckArgs, global: &Global, history: &History, model: &str, pat
     output::verdict(global, &document, verdict, || {
         let style = if reason.is_none() { GOOD } else { BAD };
         let reason = reason.unwrap_or_else(|| "the witness was verified".to_owned());
-        let operations = counted(operations);
+        let operations = count_operations(operations);
         format!("{style}{verdict}{style:#}: {operations}, model {model}: {reason}\n")
     });
     Ok(exit_code)
 }
 
 /// Checks sequential consistency, which has its own JSON output.
-fn sequential(
+fn check_sequential(
     args: &CheckArgs,
     global: &Global,
     history: &History,
@@ -339,17 +357,17 @@ fn sequential(
             .as_ref()
             .map_or_else(String::new, |reason| format!("\n{reason}"));
         let words = verdict.replace('-', " ");
-        let left_out = left_out(history.import());
+        let left_out = render_left_out(history.import());
         format!(
             "{style}{words}{style:#}: {}, model {model}{left_out}{reason}\n",
-            counted(document.operations)
+            count_operations(document.operations)
         )
     });
     Ok(exit_code)
 }
 
 fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Report) {
-    let tell = |what: &str, written: Result<PathBuf, CliError>| match written {
+    let tell = |what: &str, written: Result<PathBuf, String>| match written {
         Ok(path) => notice(global, &format_args!("{what}: {}", path.display())),
         Err(error) => output::warn(&error),
     };
@@ -365,7 +383,10 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
             } else {
                 "witness"
             };
-            tell(what, catch_panic(|| Draft::create(path)?.write_witness(witness)));
+            tell(
+                what,
+                notices::catch_panic(|| history::write_witness(Draft::create(path)?, witness)),
+            );
         }
         (Some(_), _) => notice(global, &"no witness is written: no order was found"),
         (None, _) => {}
@@ -380,7 +401,7 @@ fn write_files(args: &CheckArgs, global: &Global, history: &History, report: &Re
             let html = page(history, report, &args.history);
             Draft::create(path)?.write(|out| out.write_all(html.as_bytes()))
         };
-        tell("page", catch_panic(draw));
+        tell("page", notices::catch_panic(draw));
     }
 }
 
@@ -390,38 +411,39 @@ fn write_picture(args: &CheckArgs, global: &Global, draw: Option<impl FnOnce() -
     let Some(draw) = draw else {
         return notice(global, &"no picture is drawn: there is no refusal");
     };
-    match catch_panic(|| Draft::create(path)?.write(|out| out.write_all(draw().as_bytes()))) {
+    match notices::catch_panic(|| Draft::create(path)?.write(|out| out.write_all(draw().as_bytes()))) {
         Ok(path) => notice(global, &format_args!("picture: {}", path.display())),
         Err(error) => output::warn(&error),
     }
 }
 
-/// Formats a count as `1 operation` or `2 operations`.
-fn counted(operations: usize) -> String {
-    format!("{operations} operation{}", if operations == 1 { "" } else { "s" })
+/// The size in bytes at which reading a history prints a notice.
+const LARGE_HISTORY: u64 = 64 << 20;
+
+/// Looks for a history in `folder`.
+pub(crate) fn find_directory(folder: &Path) -> Result<TestDirectory, CliError> {
+    test_directory::find_history(folder).map(TestDirectory::from).ok_or_else(|| {
+        CliError::Usage(format!(
+            "{}: this directory holds no history: neither {} nor client-*/operations.json is in it, or in its latest \
+             subdirectory; name the file",
+            folder.display(),
+            HISTORIES.join(", ")
+        ))
+    })
 }
 
-fn left_out(import: &Import) -> String {
-    if import.leaves_out() {
-        format!("\nleft out: {import}")
-    } else {
-        String::new()
+/// Reads the history of a test directory.
+pub(crate) fn read_directory(directory: &TestDirectory, keys: Keys) -> Result<(History, Format), LoadError> {
+    let mut whole: Box<dyn BufRead> = Box::new(std::io::empty());
+    for path in &directory.files {
+        let file = fs::File::open(path).map_err(|error| LoadError::History {
+            path: path.display().to_string(),
+            error: Box::new(HistoryError::Io(error)),
+        })?;
+        whole = Box::new(whole.chain(BufReader::new(file)));
     }
-}
-
-fn text(report: &Report, verdict: &str) -> String {
-    if let Some(reason) = report.vacuous_reason() {
-        let (operations, left_out) = (counted(report.operations), left_out(&report.import));
-        return format!(
-            "{BAD}unknown{BAD:#}: {reason}: {operations}, model {}{left_out}\n",
-            report.model
-        );
-    }
-    let style = if report.is_linearizable() { GOOD } else { BAD };
-    let mut text = report.to_string();
-    if let Some(refusal) = report.refusal() {
-        text = text.replace(&refusal.to_string(), &refusal.text(output::width()));
-    }
-    let (_, rest) = text.split_once(':').unwrap_or((&text, ""));
-    format!("{style}{}{style:#}:{rest}\n", verdict.replace('-', " "))
+    History::read_with(whole, keys).map_err(|error| LoadError::History {
+        path: directory.shown(),
+        error: Box::new(error),
+    })
 }

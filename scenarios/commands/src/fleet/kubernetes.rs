@@ -1,11 +1,14 @@
 //! `squall fleet kubernetes`: an indexed Job with one shard per index, and a Job that merges the shards.
 
-use super::{JOB_TIME, ShardingArgs, counted};
-use crate::subject::quoted;
-use crate::{Done, Global, exit, output};
+use crate::error::Done;
+use crate::fleet::{JOB_TIME, ShardingArgs};
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::Args;
 use serde_json::{Value, json};
-use squall_base::program;
+use squall_base::shell::quote;
+use squall_base::text::counted;
+use squall_base::{exit, program};
 use squall_engine::verdict::FailureKind;
 
 const EXAMPLES: &str = "\
@@ -21,13 +24,14 @@ Examples:
 
 /// The volume's mount path in the pods.
 const VOLUME: &str = "/sweeps";
+
 /// The maximum number of pods in one Job.
 const SHARDS_MAX: u64 = 10_000;
 
 /// Arguments of `squall fleet kubernetes`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct KubernetesArgs {
+pub(crate) struct KubernetesArgs {
     #[command(flatten)]
     sharding: ShardingArgs,
     /// Container image that contains this program
@@ -81,7 +85,7 @@ fn parse_quantity(text: &str) -> Result<String, String> {
 }
 
 /// Runs `squall fleet kubernetes`.
-pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
+pub(crate) fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
     let whole = args.sharding.whole(global, str::to_owned)?;
     let shards = args.sharding.shards(&whole, SHARDS_MAX, JOB_TIME)?;
     let folder = format!("{VOLUME}/{}/{}-{shards}", args.name, whole.id);
@@ -100,7 +104,7 @@ pub fn kubernetes(args: &KubernetesArgs, global: &Global) -> Done {
 
 impl KubernetesArgs {
     fn manifest(&self, what: &str, shards: u64, folder: &str) -> Value {
-        let program = quoted(self.program.as_deref().unwrap_or(program::name()));
+        let program = quote(self.program.as_deref().unwrap_or(program::name()));
         // Any verdict of a sweep means that the pod succeeded. A merge with a missing shard has failed.
         let done = |kinds: &[FailureKind]| {
             let codes = kinds.iter().map(|kind| format!("|{}", kind.exit_code()));

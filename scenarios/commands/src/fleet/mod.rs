@@ -6,28 +6,32 @@ mod kubernetes;
 mod queue;
 mod slurm;
 
-use super::error::CliError;
-use super::isolate::{self, IsolateArgs};
-use super::journal::{Header, line_of};
-use super::output::counted;
-use super::subject::{Changes, Subject, quoted};
-use super::sweep::VERIFY_DEFAULT;
-use super::{Done, Global, seed};
+use crate::error::{CliError, Done};
+use crate::fleet::kubernetes::KubernetesArgs;
+#[cfg(feature = "queue")]
+use crate::fleet::queue::QueueCommand;
+use crate::fleet::slurm::SlurmArgs;
+use crate::shared::args::{Changes, IsolateArgs};
+use crate::shared::parse;
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::{Args, Subcommand};
-use squall_engine::scenario::Scenario;
-use squall_search::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, sweep};
-use std::sync::atomic::AtomicBool;
+use squall_base::json_log::line_of;
+use squall_base::shell::quote;
+use squall_base::text::counted;
+use squall_search::shard::count_shards;
+use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
+use squall_search::subject::{self, Subject, format_limits};
+use squall_search::sweep::Seeds;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The duration of the sample used to size the shards.
-const SAMPLE: Duration = Duration::from_secs(3);
 /// The default duration of a Slurm or Kubernetes job. Starting one costs about a second.
 const JOB_TIME: Duration = Duration::from_secs(60);
 
 /// Arguments of `squall fleet`.
 #[derive(Args, Debug)]
-pub struct FleetArgs {
+pub(crate) struct FleetArgs {
     #[command(subcommand)]
     what: FleetCommand,
 }
@@ -35,12 +39,12 @@ pub struct FleetArgs {
 #[derive(Debug, Subcommand)]
 enum FleetCommand {
     /// Sweep with a Slurm job array
-    Slurm(slurm::SlurmArgs),
+    Slurm(SlurmArgs),
     /// Print a manifest that sweeps with an indexed Kubernetes Job
-    Kubernetes(kubernetes::KubernetesArgs),
+    Kubernetes(KubernetesArgs),
     #[cfg(feature = "queue")]
     #[command(flatten)]
-    Queue(queue::QueueCommand),
+    Queue(QueueCommand),
     /// Sweep through a queue in PostgreSQL or SQLite; requires a build with the `queue` feature
     #[cfg(not(feature = "queue"))]
     #[command(aliases = ["work", "status", "report", "pause", "resume", "priority"])]
@@ -52,16 +56,16 @@ enum FleetCommand {
 
 impl FleetArgs {
     /// Returns whether the subcommand produces a verdict that can be reported to CI.
-    pub fn reports(&self) -> bool {
+    pub(crate) fn reports(&self) -> bool {
         #[cfg(feature = "queue")]
-        return matches!(self.what, FleetCommand::Queue(queue::QueueCommand::Report(_)));
+        return matches!(self.what, FleetCommand::Queue(QueueCommand::Report(_)));
         #[cfg(not(feature = "queue"))]
         false
     }
 }
 
 /// Runs `squall fleet`.
-pub fn fleet(args: &FleetArgs, global: &Global) -> Done {
+pub(crate) fn fleet(args: &FleetArgs, global: &Global) -> Done {
     match &args.what {
         FleetCommand::Slurm(args) => slurm::slurm(args, global),
         FleetCommand::Kubernetes(args) => kubernetes::kubernetes(args, global),
@@ -86,13 +90,13 @@ struct ShardingArgs {
     #[arg(long, value_name = "TAG")]
     tag: Vec<String>,
     /// Seeds to run for each scenario: A..B (excluding B) or A+N
-    #[arg(long, value_parser = seed::parse_set)]
+    #[arg(long, value_parser = parse::parse_set)]
     seeds: Seeds,
     /// Number of jobs (default: enough for each to take about --shard-time, estimated from a sample of a few seconds)
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     shards: Option<u64>,
     /// Target duration of a job on one thread (default: 10s in the queue, 60s elsewhere)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, conflicts_with = "shards")]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time, conflicts_with = "shards")]
     shard_time: Option<Duration>,
     #[command(flatten)]
     isolate: IsolateArgs,
@@ -124,8 +128,10 @@ impl ShardingArgs {
     /// # Errors
     /// Fails if a scenario is invalid, or the seeds are not a range.
     fn whole(&self, global: &Global, path: impl Fn(&str) -> String) -> Result<FleetSweep, CliError> {
-        let subjects = Subject::tagged(Subject::load_all(&self.scenarios, &self.changes)?, &self.tag)?;
-        subjects.iter().for_each(|subject| subject.warn(global));
+        let subjects = Subject::keep_tagged(self.changes.loader(global).load_all(&self.scenarios)?, &self.tag)?;
+        subjects
+            .iter()
+            .for_each(|subject| output::print_warnings(global, subject));
         let Seeds::Range { first, count } = self.seeds else {
             return Err(CliError::Usage(
                 "shards need a range of seeds: give one with --seeds A..B".to_owned(),
@@ -141,16 +147,24 @@ impl ShardingArgs {
                 "the range of seeds is empty: there is nothing to run".to_owned(),
             ));
         }
-        let names = self.scenarios.iter().map(|name| quoted(&path(name)) + " ");
-        let tags = self.tag.iter().map(|tag| format!("--tag {} ", quoted(tag)));
+        let names = self.scenarios.iter().map(|name| quote(&path(name)) + " ");
+        let tags = self.tag.iter().map(|tag| format!("--tag {} ", quote(tag)));
         let limits = self.isolate.limits();
         let arguments = format!(
             "{}--seeds {first}+{count}{}{}",
             names.chain(tags).collect::<String>(),
-            subjects[0].changes_line() + &super::subject::system_option(&subjects[0].scenario),
-            limits.map(isolate::options_of).unwrap_or_default()
+            subjects[0].changes_line() + &subject::system_option(&subjects[0].scenario),
+            limits.map(format_limits).unwrap_or_default()
         );
-        let header = Header::new(&subjects, &self.seeds, (VERIFY_DEFAULT, 0), limits);
+        let header = Header::new(
+            &subjects,
+            &self.seeds,
+            SweepRules {
+                verify_every: VERIFY_DEFAULT,
+                max_fail: 0,
+                isolated: limits,
+            },
+        );
         let id = short_hash(&(line_of(&header) + &arguments));
         Ok(FleetSweep {
             subjects,
@@ -172,7 +186,7 @@ impl ShardingArgs {
                 counted(self.seeds.count(), "seed")
             ))),
             Some(shards) => Ok(shards),
-            None => Ok(sized(whole, self.shard_time.unwrap_or(usual))?.clamp(1, most)),
+            None => Ok(count_shards(&whole.subjects, &whole.header, self.shard_time.unwrap_or(usual))?.clamp(1, most)),
         }
     }
 }
@@ -180,33 +194,4 @@ impl ShardingArgs {
 /// Hashes `text` to twelve hexadecimal digits.
 fn short_hash(text: &str) -> String {
     format!("{:012x}", xxh3_64(text.as_bytes()) >> 16)
-}
-
-/// Times the first seeds locally and returns how many jobs are needed for each to take `time`.
-fn sized(FleetSweep { subjects, header, .. }: &FleetSweep, time: Duration) -> Result<u64, CliError> {
-    struct Silent;
-    impl SweepObserver for Silent {
-        fn progress(&mut self, _: &SweepProgress) {}
-        fn found(&mut self, _: &Group) {}
-    }
-    let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let isolation = header
-        .isolated
-        .map(|limits| isolate::isolation(header, limits))
-        .transpose()?;
-    let plan = Sweep {
-        scenarios: &scenarios,
-        seeds: header.seeds.clone(),
-        bug: subjects.iter().find_map(|subject| subject.bug),
-        jobs: 1,
-        time: Some(SAMPLE),
-        max_fail: 0,
-        verify_every: 0,
-        isolation: isolation.as_ref(),
-    };
-    let report = sweep(&plan, &AtomicBool::new(false), &mut Silent);
-    let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
-    let took = report.cpu.unwrap_or(report.wall).as_millis();
-    let all = u128::from(header.seeds.count()) * scenarios.len() as u128 * took / u128::from(runs.max(1));
-    Ok(u64::try_from(all.div_ceil(time.as_millis().max(1))).unwrap_or(u64::MAX))
 }

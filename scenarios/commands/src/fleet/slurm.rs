@@ -1,12 +1,17 @@
 //! `squall fleet slurm`: a job array, and a job that merges the shards.
 
-use super::{JOB_TIME, ShardingArgs, counted};
-use crate::error::CliError;
-use crate::files::Draft;
-use crate::subject::quoted;
-use crate::{Done, Global, artifacts, exit, output};
+use crate::error::{CliError, Done};
+use crate::fleet::{JOB_TIME, ShardingArgs};
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::Args;
 use serde_json::json;
+use squall_base::exit;
+use squall_base::shell::quote;
+use squall_base::text::counted;
+use squall_search::error::LoadError;
+use squall_search::store::draft::Draft;
+use squall_search::store::files;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -25,7 +30,7 @@ const SHARDS_MAX: u64 = 1_000;
 /// Arguments of `squall fleet slurm`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct SlurmArgs {
+pub(crate) struct SlurmArgs {
     #[command(flatten)]
     sharding: ShardingArgs,
     /// Directory for the scripts, the shards and the report; all nodes must see it at this path
@@ -43,7 +48,7 @@ pub struct SlurmArgs {
 }
 
 /// Runs `squall fleet slurm`.
-pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
+pub(crate) fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     let bad_option = args.option.iter().find_map(|option| wrong(option));
     let bad_folder = args.out.display().to_string().contains(char::is_control);
     if let Some(what) = bad_option.or(bad_folder.then(|| "--out: a path in a script must be one line".to_owned())) {
@@ -55,12 +60,12 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
         Some(shards) => shards,
         None => args.sharding.shards(&whole, SHARDS_MAX, JOB_TIME)?,
     };
-    artifacts::folder(&args.out.join("log"))?;
+    files::create_folder(&args.out.join("log"))?;
     let out = std::path::absolute(&args.out).unwrap_or_else(|_| args.out.clone());
-    let program = std::env::current_exe().map_err(CliError::NoProcess)?;
+    let program = std::env::current_exe().map_err(LoadError::NoProcess)?;
     let jobs = Jobs {
-        program: quoted(&program.display().to_string()),
-        out: quoted(&out.display().to_string()),
+        program: quote(&program.display().to_string()),
+        out: quote(&out.display().to_string()),
         id: &format!("{}-{shards}", whole.id),
         options: &args.option,
     };
@@ -82,7 +87,7 @@ pub fn slurm(args: &SlurmArgs, global: &Global) -> Done {
     });
     output::result(global, &told, || match &submitted {
         None => {
-            let [array, after] = scripts.map(|path| quoted(&path));
+            let [array, after] = scripts.map(|path| quote(&path));
             let extent = format!("{} for {}", counted(shards, "job"), whole.extent());
             format!("{extent}\n\nid=$(sbatch --parsable {array})\nsbatch --dependency=afterany:$id {after}\n")
         }

@@ -1,43 +1,41 @@
 //! `squall sweep`: many seeds of many scenarios.
 
-mod document;
 mod failed;
-mod page;
-mod text;
-mod thin;
 
-use super::ci::{self, Reports};
-use super::error::CliError;
-use super::isolate::{self, IsolateArgs};
-use super::journal::{Header, Journal};
-use super::output;
-use super::progress::SweepDisplay;
-use super::shard::Shard;
-use super::shrink::ShrinkSummary;
-use super::signals::interruption;
-use super::subject::{Changes, Subject};
-use super::{Done, Global, artifacts, seed};
-use clap::{Args, ValueEnum};
-pub use document::{FailureGroup, SweepResult};
-use failed::ReplaySpec;
-pub use page::{STYLE, pair_map};
+use crate::error::{CliError, Done};
+use crate::shared::args::processors;
+use crate::shared::args::{AutoShrinkArgs, Changes, IsolateArgs};
+use crate::shared::parse;
+use crate::shared::publish::{Drafts, Reports, announce, publish_sweep};
+use crate::shared::saving::Saver;
+use crate::terminal::options::Global;
+use crate::terminal::output;
+use crate::terminal::progress::SweepDisplay;
+use crate::terminal::signals::{self, interruption};
+use clap::Args;
+use squall_base::text::grouped;
 use squall_engine::scenario::Scenario;
-use squall_engine::shrink::Options;
+use squall_report::sweep::document::SweepResult;
+use squall_report::sweep::{list_failures, stored};
+use squall_search::shard::Shard;
+use squall_search::store::header::{Header, SweepRules, VERIFY_DEFAULT};
+use squall_search::store::journal::{Journal, JournalContents};
+use squall_search::subject::Subject;
 use squall_search::sweep::isolate::Limits;
 use squall_search::sweep::journal::Record;
-use squall_search::sweep::{Group, Seeds, Sweep, SweepReport, SweepState, resume};
+use squall_search::sweep::{Seeds, Sweep, SweepReport, SweepState, resume};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 /// The number of seeds per scenario if neither `--seeds` nor `--time` is given.
 const SEEDS_DEFAULT: u64 = 1000;
-/// By default, one in this many seeds is run twice.
-pub const VERIFY_DEFAULT: u64 = 20;
+
 /// The default number of failure signatures that stops a sweep.
 const MAX_FAIL_DEFAULT: usize = 1;
+
 /// The default directory for the report and failure artifacts.
 const OUT_DEFAULT: &str = "target/squall";
+
 const EXAMPLES: &str = "\
 Examples:
   squall sweep                                     every built-in scenario, seeds 0..1000 of each
@@ -56,7 +54,7 @@ Examples:
 /// Arguments of `squall sweep`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct SweepArgs {
+pub(crate) struct SweepArgs {
     /// Built-in scenarios (NAME, GLOB or TAG/GLOB) or paths to .toml files (default: all built-in scenarios)
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<String>,
@@ -65,14 +63,14 @@ pub struct SweepArgs {
     tag: Vec<String>,
     /// Seeds to run for each scenario: A..B (excluding B), A+N (N seeds from A) or S,S,… (default: 0..1000, unless
     /// --time is given)
-    #[arg(long, value_parser = seed::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
+    #[arg(long, value_parser = parse::parse_set, allow_negative_numbers = true, env = "SQUALL_SEEDS")]
     seeds: Option<Seeds>,
     /// Run only the K-th of N parts of the seeds (2/8), or use `auto` to ask the scheduler (Slurm, Kubernetes, GitLab
     /// and others); `squall merge` combines the parts
     #[arg(long, value_name = "K/N", value_parser = Shard::parse, conflicts_with_all = ["resume", "failed"])]
     shard: Option<Shard>,
     /// Stop starting runs after this long (500ms, 60s, 10m, 2h); without --seeds, seeds count up from 0 until then
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
@@ -92,7 +90,7 @@ pub struct SweepArgs {
     )]
     failed: bool,
     /// Share of seeds to run twice and compare: 1/N, all or off (default: 1/20)
-    #[arg(long, value_name = "SAMPLE", value_parser = seed::parse_sample)]
+    #[arg(long, value_name = "SAMPLE", value_parser = parse::parse_sample)]
     verify_determinism: Option<u64>,
     #[command(flatten)]
     shrink: AutoShrinkArgs,
@@ -113,65 +111,29 @@ impl SweepArgs {
     }
 }
 
-/// Whether failures are shrunk, and for how long.
-#[derive(Args, Debug)]
-pub struct AutoShrinkArgs {
-    /// Which failures to shrink to a capsule.json in their directory (default: first)
-    #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
-    shrink: Option<Shrink>,
-    /// Time limit for shrinking each signature (500ms, 60s)
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "20s")]
-    shrink_time: Duration,
-}
-
-impl AutoShrinkArgs {
-    /// Returns the user's choice of whether to shrink, if there is one.
-    fn is_wanted(&self) -> Option<bool> {
-        self.shrink.map(|which| which == Shrink::First)
-    }
-
-    /// Returns the shrinker's options for `jobs` threads, or `None` if shrinking is off.
-    pub fn options(&self, by_default: bool, jobs: usize) -> Option<Options> {
-        self.is_wanted().unwrap_or(by_default).then_some(Options {
-            jobs,
-            time: Some(self.shrink_time),
-            attempts: u64::MAX,
-        })
-    }
-}
-
-/// Selects the failures to shrink.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum Shrink {
-    /// Shrink the first failure of each signature
-    First,
-    /// Do not shrink
-    Off,
-}
-
 /// Runs `squall sweep`.
-pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
+pub(crate) fn sweep(args: &SweepArgs, global: &Global) -> Done {
     if args.failed {
-        return failed_again(args, global);
+        return sweep_failed(args, global);
     }
     // Do this before creating the journal, so that a signal sent once the journal is visible always yields a report.
     let interrupted = interruption();
-    let (swept, mut journal) = match &args.resume {
-        Some(folder) => resumed(args, folder, global)?,
-        None => begun(args, global)?,
-    };
     let PreparedSweep {
         subjects,
         header,
         begun,
-    } = swept;
-    subjects.iter().for_each(|subject| subject.warn(global));
+        mut journal,
+    } = match &args.resume {
+        Some(folder) => resume_sweep(args, folder, global)?,
+        None => prepare_sweep(args, global)?,
+    };
+
+    subjects
+        .iter()
+        .for_each(|subject| output::print_warnings(global, subject));
     let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
-    let drafts = args.reports.drafts();
-    let isolation = header
-        .isolated
-        .map(|limits| isolate::isolation(&header, limits))
-        .transpose()?;
+    let drafts = args.reports.drafts(global);
+    let isolation = header.isolation()?;
     let plan = Sweep {
         scenarios: &scenarios,
         seeds: header.seeds.clone(),
@@ -191,7 +153,7 @@ pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
         ));
     }
     if let Some(journal) = journal.as_mut().filter(|_| !report.interrupted) {
-        journal.add(&Record::End(report.took()));
+        journal.add(&Record::End(report.took()), global);
     }
     let folder = args.resume.as_deref().or(args.out.as_deref());
     if report.interrupted && folder.is_none() {
@@ -199,53 +161,66 @@ pub fn sweep(args: &SweepArgs, global: &Global) -> Done {
         output::notice(global, &text);
     }
     let out = folder.unwrap_or(Path::new(OUT_DEFAULT));
-    let kept = (out, drafts, &*interrupted);
-    Ok(reported(args, global, &subjects, &report, header.shrinks, kept))
+    let ended = EndedSweep {
+        subjects: &subjects,
+        report: &report,
+        shrinks: header.shrinks,
+        out,
+        drafts,
+    };
+    Ok(finish_sweep(args, global, ended))
 }
 
 /// Runs `squall sweep --failed`.
-fn failed_again(args: &SweepArgs, global: &Global) -> Done {
+fn sweep_failed(args: &SweepArgs, global: &Global) -> Done {
     let out = args.out.as_deref().unwrap_or(Path::new(OUT_DEFAULT));
-    let last = failed::of_last(out)?;
-    let interrupted = interruption();
-    let drafts = args.reports.drafts();
+    let last = stored::read_last_failures(out, global.system())?;
+    // From here on, a signal yields a report.
+    interruption();
+    let drafts = args.reports.drafts(global);
     let limits = args.isolate.limits().or(last.is_harmful.then_some(Limits::DEFAULT));
-    let report = failed::again(&last.runs, limits, (args.jobs(), args.time), (global, &interrupted))?;
+    let report = failed::rerun(&last.runs, limits, args, global)?;
     let subjects: Vec<Subject> = last.runs.into_iter().map(|(subject, _)| subject).collect();
-    let kept = (out, drafts, &*interrupted);
-    Ok(reported(args, global, &subjects, &report, true, kept))
+    let ended = EndedSweep {
+        subjects: &subjects,
+        report: &report,
+        shrinks: true,
+        out,
+        drafts,
+    };
+    Ok(finish_sweep(args, global, ended))
+}
+
+/// A sweep whose runs are over, and where its results go.
+struct EndedSweep<'a> {
+    subjects: &'a [Subject],
+    report: &'a SweepReport,
+    /// Whether failures are shrunk unless the command line says otherwise.
+    shrinks: bool,
+    out: &'a Path,
+    drafts: Drafts,
 }
 
 /// Saves the failures, prints and writes the result, and returns the exit code.
-fn reported(
-    args: &SweepArgs,
-    global: &Global,
-    subjects: &[Subject],
-    report: &SweepReport,
-    shrinks: bool,
-    (out, drafts, interrupted): (&Path, ci::Drafts, &AtomicBool),
-) -> u8 {
-    let shrinking = args.shrink.options(shrinks, args.jobs());
-    let failures = failures(subjects, report, |subject, group, of| {
-        isolate::save_failure(global, subject, (group, of), out, (shrinking.as_ref(), interrupted))
+fn finish_sweep(args: &SweepArgs, global: &Global, ended: EndedSweep<'_>) -> u8 {
+    let EndedSweep {
+        subjects,
+        report,
+        shrinks,
+        out,
+        drafts,
+    } = ended;
+    let saver = Saver {
+        global,
+        out,
+        shrink: args.shrink.options(shrinks, args.jobs()),
+        interrupted: &interruption(),
+    };
+    let failures = list_failures(subjects, report, |subject, group, seed| {
+        saver.save(subject, group, seed)
     });
-    let result = SweepResult::new(subjects, report, failures, args.jobs());
-    let suite = result.suite(subjects);
-    ci::result(global, drafts, &result, &suite, || result.text(global.verbose));
-    write(global, out, &result);
-    result.exit_code
-}
-
-/// Writes the results to a directory as JSON and HTML, and prints the report's path.
-pub fn write(global: &Global, out: &Path, result: &SweepResult) {
-    let kept = output::catch_panic(|| {
-        artifacts::write_results(out, result)?;
-        artifacts::write_report(out, &result.page(out))
-    });
-    match kept {
-        Ok(path) => output::notice(global, &format_args!("report      {}", path.display())),
-        Err(error) => output::warn(&error),
-    }
+    let result = SweepResult::new(subjects, report, failures, args.jobs()).with_signal(signals::exit_code());
+    publish_sweep(global, drafts, out, subjects, &result)
 }
 
 /// A sweep and the point to start it from.
@@ -253,69 +228,60 @@ struct PreparedSweep {
     subjects: Vec<Subject>,
     header: Header,
     begun: SweepState,
+    journal: Option<Journal>,
 }
 
 /// Prepares a new sweep.
-fn begun(args: &SweepArgs, global: &Global) -> Result<(PreparedSweep, Option<Journal>), CliError> {
-    let (subjects, header) = wanted(args, None)?;
+fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, CliError> {
+    let (subjects, header) = header_from_args(args, global, None)?;
     let journal = args
         .out
         .as_deref()
-        .map(|folder| Journal::begin(folder, &header, global));
+        .and_then(|folder| Journal::begin(folder, &header, global));
     let begun = SweepState::new(subjects.len());
-    Ok((
-        PreparedSweep {
-            subjects,
-            header,
-            begun,
-        },
+    Ok(PreparedSweep {
+        subjects,
+        header,
+        begun,
         journal,
-    ))
+    })
 }
 
 /// Prepares a sweep that continues from the end of its journal.
-fn resumed(args: &SweepArgs, folder: &Path, global: &Global) -> Result<(PreparedSweep, Option<Journal>), CliError> {
-    let (journal, mut header, begun) = Journal::resume(folder)?;
-    let (_, wanted) = wanted(args, Some(&header))?;
+fn resume_sweep(args: &SweepArgs, folder: &Path, global: &Global) -> Result<PreparedSweep, CliError> {
+    let (journal, JournalContents { mut header, begun, .. }) = Journal::resume(folder)?;
+    let (_, wanted) = header_from_args(args, global, Some(&header))?;
     journal.refuse_another(&header, &wanted)?;
     header.shrinks = wanted.shrinks;
-    let subjects = header.subjects()?;
+    let subjects = header.subjects(global.system())?;
     output::notice(
         global,
         &format_args!(
             "resumed after {} runs, {} failed",
-            output::grouped(begun.runs()),
-            output::grouped(begun.failed())
+            grouped(begun.runs()),
+            grouped(begun.failed())
         ),
     );
     // The process may have been killed after recording a failure but before printing it.
     announce(global, &subjects, begun.groups());
-    Ok((
-        PreparedSweep {
-            subjects,
-            header,
-            begun,
-        },
-        Some(journal),
-    ))
-}
-
-/// Prints failing runs that were found earlier or elsewhere, each with its replay line.
-pub fn announce(global: &Global, subjects: &[Subject], groups: &[Group]) {
-    for group in groups {
-        let Some(seed) = group.seed else { continue };
-        let subject = &subjects[group.scenario];
-        let replay = subject.replay_of(seed, &group.failure);
-        output::found(global, group.seed, &subject.scenario.name, &group.failure, &replay);
-    }
+    Ok(PreparedSweep {
+        subjects,
+        header,
+        begun,
+        journal: Some(journal),
+    })
 }
 
 /// Builds the sweep that the command line asks for. Omitted arguments come from the journal, if there is one.
-fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, Header), CliError> {
+fn header_from_args(
+    args: &SweepArgs,
+    global: &Global,
+    journal: Option<&Header>,
+) -> Result<(Vec<Subject>, Header), CliError> {
     let says_what = !args.scenarios.is_empty() || !args.changes.set.is_empty() || args.changes.bug.is_some();
     let subjects = match journal.filter(|_| !says_what) {
-        Some(header) => header.subjects()?,
-        None => Subject::tagged(Subject::load_all(&args.scenarios, &args.changes)?, &args.tag)?,
+        Some(header) => header.subjects(global.system())?,
+        None => Subject::keep_tagged(args.changes.loader(global).load_all(&args.scenarios)?, &args.tag)?,
     };
     let seeds = args
         .seeds
@@ -336,51 +302,20 @@ fn wanted(args: &SweepArgs, journal: Option<&Header>) -> Result<(Vec<Subject>, H
     };
     let verify_every = args.verify_determinism.or(journal.map(|header| header.verify_every));
     let max_fail = args.max_fail.or(journal.map(|header| header.max_fail));
-    let numbers = (
-        verify_every.unwrap_or(VERIFY_DEFAULT),
+    let rules = SweepRules {
+        verify_every: verify_every.unwrap_or(VERIFY_DEFAULT),
         // A shard that stopped early would skip seeds without the other shards knowing.
-        max_fail.unwrap_or(if args.shard.is_some() { 0 } else { MAX_FAIL_DEFAULT }),
-    );
-    let isolated = args.isolate.limits().or(journal.and_then(|header| header.isolated));
-    let mut header = Header::new(&subjects, &seeds, numbers, isolated);
+        max_fail: max_fail.unwrap_or(if args.shard.is_some() { 0 } else { MAX_FAIL_DEFAULT }),
+        isolated: args.isolate.limits().or(journal.and_then(|header| header.isolated)),
+    };
+    let mut header = Header::new(&subjects, &seeds, rules);
     let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
     // The header is the source of truth. Only the warnings come from the original files, whose locations they cite.
-    let mut swept = header.subjects()?;
+    let mut swept = header.subjects(global.system())?;
     for (subject, read) in swept.iter_mut().zip(subjects) {
         subject.warnings = read.warnings;
     }
     Ok((swept, header))
-}
-
-pub fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, Into::into)
-}
-
-/// The artifact directory and the shrink result of a failure.
-pub type SavedFailure = (Option<PathBuf>, Option<ShrinkSummary>);
-
-/// Returns the report's failures, each with the artifacts that `keep` produces.
-pub fn failures(
-    subjects: &[Subject],
-    report: &SweepReport,
-    keep: impl Fn(&Subject, &Group, u64) -> SavedFailure,
-) -> Vec<FailureGroup> {
-    let write = |group: &Group| {
-        let subject = &subjects[group.scenario];
-        let (artefacts, shrunk) = group.seed.map_or((None, None), |of| keep(subject, group, of));
-        FailureGroup {
-            signature: group.failure.signature.clone(),
-            count: group.count,
-            scenario: subject.scenario.name.clone(),
-            seed: group.seed.map(seed::shown),
-            replay: group.seed.map(|of| subject.replay_of(of, &group.failure)),
-            run: ReplaySpec::of(subject),
-            failure: group.failure.clone(),
-            artefacts,
-            shrunk,
-        }
-    };
-    report.groups.iter().map(write).collect()
 }

@@ -24,7 +24,7 @@ pub(super) struct Ambush {
 impl Ambush {
     /// Returns the fault for a branch at `at`. Unless `is_free`, it is one that `scenario` already injects at random
     /// times, and `None` if there is no such fault.
-    pub fn fault(self, scenario: &Scenario, is_free: bool, at: Time) -> Option<Fault> {
+    pub(crate) fn fault(self, scenario: &Scenario, is_free: bool, at: Time) -> Option<Fault> {
         let (scales, stream) = (Scales::of(scenario), &mut Stream::new(self.variant, "ambush", 0));
         let after = within(*stream.pick(&[0, 0, scales.round_trip])?);
         let any = any_kinds(scenario, scales, stream);
@@ -147,7 +147,7 @@ impl Recipes {
     const REMEMBERED: usize = 24;
 
     /// Credits each situation after `turn` to the ambushes that were first due at most two elections before it.
-    pub fn credit(&mut self, turn: &Turn, outcome: &CandidateOutcome) {
+    pub(crate) fn credit(&mut self, turn: &Turn, outcome: &CandidateOutcome) {
         let mut first = [None; SITUATIONS_MAX];
         for (situation, at) in outcome.situations().skip_while(|(_, at)| *at <= turn.at) {
             if first[situation.index()].is_some() {
@@ -164,7 +164,7 @@ impl Recipes {
     }
 
     /// Draws an ambush that led to a situation, the likelier the rarer that situation is.
-    pub fn draw(&self, stream: &mut Stream) -> Option<Ambush> {
+    pub(crate) fn draw(&self, stream: &mut Stream) -> Option<Ambush> {
         let all = self.0.iter().filter(|(_, recipe)| !recipe.ambushes.is_empty());
         let recipe = super::weighted(
             all.map(|(_, recipe)| (recipe, (1 << 32) / (recipe.reached + 8))),

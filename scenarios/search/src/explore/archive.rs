@@ -64,12 +64,12 @@ pub(super) struct Archive {
 
 impl Archive {
     /// Returns the number of cells that a run has visited.
-    pub fn visited(&self) -> usize {
+    pub(crate) fn visited(&self) -> usize {
         self.orders_visited + self.shapes.len()
     }
 
     /// Counts the visits of a run that `reached` these situations, and keeps its moments where they beat a cell's best.
-    pub fn add(&mut self, outcome: &CandidateOutcome, reached: &[Situation]) {
+    pub(crate) fn add(&mut self, outcome: &CandidateOutcome, reached: &[Situation]) {
         self.runs += 1;
         self.orders.resize_with(SITUATIONS_MAX * SITUATIONS_MAX, Cell::default);
         let cost = outcome.events / (outcome.end.0 / outcome.election.0).max(1) / EVENTS_PER_POINT;
@@ -120,7 +120,7 @@ impl Archive {
     }
 
     /// Draws the moment of a seldom visited cell, or returns `None` if there is none to draw.
-    pub fn draw(&mut self, stream: &mut Stream) -> Option<Moment> {
+    pub(crate) fn draw(&mut self, stream: &mut Stream) -> Option<Moment> {
         let cell = if stream.chance(SHAPES) && !self.shapes.is_empty() {
             let shape = weighted(self.shapes.iter().map(|(shape, cell)| (*shape, cell.weight())), stream)?;
             self.shapes.get_mut(&shape)?

@@ -44,7 +44,7 @@ impl Presence {
 
 impl Needs {
     /// Counts a run.
-    pub fn add(&mut self, ingredients: &[usize], reached: &[Situation]) {
+    pub(crate) fn add(&mut self, ingredients: &[usize], reached: &[Situation]) {
         self.all.add(ingredients);
         for situation in reached {
             self.given.entry(*situation).or_default().add(ingredients);
@@ -53,7 +53,7 @@ impl Needs {
 
     /// Draws ingredients for a few rare situations. An ingredient's chance grows with its *excess*: how many of
     /// a situation's runs had it, beyond those that would have had it anyway.
-    pub fn draw(&self, stream: &mut Stream) -> Vec<usize> {
+    pub(crate) fn draw(&self, stream: &mut Stream) -> Vec<usize> {
         let mut ingredients = Vec::new();
         for _ in 0..stream.range(2, AIMS_MAX) {
             let rare = self.given.values().map(|given| (given, (1 << 32) / (given.runs + 2)));

@@ -21,7 +21,7 @@ struct Account {
 }
 
 impl Shares {
-    pub fn new(scenarios: &[Scenario], first_seed: u64) -> Self {
+    pub(crate) fn new(scenarios: &[Scenario], first_seed: u64) -> Self {
         let account = |scenario: &Scenario| Account {
             share: share(&scenario.name),
             // Scenarios with large shares go first, without waiting for every other scenario to have a turn.
@@ -32,7 +32,7 @@ impl Shares {
     }
 
     /// Returns the next seed of the scenario that is furthest behind.
-    pub fn next(&mut self) -> Candidate {
+    pub(crate) fn next(&mut self) -> Candidate {
         let accounts = self.0.iter_mut().enumerate();
         let furthest = accounts.min_by_key(|(_, account)| account.events / account.share);
         let (scenario, account) = furthest.expect("a search has a scenario");
@@ -43,7 +43,7 @@ impl Shares {
     }
 
     /// Charges a finished run with its true cost. A run without events still uses up a turn.
-    pub fn settle(&mut self, scenario: usize, events: u64) {
+    pub(crate) fn settle(&mut self, scenario: usize, events: u64) {
         let account = &mut self.0[scenario];
         account.events = account.events + events.max(account.share) - EXPECTED;
     }

@@ -18,7 +18,7 @@ pub(super) struct WarmUp {
 }
 
 impl WarmUp {
-    pub fn of(fixed: Option<u64>) -> Self {
+    pub(crate) fn of(fixed: Option<u64>) -> Self {
         Self {
             fixed,
             ..Self::default()
@@ -26,14 +26,14 @@ impl WarmUp {
     }
 
     /// Counts a run, before which the search knew this many `states`.
-    pub fn count(&mut self, states: usize) {
+    pub(crate) fn count(&mut self, states: usize) {
         self.runs += 1;
         if self.runs.is_multiple_of(WINDOW) {
             self.is_barren |= states - std::mem::replace(&mut self.states, states) < FRUITFUL;
         }
     }
 
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.fixed.map_or(self.is_barren, |runs| self.runs >= runs)
     }
 }

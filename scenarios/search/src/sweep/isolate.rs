@@ -130,7 +130,7 @@ pub(super) struct Isolated<'a> {
 }
 
 impl<'a> Isolated<'a> {
-    pub fn new(sweep: &'a Sweep<'a>, isolation: &'a Isolation) -> Self {
+    pub(crate) fn new(sweep: &'a Sweep<'a>, isolation: &'a Isolation) -> Self {
         Self {
             sweep,
             isolation,
@@ -139,7 +139,7 @@ impl<'a> Isolated<'a> {
     }
 
     /// Runs a job.
-    pub fn job(&mut self, index: u64) -> JobOutcome {
+    pub(crate) fn job(&mut self, index: u64) -> JobOutcome {
         let (seed_index, _) = split(index, self.sweep.scenarios.len());
         let twice = self.sweep.runs_twice(seed_index);
         let limit = self.isolation.limits.time * if twice { 2 } else { 1 };

@@ -109,27 +109,27 @@ pub(super) struct Stretch {
 
 impl Stretch {
     /// Starts an empty range at `job`.
-    pub fn from(job: u64) -> Self {
+    pub(crate) fn from(job: u64) -> Self {
         Self {
             from: job,
             ..Self::default()
         }
     }
 
-    pub fn count(&mut self, scenario: usize, tally: &Tally) {
+    pub(crate) fn count(&mut self, scenario: usize, tally: &Tally) {
         self.tallies.entry(scenario).or_default().merge(tally);
     }
 
-    pub fn failed(&mut self, signature: &str) {
+    pub(crate) fn failed(&mut self, signature: &str) {
         *self.failed.entry(signature.to_owned()).or_default() += 1;
     }
 
-    pub fn found(&mut self, group: &Group) {
+    pub(crate) fn found(&mut self, group: &Group) {
         self.first.push(group.clone());
     }
 
     /// Returns the record for the jobs before `to` and starts a new range. Returns `None` if the range is empty.
-    pub fn take(&mut self, to: u64) -> Option<Record> {
+    pub(crate) fn take(&mut self, to: u64) -> Option<Record> {
         if to == self.from {
             return None;
         }

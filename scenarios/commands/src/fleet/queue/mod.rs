@@ -9,26 +9,32 @@ mod stored;
 mod submit;
 mod work;
 
-use crate::error::CliError;
-use crate::subject::quoted;
-use crate::{Done, Global, output};
+use crate::error::{CliError, Done};
+use crate::fleet::queue::report::ReportArgs;
+use crate::fleet::queue::status::StatusArgs;
+use crate::fleet::queue::submit::SubmitArgs;
+use crate::fleet::queue::work::WorkArgs;
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::{Args, Subcommand};
 use squall_base::program;
+use squall_base::shell::quote;
+use squall_base::text::counted;
 use squall_queue::{Address, Queue, Sweep};
 
 /// The default queue, for a single machine.
 const DATABASE_DEFAULT: &str = "target/squall/queue.db";
 
 #[derive(Debug, Subcommand)]
-pub enum QueueCommand {
+pub(crate) enum QueueCommand {
     /// Submit a sweep to a queue in PostgreSQL or SQLite
-    Submit(submit::SubmitArgs),
+    Submit(SubmitArgs),
     /// Run shards from the queue until none are left
-    Work(work::WorkArgs),
+    Work(WorkArgs),
     /// Show the progress and the failures of the sweeps in the queue
-    Status(status::StatusArgs),
+    Status(StatusArgs),
     /// Merge the results of a sweep in the queue, finished or not
-    Report(report::ReportArgs),
+    Report(ReportArgs),
     /// Stop handing out a sweep's shards
     Pause(SweepSelection),
     /// Resume a paused sweep, or a stopped one without its --max-fail, and retry abandoned shards
@@ -45,7 +51,7 @@ pub enum QueueCommand {
 
 impl QueueCommand {
     /// Runs the command.
-    pub fn run(&self, global: &Global) -> Done {
+    pub(crate) fn run(&self, global: &Global) -> Done {
         match self {
             Self::Submit(args) => submit::submit(args, global),
             Self::Work(args) => work::work(args, global),
@@ -55,10 +61,7 @@ impl QueueCommand {
             Self::Resume(selection) => selection.change(global, |queue, id| {
                 let revived = queue.revive(id)?;
                 if revived > 0 {
-                    output::notice(
-                        global,
-                        &format_args!("queued {} again", super::counted(revived, "shard")),
-                    );
+                    output::notice(global, &format_args!("queued {} again", counted(revived, "shard")));
                 }
                 queue.resume(id)
             }),
@@ -131,7 +134,7 @@ impl Database {
     fn line(&self, command: &str) -> String {
         let option = match self.address.file().map(|path| path.display().to_string()) {
             _ if self.is_usual => String::new(),
-            Some(path) => format!(" --database {}", quoted(&path)),
+            Some(path) => format!(" --database {}", quote(&path)),
             None => " --database URL".to_owned(),
         };
         format!("{} fleet {command}{option}", program::name())
@@ -156,7 +159,7 @@ fn failed(address: &Address, error: &squall_queue::Error) -> CliError {
 
 /// Arguments that select one sweep in a queue.
 #[derive(Args, Debug)]
-pub struct SweepSelection {
+pub(crate) struct SweepSelection {
     /// The sweep's ID, or a prefix of it (default: the last sweep submitted)
     #[arg(value_name = "SWEEP")]
     sweep: Option<String>,

@@ -3,24 +3,28 @@
 //! Workers store counts and seeds only. Traces, stories and capsules are made here, once for each signature, by running
 //! the seed again. A sweep of another build is reported without them.
 
-use super::{Database, SweepSelection, stored};
-use crate::ci::{self, Reports};
-use crate::error::CliError;
-use crate::fleet::counted;
-use crate::journal::Header;
-use crate::output::grouped;
-use crate::shard::Shard;
-use crate::signals::interruption;
-use crate::sweep::{self, AutoShrinkArgs, SweepResult};
-use crate::{Done, Global, isolate, merge, output};
+use crate::error::{CliError, Done};
+use crate::fleet::queue::{Database, SweepSelection, stored};
+use crate::shared::args::{AutoShrinkArgs, processors};
+use crate::shared::publish::{self, Reports, publish_sweep};
+use crate::shared::saving::Saver;
+use crate::terminal::options::Global;
+use crate::terminal::output;
+use crate::terminal::signals::interruption;
 use clap::Args;
+use squall_base::text::{counted, grouped};
 use squall_queue::{State, Sweep};
+use squall_report::sweep::document::SweepResult;
+use squall_report::sweep::{self, SavedFailure};
+use squall_search::shard::Shard;
+use squall_search::shard_folders;
+use squall_search::store::header::Header;
 use squall_search::sweep::merge::MergedSweep;
 use std::path::PathBuf;
 
 /// Arguments of `squall fleet report`.
 #[derive(Args, Debug)]
-pub struct ReportArgs {
+pub(crate) struct ReportArgs {
     #[command(flatten)]
     selection: SweepSelection,
     /// Directory for report.html, results.json and failures/SIGNATURE/
@@ -33,11 +37,11 @@ pub struct ReportArgs {
 }
 
 /// Runs `squall fleet report`.
-pub fn report(args: &ReportArgs, global: &Global) -> Done {
+pub(crate) fn report(args: &ReportArgs, global: &Global) -> Done {
     let (database, queued) = args.selection.open()?;
     let id = &queued.id;
     let header = stored::header_of_any_build(&database, id, &database.call(|queue| queue.plan(id))?)?;
-    let subjects = header.subjects()?;
+    let subjects = header.subjects(global.system())?;
     output::notice(global, &format_args!("sweep {id}  {}", queued.title));
     let findings = database.call(|queue| queue.findings(id))?;
     let found: Result<Vec<_>, _> = findings
@@ -46,7 +50,7 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
         .collect();
     let found = found.map_err(|error| damaged(&database, &queued, &format!("a failure cannot be read: {error}")))?;
     let (mut merged, missing) = read(&database, &queued, &header, subjects.len())?;
-    merge::rescue(global, &mut merged, &found);
+    shard_folders::rescue(global, &mut merged, &found);
     let parts = merged.parts();
     let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
     let report = merged.report(&scenarios);
@@ -54,32 +58,27 @@ pub fn report(args: &ReportArgs, global: &Global) -> Done {
     if missing.is_empty() && Some(runs) < header.runs() {
         return Err(damaged(&database, &queued, "its shards have fewer runs than its plan"));
     }
-    let (drafts, interrupted) = (args.reports.drafts(), interruption());
-    sweep::announce(global, &subjects, &report.groups);
-    let shrinking = args.shrink.options(true, sweep::processors());
+    let (drafts, interrupted) = (args.reports.drafts(global), interruption());
+    publish::announce(global, &subjects, &report.groups);
+    let saver = Saver {
+        global,
+        out: &args.out,
+        shrink: args.shrink.options(true, processors()),
+        interrupted: &interrupted,
+    };
     let run_by = header.other_writer();
     if let Some(writer) = &run_by {
-        merge::notice_other_build(global, writer);
+        publish::notice_other_build(global, writer);
     }
-    let failures = sweep::failures(&subjects, &report, |subject, group, seed| {
+    let failures = sweep::list_failures(&subjects, &report, |subject, group, seed| {
         if run_by.is_some() {
-            return (None, None);
+            return SavedFailure::default();
         }
-        isolate::save_failure(
-            global,
-            subject,
-            (group, seed),
-            &args.out,
-            (shrinking.as_ref(), &interrupted),
-        )
+        saver.save(subject, group, seed)
     });
     let mut result = SweepResult::of_parts(&subjects, &report, failures, parts, missing);
     result.run_by = run_by;
-    ci::result(global, drafts, &result, &result.suite(&subjects), || {
-        result.text(global.verbose)
-    });
-    sweep::write(global, &args.out, &result);
-    Ok(result.exit_code)
+    Ok(publish_sweep(global, drafts, &args.out, &subjects, &result))
 }
 
 /// Merges the shard results in seed order, and lists the missing ones.

@@ -1,24 +1,26 @@
 //! `squall fleet status`: shows the status of the sweeps in a queue. Works from any build.
 
-use super::{Database, DatabaseArgs};
-use crate::error::CliError;
-use crate::fleet::counted;
-use crate::journal::build;
-use crate::output::{self, BAD, grouped, labelled};
-use crate::{Done, Global, commit, exit};
+use crate::error::{CliError, Done};
+use crate::fleet::queue::{Database, DatabaseArgs};
+use crate::terminal::options::Global;
+use crate::terminal::output::{self, layout};
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
-use squall_base::plain;
+use squall_base::text::style::BAD;
+use squall_base::text::{counted, grouped};
+use squall_base::{exit, plain};
 use squall_queue::{Backlog, Finding, Host, Queue, State, Sweep};
-use std::fmt::Write;
+use squall_search::commit;
+use squall_search::store::header::build;
+use std::fmt::Write as _;
 
 /// The maximum number of hosts listed by name without `--verbose`.
 const HOSTS_NAMED_MAX: usize = 8;
 
 /// Arguments of `squall fleet status`.
 #[derive(Args, Debug)]
-pub struct StatusArgs {
+pub(crate) struct StatusArgs {
     /// A sweep's ID, or a prefix of it (default: all sweeps)
     #[arg(value_name = "SWEEP")]
     sweep: Option<String>,
@@ -42,7 +44,7 @@ struct Status {
 }
 
 /// Runs `squall fleet status`.
-pub fn status(args: &StatusArgs, global: &Global) -> Done {
+pub(crate) fn status(args: &StatusArgs, global: &Global) -> Done {
     let database = args.database.connect(Queue::open)?;
     let sweeps = match args.sweep.as_deref() {
         None => database.call(Queue::sweeps)?,
@@ -52,7 +54,7 @@ pub fn status(args: &StatusArgs, global: &Global) -> Done {
 }
 
 /// Prints the status of these sweeps.
-pub fn show(database: &Database, sweeps: Vec<Sweep>, global: &Global) -> Done {
+pub(crate) fn show(database: &Database, sweeps: Vec<Sweep>, global: &Global) -> Done {
     let read = sweeps.into_iter().map(|sweep| Status::read(database, sweep));
     let all = read.collect::<Result<Vec<_>, _>>()?;
     output::result(global, &json!({ "schema": "squall-queue/1", "sweeps": all }), || {
@@ -103,7 +105,7 @@ impl Status {
         ];
         state.extend((sweep.max_fail > 0).then(|| format!("--max-fail {}", sweep.max_fail)));
         state.extend((sweep.build != build()).then(|| "from a different build".to_owned()));
-        text += &labelled("state", &state);
+        text += &layout().label("state", &state);
         let mut shards = vec![format!(
             "{} of {} complete",
             grouped(self.complete),
@@ -116,17 +118,17 @@ impl Status {
         ];
         let rest = rest.into_iter().filter(|(count, _)| *count > 0);
         shards.extend(rest.map(|(count, state)| format!("{} {state}", grouped(count))));
-        text += &labelled("shards", &shards);
+        text += &layout().label("shards", &shards);
         if backlog.dead > 0 {
             let again = database.line(&format!("resume {}", sweep.id));
             let advice = [
                 format!("`{again}` retries them;"),
                 "if a run kills its worker, submit with --isolate".to_owned(),
             ];
-            text += &labelled("given up", &advice);
+            text += &layout().label("given up", &advice);
         }
         if !self.hosts.is_empty() {
-            text += &labelled(
+            text += &layout().label(
                 "ran",
                 &[counted(self.runs, "run"), format!("{} failed", grouped(self.failed))],
             );
@@ -135,7 +137,7 @@ impl Status {
                 true => self.hosts.iter().map(named).collect(),
                 false => vec![grouped(self.hosts.len() as u64)],
             };
-            text += &labelled("hosts", &hosts);
+            text += &layout().label("hosts", &hosts);
         }
         for failure in &self.failures {
             let (signature, replay) = (plain::line(&failure.signature), plain::line(&failure.replay));

@@ -1,25 +1,25 @@
 //! The engine's data in the queue. A sweep's plan is its journal header, and a shard's result is its journal records.
 
-use super::Database;
 use crate::error::CliError;
-use crate::journal::{self, Header};
-use crate::zstd;
+use crate::fleet::queue::Database;
+use squall_search::store::header::Header;
+use squall_search::store::zstd::{self, Decompressor};
 use squall_search::sweep::SweepState;
 use squall_search::sweep::journal::Record;
 use squall_search::sweep::merge::SweepPart;
-use std::io::{self, Read};
+use std::io::{self, Read as _};
 
 /// The maximum decompressed size of one shard's records, in bytes.
 const UNPACKED_MAX: u64 = 1 << 30;
 
 /// Reads the plan of the sweep `id` in order to run it, which only the build that submitted it may do.
-pub fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
-    journal::header(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
+pub(crate) fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+    Header::parse(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
 }
 
 /// Reads the plan of the sweep `id` in order to report on it.
-pub fn header_of_any_build(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
-    journal::header_of_any_build(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
+pub(crate) fn header_of_any_build(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+    Header::parse_any_build(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
 }
 
 fn refuse_plan(database: &Database, id: &str, what: &str) -> CliError {
@@ -27,16 +27,14 @@ fn refuse_plan(database: &Database, id: &str, what: &str) -> CliError {
 }
 
 /// Writes records as a JSON array, compressed and checksummed.
-pub fn pack(records: &[Record]) -> Vec<u8> {
+pub(crate) fn pack(records: &[Record]) -> Vec<u8> {
     zstd::compress(&serde_json::to_vec(records).expect("records are valid JSON"))
 }
 
 /// Decodes and sums the records that [`pack`] wrote for a sweep with this many scenarios.
-pub fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
+pub(crate) fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
     let mut json = Vec::new();
-    zstd::Decompressor::new(packed)
-        .take(UNPACKED_MAX)
-        .read_to_end(&mut json)?;
+    Decompressor::new(packed).take(UNPACKED_MAX).read_to_end(&mut json)?;
     let mut part = SweepPart {
         begun: SweepState::new(scenarios),
         took: None,

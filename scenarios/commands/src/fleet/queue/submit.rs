@@ -1,14 +1,18 @@
 //! `squall fleet submit`: puts a sweep into the queue.
 
-use super::DatabaseArgs;
-use crate::fleet::{ShardingArgs, counted, short_hash};
-use crate::journal::{build, line_of};
-use crate::{Done, Global, commit, exit, output};
+use crate::error::Done;
+use crate::fleet::queue::DatabaseArgs;
+use crate::fleet::{ShardingArgs, short_hash};
+use crate::terminal::options::Global;
+use crate::terminal::output;
 use clap::Args;
 use serde_json::json;
-use squall_base::clock;
+use squall_base::exit;
+use squall_base::json_log::line_of;
+use squall_base::text::counted;
 use squall_queue::{Queue, State, Sweep};
-use squall_search::host;
+use squall_search::store::header::build;
+use squall_search::{commit, host};
 use std::time::Duration;
 
 const EXAMPLES: &str = "\
@@ -21,13 +25,14 @@ Examples:
 
 /// The maximum number of shards in one sweep.
 const SHARDS_MAX: u64 = 100_000;
+
 /// The default duration of a shard on one thread.
 const SHARD_TIME: Duration = Duration::from_secs(10);
 
 /// Arguments of `squall fleet submit`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct SubmitArgs {
+pub(crate) struct SubmitArgs {
     #[command(flatten)]
     sharding: ShardingArgs,
     /// Stop handing out shards after this many distinct failure signatures; 0 for no limit
@@ -44,7 +49,7 @@ pub struct SubmitArgs {
 }
 
 /// Runs `squall fleet submit`.
-pub fn submit(args: &SubmitArgs, global: &Global) -> Done {
+pub(crate) fn submit(args: &SubmitArgs, global: &Global) -> Done {
     let whole = args.sharding.whole(global, str::to_owned)?;
     let database = args.database.connect(Queue::create)?;
     let commit = args.commit.clone().or_else(commit::here);

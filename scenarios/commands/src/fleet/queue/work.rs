@@ -3,25 +3,28 @@
 //! A failure is stored the moment it is found, with the runs before it. A shard is acknowledged only after its whole
 //! result is stored. So a worker may be killed at any moment: that costs the time of one shard, and nothing else.
 
-use super::{Database, DatabaseArgs, stored};
-use crate::error::CliError;
-use crate::fleet::counted;
-use crate::journal::{Header, build, line_of};
-use crate::output::{self, grouped, span};
-use crate::progress::SweepDisplay;
-use crate::shard::Shard;
-use crate::signals::{self, interruption};
-use crate::subject::Subject;
-use crate::sweep::processors;
-use crate::{Done, Global, ProgressMode, exit, isolate, seed};
+use crate::error::{CliError, Done};
+use crate::fleet::queue::{Database, DatabaseArgs, stored};
+use crate::shared::args::processors;
+use crate::shared::parse;
+use crate::terminal::options::{Global, ProgressMode};
+use crate::terminal::output;
+use crate::terminal::progress::SweepDisplay;
+use crate::terminal::signals::{self, interruption};
 use clap::Args;
 use serde::Serialize;
-use squall_base::clock::{self, Stopwatch};
-use squall_base::program;
+use squall_base::clock::Stopwatch;
+use squall_base::exit;
+use squall_base::json_log::line_of;
+use squall_base::text::{counted, grouped, span};
 use squall_engine::scenario::Scenario;
 use squall_engine::verdict::FailureKind;
 use squall_queue::{Event, Finding, Job, Queue, ShardResult, State, Worker};
+use squall_search::error::LoadError;
 use squall_search::host;
+use squall_search::shard::Shard;
+use squall_search::store::header::{Header, build};
+use squall_search::subject::Subject;
 use squall_search::sweep::isolate::{NOT_STARTED, PROCESS};
 use squall_search::sweep::journal::Record;
 use squall_search::sweep::{Group, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, sweep};
@@ -40,15 +43,17 @@ Examples:
 
 /// The shard of a worker that is silent for this long is handed out again.
 const LEASE: Duration = Duration::from_secs(20);
+
 /// How soon an idle worker notices a signal, and how long it waits between two attempts at the database.
 const TICK: Duration = Duration::from_millis(250);
+
 /// An idle worker checks the backlog after its first tick, and then at this interval in ticks.
 const TICKS_PER_COUNT: u64 = 8;
 
 /// Arguments of `squall fleet work`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
-pub struct WorkArgs {
+pub(crate) struct WorkArgs {
     /// Number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
     jobs: Option<u16>,
@@ -59,7 +64,7 @@ pub struct WorkArgs {
     #[arg(long, value_name = "NAME")]
     host: Option<String>,
     /// Give up when the database has been failing for this long
-    #[arg(long, value_name = "TIME", value_parser = seed::parse_time, default_value = "10m")]
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time, default_value = "10m")]
     patience: Duration,
     #[command(flatten)]
     database: DatabaseArgs,
@@ -81,7 +86,7 @@ struct WorkResult {
 }
 
 /// Runs `squall fleet work`.
-pub fn work(args: &WorkArgs, global: &Global) -> Done {
+pub(crate) fn work(args: &WorkArgs, global: &Global) -> Done {
     let shift = WorkerSession {
         args,
         global,
@@ -227,7 +232,7 @@ impl WorkerSession<'_> {
     fn load(&self, job: &Job) -> Result<LoadedSweep, CliError> {
         let plan = self.with_retries(|queue| queue.plan(&job.sweep))?;
         let header = stored::header(&self.database, &job.sweep, &plan)?;
-        let subjects = header.subjects()?;
+        let subjects = header.subjects(self.global.system())?;
         Ok(LoadedSweep {
             id: job.sweep.clone(),
             scenarios: subjects.iter().map(|subject| subject.scenario.clone()).collect(),
@@ -253,9 +258,7 @@ impl WorkerSession<'_> {
         };
         let report = self.run(job, loaded, printed)?;
         if let Some(group) = report.groups.iter().find(|group| is_of_this_host(group)) {
-            return Err(CliError::NoProcess(std::io::Error::other(
-                group.failure.message.clone(),
-            )));
+            return Err(LoadError::NoProcess(std::io::Error::other(group.failure.message.clone())).into());
         }
         let found = || report.groups.iter().filter(|group| group.seed.is_some());
         let runs = report.scenarios.iter().map(|tally| tally.runs).sum();
@@ -295,10 +298,7 @@ impl WorkerSession<'_> {
         let seeds = Shard::new(job.shard, job.shards).and_then(|shard| shard.part(&header.seeds).ok());
         let no_such = || CliError::BadDatabase(format!("sweep {} has no shard {}", job.sweep, job.shard));
         header.seeds = seeds.ok_or_else(no_such)?;
-        let isolation = header
-            .isolated
-            .map(|limits| isolate::isolation(&header, limits))
-            .transpose()?;
+        let isolation = header.isolation()?;
         let plan = Sweep {
             scenarios: &loaded.scenarios,
             seeds: header.seeds,

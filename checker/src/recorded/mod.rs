@@ -1,0 +1,4 @@
+//! What it takes to check a history that another tool has recorded, apart from its format.
+
+pub mod balances;
+pub mod test_directory;

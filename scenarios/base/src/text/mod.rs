@@ -1,0 +1,107 @@
+//! Numbers, words and paragraphs as every report writes them. Nothing here writes to the terminal or asks for its width.
+
+pub mod layout;
+pub mod style;
+pub mod table;
+
+/// Formats a count with its noun, pluralized as needed.
+pub fn counted(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", grouped(count), plural(count))
+}
+
+/// Returns the ending of a regular noun that follows `count`.
+pub fn plural(count: u64) -> &'static str {
+    if count == 1 { "" } else { "s" }
+}
+
+/// Formats `1234567` as `1,234,567`.
+pub fn grouped(number: impl Into<u128>) -> String {
+    let digits = number.into().to_string();
+    let mut text = String::with_capacity(digits.len() * 2);
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Formats a count in at most six columns: `99999`, `1234k`, `1234M`, or a dot for zero.
+pub fn compact(count: u64) -> String {
+    match count {
+        0 => "·".to_owned(),
+        1..100_000 => count.to_string(),
+        100_000..100_000_000 => format!("{}k", count / 1_000),
+        _ => format!("{}M", count / 1_000_000),
+    }
+}
+
+/// Formats nanoseconds with one decimal, in the largest unit that gives a value of at least two.
+pub fn span(ns: u128) -> String {
+    const UNITS: [(u128, &str); 4] = [
+        (86_400_000_000_000, "d"),
+        (3_600_000_000_000, "h"),
+        (60_000_000_000, "min"),
+        (1_000_000_000, "s"),
+    ];
+    let (unit, name) = UNITS
+        .into_iter()
+        .find(|(unit, _)| ns >= 2 * unit)
+        .unwrap_or((1_000_000, "ms"));
+    let tenths = ns * 10 / unit;
+    format!("{}.{} {name}", grouped(tenths / 10), tenths % 10)
+}
+
+/// Indents each non-empty line by `indent` spaces.
+pub fn indented(text: &str, indent: usize) -> String {
+    text.lines()
+        .map(|line| {
+            if line.is_empty() {
+                "\n".to_owned()
+            } else {
+                format!("{:indent$}{line}\n", "")
+            }
+        })
+        .collect()
+}
+
+/// Wraps text at spaces into lines of at most `width` columns. Longer words are not split.
+pub fn wrapped(text: &str, width: usize) -> Vec<String> {
+    let mut lines = vec![String::new()];
+    for word in text.split_whitespace() {
+        let line = lines.last_mut().expect("there is always a last line");
+        if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
+            lines.push(word.to_owned());
+        } else {
+            line.push_str(if line.is_empty() { "" } else { " " });
+            line.push_str(word);
+        }
+    }
+    lines
+}
+
+/// Returns the display width of `text`. Every character printed here is one column wide.
+pub(crate) fn count_columns(text: &str) -> usize {
+    text.chars().count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_read_well() {
+        assert_eq!(grouped(0_u64), "0");
+        assert_eq!(grouped(1_234_567_u64), "1,234,567");
+        assert_eq!(grouped(123_u64), "123");
+        assert_eq!(
+            (compact(0), compact(99_999), compact(100_000)),
+            ("·".into(), "99999".into(), "100k".into())
+        );
+        assert_eq!(compact(u64::MAX), "18446744073709M");
+        assert_eq!(span(26_150_000_000), "26.1 s");
+        assert_eq!(span(7_200_000_000_000), "2.0 h");
+        assert_eq!(span(0), "0.0 ms");
+    }
+}

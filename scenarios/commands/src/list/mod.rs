@@ -1,0 +1,244 @@
+//! `squall list`: lists the available scenarios, models, properties and so on.
+
+mod pairs;
+
+use crate::error::{CliError, Done};
+use crate::list::pairs::PairsArgs;
+use crate::shared::publish;
+use crate::terminal::options::{Global, OutputFormat};
+use crate::terminal::output::{self, layout};
+use checker::models::MODELS;
+use checker::properties::{PROPERTIES, PropertyInfo};
+use clap::{Args, ValueEnum};
+use serde::Serialize;
+use simulator::FaultClass;
+use squall_base::exit;
+use squall_base::text::table::Table;
+use squall_base::text::wrapped;
+use squall_engine::expectation::tags;
+use squall_engine::knobs::knobs;
+use squall_engine::recovery::RECOVERS;
+use squall_engine::run::LINEARIZABLE;
+use squall_engine::scenario::{self, SchemaKey};
+use squall_engine::system;
+use squall_report::operations;
+use squall_search::subject::Loader;
+use std::collections::BTreeMap;
+
+/// Arguments of `squall list`.
+#[derive(Args, Debug)]
+pub(crate) struct ListArgs {
+    /// What to list
+    #[arg(value_enum)]
+    what: ListTopic,
+    #[command(flatten)]
+    pairs: PairsArgs,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ListTopic {
+    /// The built-in scenarios
+    Scenarios,
+    /// The tags for `squall sweep --tag`, and the scenarios that have each
+    Tags,
+    /// The models that a history can be checked against
+    Models,
+    /// The properties that every run is checked against
+    Properties,
+    /// The fault classes, and what is counted for each
+    Faults,
+    /// Every key of a scenario file, with its meaning, bounds and default
+    Settings,
+    /// The situations that a run may reach, for `[expect] reach` and for a fault's `when` trigger
+    Situations,
+    /// The pairs of features, fault classes and situations, and with --from, how often a sweep had each
+    Pairs,
+    /// The planted bugs of this build
+    Bugs,
+    /// The systems under test in this program, default first
+    Systems,
+    /// The operations in histories, each with its arguments, responses, models and an example line
+    Operations,
+}
+
+/// One element of the JSON array that `squall list` prints.
+#[derive(Debug, Serialize)]
+struct Item {
+    /// The name to use.
+    name: String,
+    /// A description of the item.
+    about: String,
+    /// Paper, thesis or specification, for properties.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source: Option<&'static str>,
+    /// For a fault, the scenario settings that enable it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    knobs: Option<&'static str>,
+    /// The models that support an operation, or that a system serves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    models: Option<Vec<&'static str>>,
+    /// For an operation, an example history line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    example: Option<String>,
+}
+
+impl Item {
+    fn new(name: impl Into<String>, about: impl Into<String>) -> Self {
+        Self {
+            name: name.into(),
+            about: about.into(),
+            source: None,
+            knobs: None,
+            models: None,
+            example: None,
+        }
+    }
+}
+
+/// Runs `squall list`.
+pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
+    if args.pairs.from.is_some() && !matches!(args.what, ListTopic::Pairs) {
+        return Err(CliError::Usage(
+            "--from applies only to `list pairs`: leave it out".to_owned(),
+        ));
+    }
+    let items = match args.what {
+        ListTopic::Pairs => return pairs::list(&args.pairs, global),
+        ListTopic::Scenarios => global
+            .system()
+            .scenarios
+            .iter()
+            .map(|of| Item::new(of.name, of.about.clone()))
+            .collect(),
+        ListTopic::Tags => list_tags(global)?,
+        ListTopic::Models => MODELS.iter().map(|model| Item::new(model.name, model.about)).collect(),
+        ListTopic::Properties => list_properties(global),
+        ListTopic::Faults => FaultClass::ALL
+            .iter()
+            .map(|class| Item {
+                knobs: Some(knobs(*class)),
+                ..Item::new(class.name(), class.about())
+            })
+            .collect(),
+        ListTopic::Settings => list_settings(global, global.format == OutputFormat::Human),
+        ListTopic::Situations => global
+            .system()
+            .situations
+            .iter()
+            .map(|situation| Item::new(situation.name(), situation.about()))
+            .collect(),
+        ListTopic::Bugs => return publish::publish_bug_list(global),
+        ListTopic::Systems => systems(),
+        ListTopic::Operations => operations::all()
+            .into_iter()
+            .map(|doc| Item {
+                models: Some(doc.models.clone()),
+                ..Item {
+                    example: Some(doc.example.clone()),
+                    ..Item::new(doc.info.name, doc.about())
+                }
+            })
+            .collect(),
+    };
+    output::result(global, &items, || text(&items))?;
+    Ok(exit::PASSED)
+}
+
+/// Each tag with the built-in scenarios that have it.
+fn list_tags(global: &Global) -> Result<Vec<Item>, CliError> {
+    let mut tagged: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for subject in Loader::new(global.system()).load_all(&[])? {
+        for tag in tags(&subject.scenario) {
+            tagged.entry(tag).or_default().push(subject.name.clone());
+        }
+    }
+    let item = |(tag, scenarios): (&str, Vec<String>)| Item::new(tag, scenarios.join(", "));
+    Ok(tagged.into_iter().map(item).collect())
+}
+
+/// Lists the systems, default first.
+fn systems() -> Vec<Item> {
+    let said = |system: &'static system::Info| {
+        let models: Vec<&'static str> = system.models.iter().map(|model| model.name()).collect();
+        let bugs = match system.bugs.len() {
+            0 => String::new(),
+            count => format!("; {count} planted bugs"),
+        };
+        let about = format!(
+            "{}; {} scenarios; serves {}{bugs}",
+            system.about,
+            system.scenarios.len(),
+            models.join(", ")
+        );
+        Item {
+            models: Some(models),
+            ..Item::new(system.name, about.trim_start_matches("; "))
+        }
+    };
+    system::all().into_iter().map(said).collect()
+}
+
+/// Describes each key of a scenario. With `fold`, keys that all kinds of fault share appear once, as `fault.*.KEY`.
+fn list_settings(global: &Global, fold: bool) -> Vec<Item> {
+    let keys = scenario::keys(&global.system().known);
+    let (faults, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| key.of_fault().is_some());
+    let kinds = faults
+        .iter()
+        .filter_map(|key| key.of_fault())
+        .filter(|(_, name)| *name == "kind")
+        .count();
+    let item = |key: &SchemaKey| Item::new(&key.path, key.described());
+    let mut items: Vec<Item> = others.into_iter().map(item).collect();
+    // Keep each section together, with the keys outside any section first.
+    items.sort_by_key(|item| item.name.rsplit_once('.').map(|(section, _)| section.to_owned()));
+    let is_shared = |key: &&SchemaKey| fold && faults.iter().filter(|other| other.about == key.about).count() == kinds;
+    let (shared, own): (Vec<_>, Vec<_>) = faults.iter().copied().partition(is_shared);
+    let first_kind = shared.iter().take(shared.len() / kinds);
+    items.extend(
+        first_kind.filter_map(|key| Some(Item::new(format!("fault.*.{}", key.of_fault()?.1), key.described()))),
+    );
+    items.extend(own.into_iter().map(item));
+    items
+}
+
+fn list_properties(global: &Global) -> Vec<Item> {
+    let system = global.system();
+    let is_fed = |property: &&PropertyInfo| system.log_properties.contains(&property.name);
+    let online = PROPERTIES.iter().filter(is_fed).map(|property| Item {
+        source: Some(property.source),
+        ..Item::new(property.name, property.about)
+    });
+    let own = system
+        .own_properties
+        .iter()
+        .map(|(name, about)| Item::new(*name, *about));
+    let of_clients = Item {
+        source: Some("Herlihy and Wing 1990"),
+        ..Item::new(LINEARIZABLE, "what the clients saw has a linearization")
+    };
+    let recovers = Item::new(
+        RECOVERS,
+        "once the faults end, the cluster elects, converges and serves within `time.settle`",
+    );
+    online.chain(own).chain([of_clients, recovers]).collect()
+}
+
+fn text(items: &[Item]) -> String {
+    let names = items.iter().map(|item| item.name.chars().count()).max().unwrap_or(0);
+    let mut table = Table::new(2, ["name", "about"]);
+    for item in items {
+        let source = item.source.map_or_else(String::new, |source| format!(" ({source})"));
+        let mut lines = wrapped(&format!("{}{source}", item.about), layout().width - names - 2);
+        lines.extend(
+            item.knobs
+                .iter()
+                .flat_map(|knobs| wrapped(&format!("set by {knobs}"), layout().width - names - 2)),
+        );
+        // Examples are not wrapped, so that they can be copied.
+        lines.extend(item.example.clone());
+        for (line, part) in lines.into_iter().enumerate() {
+            table.row([if line == 0 { item.name.as_str() } else { "" }, &part]);
+        }
+    }
+    table.text()
+}

@@ -1,0 +1,174 @@
+//! Arguments that several commands take.
+
+use crate::error::CliError;
+use crate::shared::parse;
+use crate::terminal::options::Global;
+use crate::terminal::output;
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use squall_base::seed::parse_seed;
+use squall_engine::shrink::Options;
+use squall_engine::system::PlantedBug;
+use squall_search::explore::Strategy;
+use squall_search::store::failures::file_of;
+use squall_search::subject::Loader;
+use squall_search::sweep::isolate::Limits;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Options that modify a scenario.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Changes {
+    /// Override a scenario setting by its dotted path, as in `cluster.nodes=5`; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_override)]
+    pub(crate) set: Vec<(String, String)>,
+    /// Enable a planted bug (`squall list bugs`)
+    #[arg(long, value_name = "NAME")]
+    pub(crate) bug: Option<String>,
+}
+
+fn parse_override(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        _ => Err("write KEY=VALUE, as in cluster.nodes=5".to_owned()),
+    }
+}
+
+impl Changes {
+    /// Returns a loader that applies these changes.
+    pub(crate) fn loader(&self, global: &Global) -> Loader<'_> {
+        Loader {
+            system: global.system(),
+            set: &self.set,
+            bug: self.bug.as_deref(),
+        }
+    }
+
+    /// Looks up the planted bug.
+    ///
+    /// # Errors
+    /// Fails if this build has no bug with that name.
+    pub(crate) fn bug(&self, global: &Global) -> Result<Option<&'static PlantedBug>, CliError> {
+        Ok(self.bug.as_deref().map(|bug| global.system().bug(bug)).transpose()?)
+    }
+}
+
+/// Options for process isolation and per-run resource limits.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct IsolateArgs {
+    /// Execute each run in its own process, so that an abort, stack overflow, infinite loop or memory blowup fails only
+    /// that seed (`process/aborted`, `process/timeout`, …)
+    #[arg(long)]
+    isolate: bool,
+    /// With --isolate: CPU time limit per run; the wall-clock limit is ten times as long (default: 60s)
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time, requires = "isolate")]
+    run_time: Option<Duration>,
+    /// With --isolate: address space limit per run, such as 512MiB or 2GiB (default: 4GiB)
+    #[arg(long, value_name = "SIZE", value_parser = parse_memory, requires = "isolate")]
+    run_memory: Option<u64>,
+}
+
+impl IsolateArgs {
+    /// The limits, if runs are isolated.
+    pub(crate) fn limits(&self) -> Option<Limits> {
+        self.isolate.then(|| Limits {
+            time: self.run_time.unwrap_or(Limits::DEFAULT.time),
+            memory: self.run_memory.unwrap_or(Limits::DEFAULT.memory),
+        })
+    }
+}
+
+/// The minimum memory limit of a run, in bytes.
+const MEMORY_LEAST: u64 = 64 << 20;
+
+fn parse_memory(text: &str) -> Result<u64, String> {
+    let bytes = parse::parse_size(text)?;
+    (bytes >= MEMORY_LEAST)
+        .then_some(bytes)
+        .ok_or_else(|| "a run needs at least 64MiB".to_owned())
+}
+
+/// Whether failures are shrunk, and for how long.
+#[derive(Args, Debug)]
+pub(crate) struct AutoShrinkArgs {
+    /// Which failures to shrink to a capsule.json in their directory (default: first)
+    #[arg(long, value_enum, value_name = "WHICH", env = "SQUALL_SHRINK")]
+    shrink: Option<Shrink>,
+    /// Time limit for shrinking each signature (500ms, 60s)
+    #[arg(long, value_name = "TIME", value_parser = parse::parse_time, default_value = "20s")]
+    shrink_time: Duration,
+}
+
+impl AutoShrinkArgs {
+    /// Returns the user's choice of whether to shrink, if there is one.
+    pub(crate) fn is_wanted(&self) -> Option<bool> {
+        self.shrink.map(|which| which == Shrink::First)
+    }
+
+    /// Returns the shrinker's options for `jobs` threads, or `None` if shrinking is off.
+    pub(crate) fn options(&self, by_default: bool, jobs: usize) -> Option<Options> {
+        self.is_wanted().unwrap_or(by_default).then_some(Options {
+            jobs,
+            time: Some(self.shrink_time),
+            attempts: u64::MAX,
+        })
+    }
+}
+
+/// Selects the failures to shrink.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Shrink {
+    /// Shrink the first failure of each signature
+    First,
+    /// Do not shrink
+    Off,
+}
+
+/// Returns the default number of threads.
+pub(crate) fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, Into::into)
+}
+
+/// Parses the name of a strategy.
+pub(crate) fn parse_strategy(text: &str) -> Result<Strategy, String> {
+    // Scripts written for the first release name the searches that `branch` replaced.
+    if matches!(text, "coverage" | "pct") {
+        let replaced = format!("--strategy {text} was replaced by branch, which is used instead");
+        output::warn(&CliError::Usage(replaced));
+        return Ok(Strategy::Branch);
+    }
+    let named = Strategy::ALL.into_iter().find(|strategy| strategy.name() == text);
+    named.ok_or_else(|| "write branch or random".to_owned())
+}
+
+/// Parses the path of a capsule, a trace, or a directory that holds exactly one saved failure.
+pub(crate) fn failure_parser() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(file_of)
+}
+
+/// Like [`failure_parser`], for an argument that may also be a seed.
+pub(crate) fn parse_or_seed(text: &str) -> Result<String, String> {
+    let path = Path::new(text);
+    if parse_seed(text).is_ok() || !path.exists() {
+        return Ok(text.to_owned());
+    }
+    Ok(file_of(path.to_owned())?.display().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_override_needs_a_key_and_keeps_later_equal_signs() {
+        assert_eq!(parse_override("a.b=c=d"), Ok(("a.b".to_owned(), "c=d".to_owned())));
+        assert!(parse_override("a.b").is_err());
+        assert!(parse_override("=5").is_err());
+    }
+
+    #[test]
+    fn a_run_has_a_least_memory() {
+        assert_eq!(parse_memory("512MiB"), Ok(512 << 20));
+        assert!(parse_memory("2").is_err() && parse_memory("1MiB").is_err());
+    }
+}

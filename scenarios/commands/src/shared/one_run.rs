@@ -1,0 +1,164 @@
+//! Makes one run, prints its verdict and writes its files, for `run` and `replay`.
+
+use crate::error::Done;
+use crate::shared::publish::{Reports, publish};
+use crate::terminal::options::{Global, OutputFormat};
+use crate::terminal::output::{self, layout, notice};
+use clap::Args;
+use simulator::DigestAlgorithm;
+use squall_base::notices::attempt;
+use squall_base::program;
+use squall_base::seed::{format_seed, parse_seed};
+use squall_base::shell::quote;
+use squall_base::text::style::{BAD, GOOD};
+use squall_engine::capsule::{Capsule, Comparison, Outcome, compare_recorded};
+use squall_engine::run::{RunOptions, RunReport, guarded_with_sink};
+use squall_engine::setup::Parameters;
+use squall_engine::swarm;
+use squall_report::run::RunResult;
+use squall_search::error::LoadError;
+use squall_search::store::draft::Draft;
+use squall_search::store::history;
+use squall_search::store::recording::Recording;
+use squall_search::store::rerun::{capsule_header, capsule_of, trace_header};
+use squall_search::subject::Subject;
+use squall_search::workers;
+use std::path::PathBuf;
+
+/// The output files of a run.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Outputs {
+    /// Write everything that happened, as JSON Lines; compressed if the name ends in .zst
+    #[arg(long, value_name = "FILE")]
+    pub(crate) trace: Option<PathBuf>,
+    /// Write what the clients saw, as JSON Lines; compressed if the name ends in .zst
+    #[arg(long, value_name = "FILE")]
+    pub(crate) history: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) reports: Reports,
+    /// Write the run as a capsule, which records its inputs and replays without the seed
+    #[arg(long, value_name = "FILE")]
+    pub(crate) capsule: Option<PathBuf>,
+}
+
+/// Runs one seed and reports; the seed is printed before anything can go wrong.
+pub(crate) fn run_seed(subject: &Subject, seed: u64, outputs: &Outputs, global: &Global) -> Done {
+    notice(
+        global,
+        &format_args!("seed {}  {}", format_seed(seed), subject.scenario.name),
+    );
+    // An override may not fit what this seed draws.
+    swarm::resolve(&subject.scenario, seed)?;
+    let drafts = outputs.reports.drafts(global);
+    let result = match workers::process_failure(subject, seed)? {
+        // Running the seed here would take down this process too.
+        Some(failure) => {
+            let report = RunReport::without_events(seed, Parameters::new(&subject.scenario, seed), failure);
+            let result = RunResult::new(subject, &report);
+            print_verdict(global, &result, false);
+            result
+        }
+        None => run_and_record(subject, seed, DigestAlgorithm::default(), outputs, global).1,
+    };
+    let suite = result.suite(program::named("squall run"), subject);
+    publish(global, drafts, &result, &suite, || {
+        result.rest(global.verbose, layout())
+    });
+    Ok(result.exit_code())
+}
+
+/// Runs one seed, prints its verdict and writes its output files.
+pub(crate) fn run_and_record(
+    subject: &Subject,
+    seed: u64,
+    digest: DigestAlgorithm,
+    outputs: &Outputs,
+    global: &Global,
+) -> (RunReport, RunResult) {
+    let trace = Draft::beside(outputs.trace.as_deref(), global);
+    let history = Draft::beside(outputs.history.as_deref(), global);
+    let capsule = Draft::beside(outputs.capsule.as_deref(), global);
+    let trace = trace.map(|draft| Recording::begin(draft, &trace_header(subject, seed)));
+    let options = RunOptions {
+        bug: subject.bug,
+        digest,
+        ..RunOptions::default()
+    };
+    let report = guarded_with_sink(&subject.scenario, seed, options, trace.as_ref().map(Recording::sink));
+    let mut result = RunResult::new(subject, &report);
+    let is_recorded = trace.is_some() || history.is_some() || capsule.is_some();
+    print_verdict(global, &result, is_recorded);
+    result.trace = try_write(global, trace, |recording| recording.finish(&report.trace_footer()));
+    result.history = try_write(global, history, |draft| history::write_history(draft, &report.history));
+    try_write(global, capsule, |draft| {
+        Ok::<_, LoadError>(draft.write_capsule(&capsule_of(subject, seed)?)?)
+    });
+    (report, result)
+}
+
+/// Reports the verdict before any further work. Text output gets the result's heading. For the other formats, a failure
+/// goes to standard error if the document will be delayed.
+fn print_verdict(global: &Global, result: &RunResult, is_more_to_come: bool) {
+    if global.format == OutputFormat::Human {
+        output::ahead(&result.head(layout()));
+    } else if let Some(failure) = result.failure.as_ref().filter(|_| is_more_to_come) {
+        let seed = parse_seed(&result.seed).ok();
+        output::found(global, seed, &result.scenario, failure, &result.replay);
+    }
+}
+
+/// Writes an optional output file. An error is reported but does not fail the run.
+fn try_write<T, E: std::fmt::Display>(
+    global: &Global,
+    record: Option<T>,
+    write: impl FnOnce(T) -> Result<PathBuf, E>,
+) -> Option<PathBuf> {
+    let record = record?;
+    attempt(global, || write(record))
+}
+
+/// The caveat printed with a capsule's digest.
+const CAPSULE_DIGEST: &str = "of the capsule; its seed's digest may differ";
+
+/// Like [`run_and_record`], for the capsule at path `file`. Also returns the comparison with its recorded outcome.
+pub(crate) fn replay_and_record(
+    capsule: &Capsule,
+    file: &str,
+    outputs: &Outputs,
+    global: &Global,
+) -> (Comparison, RunResult) {
+    let trace = Draft::beside(outputs.trace.as_deref(), global);
+    let history = Draft::beside(outputs.history.as_deref(), global);
+    let copy = Draft::beside(outputs.capsule.as_deref(), global);
+    let trace = trace.map(|draft| Recording::begin(draft, &capsule_header(capsule, file)));
+    let sink = trace.as_ref().map(Recording::sink);
+    let (comparison, report) = compare_recorded(capsule, RunOptions::default(), sink);
+    let mut result = RunResult::new(&Subject::of_capsule(capsule), &report);
+    result.seed.clone_from(&capsule.origin.seed);
+    result.scenario = capsule.origin.qualified(&result.scenario);
+    result.replay = format!("{} replay {}", program::name(), quote(file));
+    result.digest_note = Some(CAPSULE_DIGEST);
+    if global.format == OutputFormat::Human {
+        output::ahead(&headline(&comparison));
+    }
+    print_verdict(global, &result, trace.is_some() || history.is_some() || copy.is_some());
+    result.trace = try_write(global, trace, |recording| recording.finish(&report.trace_footer()));
+    result.history = try_write(global, history, |draft| history::write_history(draft, &report.history));
+    try_write(global, copy, |draft| draft.write_capsule(capsule));
+    (comparison, result)
+}
+
+/// Describes the outcome of a capsule's replay in one line.
+fn headline(comparison: &Comparison) -> String {
+    let style = match comparison.outcome {
+        Outcome::Reproduced => GOOD,
+        Outcome::Gone | Outcome::Another => BAD,
+    };
+    let word = comparison.outcome.to_string().to_uppercase();
+    let was = comparison.recorded_signature.as_deref().unwrap_or("pass");
+    let events = match comparison.stale {
+        false => "every event is the same".to_owned(),
+        true => format!("{BAD}stale{BAD:#}, as the digest has changed"),
+    };
+    format!("{style}{word}{style:#}: the capsule says {was}; {events}\n")
+}

@@ -1,0 +1,159 @@
+//! Has a child process write a failure's artifacts and shrink it. Whatever happens to that process, the sweep and its
+//! verdict are unaffected. The child is this same binary, as `worker keep`.
+
+use crate::error::CliError;
+use crate::terminal::options::{Global, ProgressMode};
+use crate::terminal::output;
+use serde::{Deserialize, Serialize};
+use squall_base::json_log::line_of;
+use squall_engine::shrink::Options;
+use squall_report::shrink::ShrinkSummary;
+use squall_report::sweep::SavedFailure;
+use squall_search::store::header::{Header, SweepRules};
+use squall_search::subject::Subject;
+use squall_search::sweep::isolate::{Limits, PROCESS};
+use squall_search::sweep::{Group, Seeds};
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::time::Duration;
+
+/// The interval for polling signals while a failure is being saved.
+const TICK: Duration = Duration::from_millis(100);
+
+/// A request to write a failure's artifacts.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SaveRequest {
+    pub(crate) header: Header,
+    pub(crate) group: Group,
+    pub(crate) seed: u64,
+    pub(crate) out: PathBuf,
+    /// The time limit and thread count for shrinking, or `None` to skip it.
+    pub(crate) shrink: Option<(Duration, usize)>,
+    pub(crate) limits: Option<Limits>,
+}
+
+/// A reply from the worker, sent as one line as soon as each result is ready.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum SaveReply {
+    Artefacts(PathBuf),
+    Shrunk(ShrinkSummary),
+}
+
+/// Saves the failures of a sweep.
+pub(crate) struct Saver<'a> {
+    pub(crate) global: &'a Global,
+    /// The directory that holds `failures/`.
+    pub(crate) out: &'a Path,
+    /// How to shrink, or `None` to skip it.
+    pub(crate) shrink: Option<Options>,
+    pub(crate) interrupted: &'a AtomicBool,
+}
+
+impl Saver<'_> {
+    /// Writes a failure's artifacts and shrinks it, both in a child process.
+    pub(crate) fn save(&self, subject: &Subject, group: &Group, seed: u64) -> SavedFailure {
+        // A run that kills its process would kill the shrinker too, and after a signal nobody waits for one.
+        let is_shrunk = group.failure.property != PROCESS && !self.interrupted.load(Ordering::Relaxed);
+        let shrink = self.shrink.as_ref().filter(|_| is_shrunk);
+        let order = SaveRequest {
+            header: Header::new(
+                std::slice::from_ref(subject),
+                &Seeds::List(vec![seed]),
+                SweepRules::default(),
+            ),
+            group: group.clone(),
+            seed,
+            out: self.out.to_owned(),
+            shrink: shrink.map(|options| (options.time.unwrap_or(Duration::MAX), options.jobs)),
+            limits: subject.isolated,
+        };
+        let mut made = SavedFailure::default();
+        let lost = |why: String| {
+            let signature = group.failure.signature.clone();
+            output::warn(&CliError::NotKept { signature, why });
+        };
+        match ask(self.global, &order, self.interrupted, &mut made) {
+            Ok(None) => {}
+            Ok(Some(why)) => lost(why),
+            Err(error) => lost(error.to_string()),
+        }
+        made
+    }
+}
+
+/// Runs a request in a child process. Returns the reason if the child ended abnormally.
+fn ask(
+    global: &Global,
+    order: &SaveRequest,
+    interrupted: &AtomicBool,
+    made: &mut SavedFailure,
+) -> io::Result<Option<String>> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command
+        .args(["worker", "keep"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
+    if global.quiet {
+        command.arg("--quiet");
+    }
+    command.arg("--progress").arg(match global.progress {
+        ProgressMode::Auto => "auto",
+        ProgressMode::Plain => "plain",
+        ProgressMode::None => "none",
+    });
+    global.pass_on_faults(&mut command);
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::process_group(&mut command, 0);
+    let was_interrupted = interrupted.load(Ordering::Relaxed);
+    let mut child = command.spawn()?;
+    if let Some(mut stdin) = child.stdin.take() {
+        // If the child is already dead, its exit status reports that.
+        let _ = stdin.write_all(line_of(order).as_bytes());
+    }
+    let (sender, lines) = sync_channel(1);
+    if let Some(out) = child.stdout.take() {
+        std::thread::Builder::new().name("kept".to_owned()).spawn(move || {
+            for line in BufReader::new(out).lines() {
+                if !line.is_ok_and(|line| sender.send(line).is_ok()) {
+                    return;
+                }
+            }
+        })?;
+    }
+    let mut is_told = was_interrupted;
+    loop {
+        match lines.recv_timeout(TICK) {
+            Ok(line) => match serde_json::from_str(&line) {
+                Ok(SaveReply::Artefacts(path)) => made.folder = Some(path),
+                Ok(SaveReply::Shrunk(smallest)) => made.shrunk = Some(smallest),
+                // Output from the code under test.
+                Err(_) => {}
+            },
+            Err(RecvTimeoutError::Disconnected) => break,
+            Err(RecvTimeoutError::Timeout) => {}
+        }
+        if !is_told && interrupted.load(Ordering::Relaxed) {
+            is_told = true;
+            interrupt(&child);
+        }
+    }
+    let status = child.wait()?;
+    Ok((!status.success()).then(|| format!("its process ended with {status}")))
+}
+
+fn interrupt(child: &Child) {
+    #[cfg(unix)]
+    {
+        use rustix::process::{Pid, Signal, kill_process};
+        let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
+        if let Some(pid) = pid {
+            // The child may have just exited.
+            let _ = kill_process(pid, Signal::TERM);
+        }
+    }
+    #[cfg(not(unix))]
+    let _ = child;
+}

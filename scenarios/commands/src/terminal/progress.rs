@@ -1,0 +1,273 @@
+//! Progress on standard error: a bar on a terminal, or a line every ten seconds elsewhere.
+
+use crate::terminal::options::{Global, ProgressMode};
+use crate::terminal::output::{self, layout};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use squall_base::seed::format_seed;
+use squall_base::text::grouped;
+use squall_engine::shrink::{ShrinkObserver, ShrinkProgress};
+use squall_report::run;
+use squall_search::store::journal::Journal;
+use squall_search::subject::Subject;
+use squall_search::sweep::journal::Record;
+use squall_search::sweep::{Group, SweepObserver, SweepProgress};
+use std::io::IsTerminal as _;
+use std::time::Duration;
+
+/// The interval between progress lines when there is no terminal.
+pub(crate) const HEARTBEAT: Duration = Duration::from_secs(10);
+
+/// Shows progress and failures as they are found, and keeps the journal.
+pub(crate) struct SweepDisplay<'a> {
+    global: &'a Global,
+    subjects: &'a [Subject],
+    journal: Option<&'a mut Journal>,
+    bar: Option<ProgressBar>,
+    plain: bool,
+    last_line: Duration,
+    /// The sweep's time limit.
+    limit: Option<Duration>,
+}
+
+impl<'a> SweepDisplay<'a> {
+    /// Creates a display in the requested style that also writes records to `journal`. `limit` is the sweep's time
+    /// limit.
+    pub(crate) fn new(
+        global: &'a Global,
+        subjects: &'a [Subject],
+        journal: Option<&'a mut Journal>,
+        limit: Option<Duration>,
+    ) -> Self {
+        let bar = is_drawn(global).then(|| ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5)));
+        Self {
+            global,
+            subjects,
+            journal,
+            bar,
+            plain: is_written(global),
+            last_line: Duration::ZERO,
+            limit,
+        }
+    }
+
+    /// Clears the progress bar.
+    pub(crate) fn finish(&self) {
+        if let Some(bar) = &self.bar {
+            bar.finish_and_clear();
+        }
+    }
+}
+
+impl SweepObserver for SweepDisplay<'_> {
+    fn progress(&mut self, progress: &SweepProgress) {
+        if let Some(bar) = &self.bar {
+            // The bar follows whichever limit will end the sweep.
+            let by_runs = progress
+                .total
+                .filter(|_| remaining(progress, self.limit) == remaining(progress, None));
+            let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+            let (at, end) = match (by_runs, self.limit) {
+                (Some(total), _) => (progress.done, total),
+                (None, limit) => (millis(progress.elapsed), limit.map_or(u64::MAX, millis)),
+            };
+            if bar.length() != Some(end) {
+                bar.set_style(style(by_runs.is_some()));
+                bar.set_length(end);
+            }
+            bar.set_message(so_far(progress, by_runs.is_none()));
+            bar.set_position(at);
+        } else if self.plain && progress.elapsed >= self.last_line + HEARTBEAT {
+            self.last_line = progress.elapsed;
+            output::notice(self.global, &line(progress, self.limit));
+        }
+    }
+
+    fn keep(&mut self, record: &Record) {
+        if let Some(journal) = &mut self.journal {
+            journal.add(record, self.global);
+        }
+    }
+
+    fn found(&mut self, group: &Group) {
+        let subject = &self.subjects[group.scenario];
+        let replay = group
+            .seed
+            .map_or_else(String::new, |seed| subject.replay_of(seed, &group.failure));
+        let tell = || {
+            output::found(self.global, group.seed, &subject.scenario.name, &group.failure, &replay);
+            if self.global.verbose {
+                let seed = group.seed.map_or_else(String::new, format_seed);
+                let text = run::render_failure(&seed, &subject.scenario.name, &group.failure, layout());
+                output::notice(self.global, &text);
+            }
+        };
+        suspend(self.bar.as_ref(), tell);
+    }
+}
+
+/// Returns whether progress is drawn as a bar.
+fn is_drawn(global: &Global) -> bool {
+    !global.quiet && global.progress == ProgressMode::Auto && std::io::stderr().is_terminal()
+}
+
+/// Returns whether progress is written as plain lines.
+fn is_written(global: &Global) -> bool {
+    !global.quiet && global.progress != ProgressMode::None && !is_drawn(global)
+}
+
+/// Returns a progress bar with this template and no length yet, or `None` if there is no terminal or bars are disabled.
+pub(crate) fn bar(global: &Global, template: &'static str) -> Option<ProgressBar> {
+    is_drawn(global).then(|| {
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(5));
+        bar.with_style(ProgressStyle::with_template(template).expect("the template is a constant"))
+    })
+}
+
+/// Prints something without corrupting the progress bar.
+pub(crate) fn suspend(bar: Option<&ProgressBar>, print: impl FnOnce()) {
+    match bar {
+        Some(bar) => bar.suspend(print),
+        None => print(),
+    }
+}
+
+/// Returns a progress bar for reading `bytes` bytes, or `None` if there is no terminal or bars are disabled.
+pub(crate) fn reading(global: &Global, bytes: u64) -> Option<ProgressBar> {
+    bar(global, "{wide_bar} {bytes}/{total_bytes}  {bytes_per_sec}  ETA {eta}").inspect(|bar| bar.set_length(bytes))
+}
+
+/// Returns a progress bar for an open-ended search if there is a terminal, and whether to print plain lines instead.
+pub(crate) fn spinner(global: &Global) -> (Option<ProgressBar>, bool) {
+    (bar(global, "{bar:10} {elapsed:>3}  {wide_msg}"), is_written(global))
+}
+
+/// Returns the style of a sweep's bar, which tracks runs, or time if that will run out first.
+fn style(by_runs: bool) -> ProgressStyle {
+    let template = if by_runs {
+        "{wide_bar} {human_pos}/{human_len} runs  {msg}  {eta} left"
+    } else {
+        "{wide_bar} {msg}  {eta} left"
+    };
+    ProgressStyle::with_template(template).expect("the template is a constant")
+}
+
+/// Formats the message next to the bar.
+fn so_far(progress: &SweepProgress, with_runs: bool) -> String {
+    let runs = if with_runs {
+        format!("{} runs  ", grouped(progress.done))
+    } else {
+        String::new()
+    };
+    let millis = progress.elapsed.as_millis().max(1);
+    let rate = u128::from(progress.done) * 1_000 / millis;
+    format!("{runs}{}/s  {} failed", grouped(rate), grouped(progress.failed))
+}
+
+/// Estimates the seconds until all runs are done or the time limit is reached, whichever comes first.
+fn remaining(progress: &SweepProgress, limit: Option<Duration>) -> Option<u64> {
+    let seconds = progress.elapsed.as_secs().max(1);
+    let by_runs = progress
+        .total
+        .map(|total| (total - progress.done).saturating_mul(seconds) / progress.done.max(1));
+    let by_time = limit.map(|limit| limit.saturating_sub(progress.elapsed).as_secs());
+    by_runs.into_iter().chain(by_time).min()
+}
+
+fn line(progress: &SweepProgress, limit: Option<Duration>) -> String {
+    let seconds = progress.elapsed.as_secs().max(1);
+    let total = progress
+        .total
+        .map_or_else(String::new, |total| format!(" of {}", grouped(total)));
+    let left = remaining(progress, limit);
+    let eta = left.map_or_else(String::new, |left| format!(", about {left} s to go"));
+    format!(
+        "{} s: {}{total} runs, {} runs/s, {} failed{eta}",
+        progress.elapsed.as_secs(),
+        grouped(progress.done),
+        grouped(progress.done / seconds),
+        grouped(progress.failed)
+    )
+}
+
+/// Displays the shrinker's progress.
+pub(crate) struct ShrinkDisplay<'a> {
+    global: &'a Global,
+    bar: Option<ProgressBar>,
+    plain: bool,
+    last_line: Duration,
+}
+
+impl<'a> ShrinkDisplay<'a> {
+    /// Creates a display in the requested style.
+    pub(crate) fn new(global: &'a Global) -> Self {
+        let (bar, plain) = spinner(global);
+        Self {
+            global,
+            bar,
+            plain,
+            last_line: Duration::ZERO,
+        }
+    }
+
+    /// Clears the progress bar.
+    pub(crate) fn finish(&self) {
+        if let Some(bar) = &self.bar {
+            bar.finish_and_clear();
+        }
+    }
+}
+
+impl ShrinkObserver for ShrinkDisplay<'_> {
+    fn progress(&mut self, progress: &ShrinkProgress) {
+        let ShrinkProgress {
+            pass,
+            before,
+            now,
+            attempts,
+            elapsed,
+        } = progress;
+        let line = || {
+            format!(
+                "{} → {} events, {} → {} faults, {} → {} operations  ({pass}, {} attempts)",
+                grouped(before.events),
+                grouped(now.events),
+                before.faults,
+                now.faults,
+                before.operations,
+                now.operations,
+                grouped(*attempts),
+            )
+        };
+        if let Some(bar) = &self.bar {
+            let gone = before.events.saturating_sub(now.events);
+            bar.set_length(before.events.max(1));
+            bar.set_position(gone);
+            bar.set_message(line());
+        } else if self.plain && *elapsed >= self.last_line + HEARTBEAT {
+            self.last_line = *elapsed;
+            output::notice(self.global, &format_args!("{} s: {}", elapsed.as_secs(), line()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearer_limit_gives_the_remaining_time() {
+        let left = |total, limit: Option<u64>| {
+            let progress = SweepProgress {
+                done: 100,
+                total,
+                failed: 0,
+                elapsed: Duration::from_secs(10),
+            };
+            remaining(&progress, limit.map(Duration::from_secs))
+        };
+        assert_eq!(left(None, Some(60)), Some(50));
+        assert_eq!(left(Some(u64::MAX - 1), Some(60)), Some(50));
+        assert_eq!(left(Some(300), Some(60)), Some(20));
+        assert_eq!(left(None, None), None);
+    }
+}

@@ -1,0 +1,98 @@
+//! Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP.
+//!
+//! A command that can stop early with a partial result calls [`interruption`]: the first signal sets the flag, and a
+//! further Ctrl-C ends the process immediately. Other commands end at the first signal. Either way, no partial file is
+//! left behind and the exit code identifies the signal.
+
+use squall_base::{atomic_file, exit};
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// The interruption flag, if the command asked for one.
+static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
+
+/// The first signal received, or 0.
+static FIRST: AtomicU8 = AtomicU8::new(0);
+
+/// Returns a flag that the first signal sets.
+pub(crate) fn interruption() -> Arc<AtomicBool> {
+    Arc::clone(FLAG.get_or_init(Arc::default))
+}
+
+/// Returns the exit code after an interruption: 128 plus the signal number.
+pub(crate) fn exit_code() -> u8 {
+    match FIRST.load(Ordering::Relaxed) {
+        0 => exit::INTERRUPTED,
+        signal => 128 + signal,
+    }
+}
+
+/// Returns the exit code if a signal was received.
+pub(crate) fn ended_early() -> Option<u8> {
+    (FIRST.load(Ordering::Relaxed) != 0).then(exit_code)
+}
+
+/// Handles a signal.
+fn handle_signal(signal: i32) {
+    let number = u8::try_from(signal).unwrap_or(2);
+    let is_first = FIRST
+        .compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed)
+        .is_ok();
+    match FLAG.get() {
+        // `timeout` sends SIGTERM twice: to the process, and to its group.
+        Some(flag) if is_first || signal != signal_hook::consts::SIGINT => flag.store(true, Ordering::Relaxed),
+        _ => {
+            atomic_file::abandon();
+            std::process::exit(128 + i32::from(number));
+        }
+    }
+}
+
+/// Installs the signal handlers. SIGHUP stays ignored if it was at startup (`nohup`). Exceeding a file size limit fails
+/// the write instead of killing the process.
+///
+/// # Errors
+/// Fails if a handler cannot be installed.
+#[cfg(unix)]
+pub(crate) fn listen() -> io::Result<()> {
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
+    use signal_hook::iterator::Signals;
+    signal_hook::flag::register(SIGXFSZ, Arc::default())?;
+    let mut caught = vec![SIGINT, SIGTERM];
+    if !is_ignored(SIGHUP) {
+        caught.push(SIGHUP);
+    }
+    let mut signals = Signals::new(caught)?;
+    std::thread::Builder::new()
+        .name("signals".to_owned())
+        .spawn(move || signals.forever().for_each(handle_signal))?;
+    Ok(())
+}
+
+/// Installs the signal handlers.
+///
+/// # Errors
+/// Fails if a handler cannot be installed.
+#[cfg(not(unix))]
+pub(crate) fn listen() -> io::Result<()> {
+    use signal_hook::consts::{SIGINT, SIGTERM};
+    for signal in [SIGINT, SIGTERM] {
+        let flag = Arc::default();
+        signal_hook::flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&flag))?;
+        signal_hook::flag::register(signal, flag)?;
+        signal_hook::flag::register(signal, interruption())?;
+    }
+    Ok(())
+}
+
+/// Returns whether the process was started with this signal ignored, if the platform reports it (proc(5)).
+#[cfg(unix)]
+fn is_ignored(signal: i32) -> bool {
+    let ignored = |status: String| {
+        let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
+        u64::from_str_radix(mask.trim(), 16).ok()
+    };
+    let mask = std::fs::read_to_string("/proc/self/status").ok().and_then(ignored);
+    mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
+}

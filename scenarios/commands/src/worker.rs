@@ -1,0 +1,167 @@
+//! The hidden `worker` command: the child process that makes isolated runs, or that saves a failure.
+
+use crate::error::{CliError, Done};
+use crate::shared::saving::{SaveReply, SaveRequest};
+use crate::terminal::options::Global;
+use crate::terminal::output::{layout, notice};
+use crate::terminal::progress::ShrinkDisplay;
+use crate::terminal::signals::interruption;
+use clap::{Args, Subcommand};
+use serde::Deserialize;
+use squall_base::json_log::line_of;
+use squall_base::{exit, program};
+use squall_engine::shrink::Options;
+use squall_report::artifacts;
+use squall_report::shrink::ShrinkSummary;
+use squall_search::error::LoadError;
+use squall_search::store::rerun::capsule_of;
+use squall_search::subject::Subject;
+use squall_search::sweep::Sweep;
+use squall_search::sweep::isolate::work;
+use squall_search::workers::WorkerConfig;
+use std::io::{self, BufRead, BufReader, Write as _};
+use std::path::Path;
+
+/// Arguments of the hidden `squall worker` command.
+#[derive(Args, Debug)]
+pub(crate) struct WorkerArgs {
+    #[command(subcommand)]
+    what: WorkerCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum WorkerCommand {
+    /// Execute the runs requested on standard input
+    Run,
+    /// Save the failure described on standard input
+    Keep,
+}
+
+impl WorkerArgs {
+    /// Returns whether the worker keeps the default signal handlers, because the way it exits is part of the run's
+    /// result.
+    pub(crate) fn is_bare(&self) -> bool {
+        matches!(self.what, WorkerCommand::Run)
+    }
+}
+
+/// Runs `squall worker`.
+pub(crate) fn worker(args: &WorkerArgs, global: &Global) -> Done {
+    end_with_the_parent();
+    match args.what {
+        WorkerCommand::Run => run(global),
+        WorkerCommand::Keep => keep(global),
+    }
+}
+
+/// Makes this process die with its parent, the only consumer of its results.
+fn end_with_the_parent() {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::process::{Signal, set_parent_process_death_signal};
+        // If this fails, EOF on standard input still ends the worker after its current run.
+        let _ = set_parent_process_death_signal(Some(Signal::KILL));
+    }
+}
+
+fn run(global: &Global) -> Done {
+    let mut stdin = BufReader::new(io::stdin());
+    let brief: WorkerConfig = read_request(&mut stdin)?;
+    limit(brief.memory);
+    let subjects = brief.header.subjects(global.system())?;
+    let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let plan = Sweep {
+        scenarios: &scenarios,
+        seeds: brief.header.seeds.clone(),
+        bug: subjects.iter().find_map(|subject| subject.bug),
+        jobs: 1,
+        time: None,
+        max_fail: 0,
+        verify_every: brief.header.verify_every,
+        isolation: None,
+    };
+    work(&plan, stdin, io::stdout()).map_err(CliError::Stdout)?;
+    Ok(exit::PASSED)
+}
+
+fn read_request<T: for<'a> Deserialize<'a>>(stdin: &mut impl BufRead) -> Result<T, CliError> {
+    let mut line = String::new();
+    stdin.read_line(&mut line).map_err(LoadError::NoProcess)?;
+    serde_json::from_str(&line).map_err(|error| {
+        CliError::Usage(format!(
+            "this command is for {} itself, which sends it instructions on standard input: {error}",
+            program::name()
+        ))
+    })
+}
+
+/// Limits this process's memory on platforms that support it.
+fn limit(memory: u64) {
+    #[cfg(unix)]
+    {
+        use rustix::process::{Resource, Rlimit, setrlimit};
+        let to = |most| Rlimit {
+            current: Some(most),
+            maximum: Some(most),
+        };
+        let _ = setrlimit(Resource::As, to(memory));
+        // No core dumps: a run that dies can be rerun for inspection.
+        let _ = setrlimit(Resource::Core, to(0));
+    }
+    #[cfg(not(unix))]
+    let _ = memory;
+}
+
+fn keep(global: &Global) -> Done {
+    // From here on, a signal stops the shrinking but lets file writes finish.
+    interruption();
+    let order: SaveRequest = read_request(&mut BufReader::new(io::stdin()))?;
+    let mut subjects = order.header.subjects(global.system())?;
+    let mut subject = subjects.remove(0);
+    subject.isolated = order.limits;
+    let written = artifacts::write_failure(&order.out, &subject, &order.group, order.seed, layout(), global)?;
+    say(&SaveReply::Artefacts(written.folder.clone()))?;
+    let mut smallest = None;
+    if let Some((time, jobs)) = order.shrink {
+        let options = Options {
+            jobs,
+            time: Some(time),
+            attempts: u64::MAX,
+        };
+        let shrunk = shrink_seed(global, &subject, order.seed, &written.folder, &options);
+        if let Some(shrunk) = shrunk {
+            smallest = Some(shrunk.capsule.clone());
+            say(&SaveReply::Shrunk(shrunk))?;
+        }
+    }
+    artifacts::show_smaller(&written, smallest.as_deref(), layout(), global);
+    Ok(exit::PASSED)
+}
+
+fn say(made: &SaveReply) -> Result<(), CliError> {
+    let mut out = io::stdout().lock();
+    write!(out, "\n{}", line_of(made))
+        .and_then(|()| out.flush())
+        .map_err(CliError::Stdout)
+}
+
+/// Shrinks the failure of a sweep's seed and writes it to `folder`. Errors are reported but do not fail the sweep.
+fn shrink_seed(
+    global: &Global,
+    subject: &Subject,
+    seed: u64,
+    folder: &Path,
+    options: &Options,
+) -> Option<ShrinkSummary> {
+    let mut display = ShrinkDisplay::new(global);
+    let mut shrink = || -> Result<ShrinkSummary, Box<dyn std::error::Error>> {
+        let capsule = capsule_of(subject, seed)?;
+        let shrunk = squall_engine::shrink::shrink(&capsule, options, &interruption(), &mut display)?;
+        Ok(ShrinkSummary::keep(&shrunk, folder)?)
+    };
+    let shrunk = shrink();
+    display.finish();
+    shrunk
+        .map_err(|error| notice(global, &format_args!("not shrunk: {error}")))
+        .ok()
+}

@@ -1,0 +1,295 @@
+//! The JSON output of `squall check`.
+
+use crate::check::TestDirectory;
+use crate::check::isolation::{AnomalyPart, IsolationResult};
+use crate::schema;
+use checker::history::{Clock, Disturbance, Import};
+use checker::linearizability::{Attempt, Method, OperationLine, Refusal, Report, Verdict};
+use schemars::JsonSchema;
+use serde::Serialize;
+use squall_base::text::layout::Layout;
+use squall_base::{TOOL, exit};
+use squall_engine::verdict::FailureKind;
+
+/// Returns the JSON Schema that covers all of the command's output documents.
+pub fn verdict_schema() -> serde_json::Value {
+    /// The output of `squall check --format json`. The `schema` key identifies the variant.
+    #[derive(JsonSchema)]
+    #[schemars(untagged)]
+    #[expect(dead_code, reason = "only its schema is used")]
+    enum CheckVerdict {
+        Linearizability(Box<CheckResult>),
+        Isolation(IsolationResult),
+        Sequential(SequentialResult),
+        Witness(VerifyResult),
+    }
+    schema::schema_of::<CheckVerdict>()
+}
+
+/// The JSON output of `squall check --consistency sequential`.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct SequentialResult {
+    /// `squall-sequential/1`.
+    pub schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    pub tool: &'static str,
+    /// The path of the history, as given on the command line.
+    pub history: String,
+    /// The model that the history was checked against.
+    pub model: String,
+    /// `sequentially-consistent`, `not-sequentially-consistent` or `unknown`.
+    pub verdict: &'static str,
+    /// The process exit code.
+    pub exit_code: u8,
+    /// The number of operations in the history.
+    pub operations: usize,
+    /// Counts of the items dropped while reading the history.
+    pub left_out: LeftOut,
+    /// Where every order gets stuck, or why the verdict is unknown; null for a consistent history.
+    pub reason: Option<String>,
+}
+
+/// The JSON output of `squall check --verify`.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct VerifyResult {
+    /// `squall-verify/1`.
+    pub schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    pub tool: &'static str,
+    /// The path of the history, as given on the command line.
+    pub history: String,
+    /// The model that the history was checked against.
+    pub model: String,
+    /// `linearizable` or `unknown`.
+    pub verdict: &'static str,
+    /// The process exit code.
+    pub exit_code: u8,
+    /// The number of operations in the history.
+    pub operations: usize,
+    /// The reason the witness is invalid; null if it is valid.
+    pub reason: Option<String>,
+}
+
+/// Counts of the items in a file that were not checked.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct LeftOut {
+    /// Operations that failed.
+    pub failed_operations: usize,
+    /// Reads that returned nil.
+    pub nil_reads: usize,
+    /// Versions attached to values.
+    pub versions: usize,
+    /// Requests that say nothing about the current state.
+    pub other_requests: usize,
+    /// Nemesis events.
+    pub nemesis_events: usize,
+    /// Fields that were ignored because they do not describe an operation.
+    pub passed_fields: usize,
+}
+
+impl From<&Import> for LeftOut {
+    fn from(import: &Import) -> Self {
+        Self {
+            failed_operations: import.failed.len(),
+            nil_reads: import.nil_reads,
+            versions: import.versions,
+            other_requests: import.other_requests,
+            nemesis_events: import.nemesis_events,
+            passed_fields: import.passed_fields,
+        }
+    }
+}
+
+/// The JSON output of `squall check`.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct CheckResult {
+    /// `squall-check/1`.
+    pub schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    pub tool: &'static str,
+    /// The path of the history, as given on the command line.
+    pub history: String,
+    /// The model that the history was checked against.
+    pub model: &'static str,
+    /// Whether the model was guessed.
+    pub model_guessed: bool,
+    /// The test directory that the history came from; null for a plain file.
+    pub store: Option<TestDirectory>,
+    /// The requested level: `linearizable` or `stale:BOUND`.
+    pub consistency: String,
+    /// `linearizable`, `not-linearizable` or `unknown`; where reads may be stale, `bounded-staleness` or
+    /// `not-bounded-staleness`.
+    pub verdict: &'static str,
+    /// The process exit code.
+    pub exit_code: u8,
+    /// The number of operations in the history.
+    pub operations: usize,
+    /// The number of operations with an unknown outcome.
+    pub unknown_outcomes: usize,
+    /// The number of operations that took effect or returned an answer.
+    pub succeeded: usize,
+    /// Counts of the items dropped while reading the history.
+    pub left_out: LeftOut,
+    /// The number of keys. Each is checked independently.
+    pub keys: usize,
+    /// Whether the keys were in the values, `[key value]`.
+    pub keys_in_values: bool,
+    /// The time unit: `nanoseconds`, `microseconds`, `milliseconds` or `counter`.
+    pub clock: &'static str,
+    /// The number of search steps taken.
+    pub steps: u64,
+    /// An explanation of the verdict; null for a linearizable history.
+    pub reason: Option<String>,
+    /// The key that the reason is about.
+    pub key: Option<String>,
+    /// The first operation that cannot be placed.
+    pub stuck: Option<String>,
+    /// The refusal in structured form.
+    pub refusal: Option<RefusalPart>,
+    /// For transactions, the anomalies under their names in the literature.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub anomalies: Vec<AnomalyPart>,
+}
+
+/// A machine-readable refusal.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct RefusalPart {
+    /// The reason in a sentence or two.
+    sentence: String,
+    /// The operations that are impossible together.
+    core: Vec<OperationPart>,
+    /// The method that proved the verdict, if no core was found within the budget and `core` is empty; otherwise null.
+    said_by: Option<&'static str>,
+    /// Whether it was proved that no operation can be removed from the core.
+    core_is_minimal: bool,
+    /// Whether all operations that returned earlier can be explained.
+    is_first: bool,
+    /// The operations that close the core.
+    context: Vec<OperationPart>,
+    /// The nearest orders, none of which the stuck operation can follow.
+    attempts: Vec<AttemptPart>,
+    /// The faults that were active at the time, if the history records them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    disturbances: Vec<DisturbancePart>,
+    /// The number of calls and returns up to the one that made the history impossible.
+    event: usize,
+    /// The total number of calls and returns.
+    events: usize,
+    /// The longest order that explains all earlier responses, as indices into the history.
+    legal_prefix: Vec<usize>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct OperationPart {
+    operation: usize,
+    client: u32,
+    described: String,
+    call: u64,
+    #[serde(rename = "return")]
+    returned: Option<u64>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct DisturbancePart {
+    name: String,
+    from: u64,
+    /// The end time; `null` if it was not recorded.
+    until: Option<u64>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct AttemptPart {
+    /// The last operations of the order.
+    last: Vec<usize>,
+    /// The number of operations in the order.
+    length: usize,
+    /// The state after the order.
+    state: String,
+}
+
+impl RefusalPart {
+    fn new(refusal: &Refusal) -> Self {
+        let operation = |line: &OperationLine| OperationPart {
+            operation: line.id.index(),
+            client: line.client,
+            described: line.described.clone(),
+            call: line.call,
+            returned: line.returned,
+        };
+        let attempt = |attempt: &Attempt| AttemptPart {
+            last: attempt.last.iter().map(|id| id.index()).collect(),
+            length: attempt.length,
+            state: attempt.state.clone(),
+        };
+        let disturbance = |disturbance: &Disturbance| DisturbancePart {
+            name: disturbance.name.clone(),
+            from: disturbance.from,
+            until: disturbance.until,
+        };
+        Self {
+            sentence: refusal.sentence.clone(),
+            core: refusal.core.iter().map(operation).collect(),
+            said_by: refusal.said_by.map(Method::name),
+            core_is_minimal: refusal.is_core_minimal,
+            is_first: refusal.is_first,
+            context: refusal.context.iter().map(operation).collect(),
+            attempts: refusal.attempts.iter().map(attempt).collect(),
+            disturbances: refusal.disturbances.iter().map(disturbance).collect(),
+            event: refusal.event,
+            events: refusal.events,
+            legal_prefix: refusal.legal_prefix.iter().map(|id| id.index()).collect(),
+        }
+    }
+}
+
+impl CheckResult {
+    /// Builds the result for the history at the path `history`. `stale` is the bound by which its reads may be stale.
+    pub fn new(history: &str, stale: Option<u64>, report: &Report, clock: Clock, layout: Layout) -> Self {
+        let refusal = report.refusal();
+        let (holds, fails) = match stale {
+            Some(_) => ("bounded-staleness", "not-bounded-staleness"),
+            None => ("linearizable", "not-linearizable"),
+        };
+        let (verdict, exit_code, reason) = match &report.verdict {
+            Verdict::Linearizable(_) if report.vacuous_reason().is_some() => (
+                "unknown",
+                FailureKind::Inconclusive.exit_code(),
+                report.vacuous_reason().map(str::to_owned),
+            ),
+            Verdict::Linearizable(_) => (holds, exit::PASSED, None),
+            Verdict::NotLinearizable(refusal) => {
+                (fails, FailureKind::Safety.exit_code(), Some(refusal.text(layout.width)))
+            }
+            Verdict::Unknown(why) => ("unknown", FailureKind::Inconclusive.exit_code(), Some(why.to_string())),
+        };
+        Self {
+            schema: "squall-check/1",
+            tool: TOOL,
+            history: history.to_owned(),
+            model: report.model,
+            model_guessed: false,
+            store: None,
+            consistency: stale.map_or_else(|| "linearizable".to_owned(), |bound| format!("stale:{bound}")),
+            verdict,
+            exit_code,
+            operations: report.operations,
+            unknown_outcomes: report.unknown_outcomes,
+            succeeded: report.succeeded,
+            left_out: (&report.import).into(),
+            keys: report.keys,
+            keys_in_values: report.import.has_keys_in_values,
+            clock: match clock {
+                Clock::Counter => "counter",
+                Clock::Nanoseconds => "nanoseconds",
+                Clock::Microseconds => "microseconds",
+                Clock::Milliseconds => "milliseconds",
+            },
+            steps: report.steps,
+            reason,
+            key: refusal.map(|refusal| refusal.key.clone()),
+            stuck: refusal.map(|refusal| refusal.stuck.to_string()),
+            refusal: refusal.map(RefusalPart::new),
+            anomalies: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! What the pages of a sweep and of a campaign share: the stylesheet, escaping, and the maps of pairs.
+
+use squall_base::plain;
+use squall_base::text::grouped;
+use squall_engine::features::exclusion;
+use squall_engine::pairs::{Kind, Pairs};
+use squall_story::view::escaped;
+use std::fmt::Write as _;
+
+/// The stylesheet of the report pages.
+pub(crate) const STYLE: &str = include_str!("page.css");
+
+/// Three heat maps: features against each other, against fault classes and against situations.
+pub(crate) fn pair_map(pairs: &Pairs) -> String {
+    let tables = Kind::ALL.map(|kind| pair_table(pairs, kind)).concat();
+    if tables.is_empty() {
+        return tables;
+    }
+    format!(
+        "<h2>Pairs of features</h2>\n<p class=\"soft\">A feature is a changed setting, or a kind of cluster, operator or client. \
+         Only what occurred in some run is shown.</p>\n\
+         <p class=\"soft key\">Runs with both, per million:<span class=\"h1\"></span>any<span class=\"h2\"></span>100\
+         <span class=\"h3\"></span>1,000<span class=\"h4\"></span>10,000<span class=\"h5\"></span>100,000\
+         <span class=\"never\"></span>none<span class=\"excluded\"></span>excluded</p>\n{tables}"
+    )
+}
+
+/// A row for each feature, and a column for each name of `kind`.
+fn pair_table(pairs: &Pairs, kind: Kind) -> String {
+    let all = pairs.pairs(kind).count();
+    if all == 0 {
+        return String::new();
+    }
+    let reached = pairs.pairs(kind).filter(|(_, runs)| *runs > 0).count();
+    let mut page = format!(
+        "<div class=\"wide\"><table class=\"heat\"><thead><tr><th>with {}:<br>{} of {} pairs</th>",
+        kind.plural(),
+        grouped(reached as u64),
+        grouped(all as u64)
+    );
+    page.extend(pairs.names(kind).map(|column| format!("<th>{}</th>", escape(column))));
+    page += "</tr></thead>\n";
+    for feature in pairs.names(Kind::Feature) {
+        let _ = write!(page, "<tr><th>{}</th>", escape(feature));
+        page.extend(pairs.names(kind).map(|other| pair_cell(pairs, feature, kind, other)));
+        page += "</tr>\n";
+    }
+    page + "</table></div>\n"
+}
+
+fn pair_cell(pairs: &Pairs, feature: &str, kind: Kind, other: &str) -> String {
+    let (runs, all) = (
+        pairs.together(feature, kind, other),
+        pairs.together(feature, Kind::Feature, feature),
+    );
+    let title = escape(other);
+    let class = match (runs, exclusion(feature, other)) {
+        (0, Some(reason)) => return format!("<td class=\"excluded\" title=\"{title}: {reason}\"></td>"),
+        (0, None) => "never".to_owned(),
+        _ => format!("h{}", pairs.per_million(runs).clamp(10, 100_000).ilog10()),
+    };
+    format!("<td class=\"{class}\" title=\"{title}: in {runs} of {all} runs\"></td>")
+}
+
+/// Escapes untrusted text for HTML.
+pub(crate) fn escape(text: &str) -> String {
+    escaped(&plain::block(text))
+}

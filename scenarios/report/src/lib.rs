@@ -1,0 +1,22 @@
+//! How Squall renders and keeps a result: as JSON, as text, as pages and as reports for CI.
+//!
+//! Nothing here parses arguments or writes to the terminal. Text is returned for a given layout, and warnings go to the
+//! caller's notices. Programs use this crate through the command line of the package `squall`.
+
+#![warn(unreachable_pub)]
+
+pub mod artifacts;
+pub mod bugs;
+pub mod campaign;
+pub mod check;
+pub mod ci;
+pub mod counts;
+pub mod expected;
+pub mod explanation;
+mod html;
+pub mod operations;
+pub mod run;
+pub mod schema;
+pub mod shrink;
+pub mod sweep;
+pub mod when;

@@ -1,0 +1,358 @@
+//! The result of one run: as JSON, whose keys are stable, as text, and as a CI suite.
+
+use crate::ci::{Case, CaseFailure, Suite};
+use crate::counts::{Counts, Recovered};
+use serde::Serialize;
+use serde_json::Value;
+use squall_base::seed::format_seed;
+use squall_base::text::layout::Layout;
+use squall_base::text::style::{BAD, GOOD};
+use squall_base::text::{grouped, indented, span, wrapped};
+use squall_base::{TOOL, exit, plain};
+use squall_engine::run::RunReport;
+use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
+use squall_engine::setup::Parameters;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::{expectation, swarm, system};
+use squall_search::subject::Subject;
+use std::borrow::Cow;
+use std::fmt::Write as _;
+use std::path::PathBuf;
+
+/// The JSON output of `squall run` and `squall replay` for one run.
+///
+/// Times are nanoseconds of virtual time. Seeds are strings, because not every JSON parser handles 64-bit integers.
+#[derive(Debug, Serialize)]
+pub struct RunResult {
+    /// `squall-run/1`.
+    pub schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    pub tool: &'static str,
+    /// The scenario's own name.
+    pub scenario: String,
+    /// `0x` and 16 hexadecimal digits.
+    pub seed: String,
+    /// `pass` or `fail`.
+    pub verdict: &'static str,
+    /// The reason the run failed; null if it passed.
+    pub failure: Option<Failure>,
+    /// The failure that makes the run pass, if the scenario expects a violation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected: Option<Failure>,
+    /// The command line that replays the run.
+    pub replay: String,
+    /// The parameters that the seed drew, and the system's settings.
+    #[serde(rename = "draw")]
+    draw_json: Value,
+    #[serde(skip)]
+    draw: Parameters,
+    /// Whether the nodes report a replicated log.
+    #[serde(skip)]
+    is_log: bool,
+    /// With `[swarm]`, the scenario that the seed drew, as a standalone file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drawn: Option<String>,
+    /// The drawn settings that differ from the original scenario, and the faults.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub swarm: Vec<String>,
+    /// Whether a swarm drew the settings, rather than only lists of alternatives.
+    #[serde(skip)]
+    is_swarm: bool,
+    /// Events handled.
+    pub events: u64,
+    /// True time at the end.
+    pub end_ns: u64,
+    /// Operations that clients started.
+    pub operations: usize,
+    /// The number of operations with an unknown outcome.
+    pub unknown_outcomes: usize,
+    /// Log entries committed.
+    pub committed: u64,
+    /// The time from the end of the faults to each `[recovery]` milestone, in election timeouts.
+    pub recovery: Recovered,
+    /// How often each fault class fired.
+    pub faults: Counts,
+    /// Planned faults that found no target.
+    pub faults_skipped: u64,
+    /// How often each situation was reached.
+    pub situations: Counts,
+    /// The digest of all events.
+    pub digest: String,
+    /// A caveat for comparing this digest with others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest_note: Option<&'static str>,
+    /// The trace that was written.
+    pub trace: Option<PathBuf>,
+    /// The history that was written.
+    pub history: Option<PathBuf>,
+    /// The comparison with the recorded trace, when replaying one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<ReplayComparison>,
+}
+
+/// The comparison of a replayed run with its recorded trace.
+#[derive(Debug, Serialize)]
+pub struct ReplayComparison {
+    /// Whether the digests are equal.
+    pub same: bool,
+    /// The digest in the trace's footer.
+    pub recorded_digest: String,
+    /// The verdict in the trace's footer.
+    pub recorded_verdict: String,
+    /// The tool that recorded the trace.
+    pub recorded_by: String,
+    /// The first event that differs, if the digests do.
+    pub first_difference: Option<String>,
+}
+
+impl RunResult {
+    /// Builds the result of a run of `subject`.
+    pub fn new(subject: &Subject, report: &RunReport) -> Self {
+        let failure = expectation::judged(&subject.scenario, report.failure.clone());
+        let replay = match &failure {
+            Some(failure) => subject.replay_of(report.seed, failure),
+            None => subject.replay_line(report.seed),
+        };
+        let expected = if failure.is_none() {
+            report.failure.clone()
+        } else {
+            None
+        };
+        Self {
+            schema: "squall-run/1",
+            tool: TOOL,
+            scenario: subject.scenario.name.clone(),
+            seed: format_seed(report.seed),
+            verdict: if failure.is_some() { "fail" } else { "pass" },
+            failure,
+            expected,
+            replay,
+            draw_json: draw_json(&report.draw, report.resolved.as_deref().unwrap_or(&subject.scenario)),
+            draw: report.draw,
+            is_log: !system::of(&subject.scenario).log_properties.is_empty(),
+            drawn: report.resolved.as_ref().map(|drawn| drawn.to_toml()),
+            is_swarm: subject.scenario.swarm.is_some(),
+            swarm: report
+                .resolved
+                .as_ref()
+                .map_or_else(Vec::new, |drawn| swarm::difference(&subject.scenario, drawn)),
+            events: report.events,
+            end_ns: report.end.0,
+            operations: report.operations,
+            unknown_outcomes: report.unknown_outcomes,
+            committed: report.committed,
+            recovery: Recovered::of(report.recovered.map(Option::unwrap_or_default)),
+            faults: Counts::of_faults(&report.exposure),
+            faults_skipped: report.exposure.skipped(),
+            situations: Counts::of_situations(&report.situations),
+            digest: report.digest.to_string(),
+            digest_note: None,
+            trace: None,
+            history: None,
+            comparison: None,
+        }
+    }
+
+    /// Returns the run's failure, whether or not it was expected.
+    pub fn ended(&self) -> Option<&Failure> {
+        self.failure.as_ref().or(self.expected.as_ref())
+    }
+
+    /// Returns the exit code of the verdict alone.
+    pub fn exit_code(&self) -> u8 {
+        self.failure
+            .as_ref()
+            .map_or(exit::PASSED, |failure| failure.kind.exit_code())
+    }
+
+    /// Builds the CI suite: one case for the run, and another if the digest differs from the recorded one.
+    pub fn suite(&self, name: Cow<'static, str>, subject: &Subject) -> Suite {
+        let failed = |failure: &Failure| CaseFailure {
+            failure: failure.clone(),
+            seed: Some(self.seed.clone()),
+            replay: Some(self.replay.clone()),
+            artefacts: self.trace.as_ref().map(|path| path.display().to_string()),
+        };
+        let case = |failed| Case {
+            scenario: self.scenario.clone(),
+            file: subject.file(),
+            extent: format!("seed {}", self.seed),
+            failed,
+            ..Case::default()
+        };
+        let mut cases = vec![case(self.failure.as_ref().map(failed))];
+        if let Some(comparison) = self.comparison.as_ref().filter(|comparison| !comparison.same) {
+            let differs = comparison
+                .first_difference
+                .as_deref()
+                .unwrap_or("no recorded event differs");
+            let message = format!("the digest is not the recorded one: {differs}");
+            let failure = Failure::new(FailureKind::NonDeterminism, "deterministic", "digest", message);
+            cases.push(case(Some(failed(&failure))));
+        }
+        let passed = cases.iter().all(|case| case.failed.is_none());
+        let verdict = self
+            .failure
+            .as_ref()
+            .map_or_else(String::new, |failure| format!("  {failure}"));
+        let word = if passed { "PASS" } else { "FAIL" };
+        Suite {
+            name,
+            of: "scenario",
+            verdict: format!("{word} {}  {}{verdict}", self.seed, self.scenario),
+            cases,
+        }
+    }
+
+    /// Renders the result for the terminal. With `all`, includes zero counters.
+    pub fn text(&self, all: bool, layout: Layout) -> String {
+        self.head(layout) + &self.rest(all, layout)
+    }
+
+    /// Renders the verdict and, for a failure, the replay command.
+    pub fn head(&self, layout: Layout) -> String {
+        let mut text = String::new();
+        let _ = match (&self.failure, &self.expected) {
+            (Some(failure), _) => write!(
+                text,
+                "{}{}",
+                render_failure(&self.seed, &self.scenario, failure, layout),
+                indented(&format!("replay: {}", self.replay), 5)
+            ),
+            (None, None) => writeln!(text, "{GOOD}PASS{GOOD:#} {}  {}", self.seed, self.scenario),
+            (None, Some(failure)) => {
+                writeln!(
+                    text,
+                    "{GOOD}PASS{GOOD:#} {}  {}  as expected: {failure}",
+                    self.seed, self.scenario
+                )
+            }
+        };
+        text
+    }
+
+    /// Renders the text after the verdict. With `all`, includes zero counters.
+    pub fn rest(&self, all: bool, layout: Layout) -> String {
+        let mut text = layout.label("drawn", &drawn(&self.draw));
+        if !self.swarm.is_empty() {
+            text += &layout.label(if self.is_swarm { "swarm" } else { "lists" }, &self.swarm);
+        }
+        let operations = format!(
+            "{} operations ({} of unknown outcome)",
+            grouped(self.operations as u64),
+            grouped(self.unknown_outcomes as u64)
+        );
+        let mut ran = vec![
+            format!("{} events", grouped(self.events)),
+            format!("{} simulated", span(self.end_ns.into())),
+            operations,
+        ];
+        if self.is_log {
+            ran.push(format!("{} entries committed", grouped(self.committed)));
+        }
+        text += &layout.label("ran", &ran);
+        text += &layout.label("faults", &self.faults.words(all));
+        text += &layout.label("situations", &self.situations.words(all));
+        let digest = std::iter::once(self.digest.clone()).chain(self.digest_note.map(|note| format!("({note})")));
+        text += &layout.fit(&layout.label("digest", &digest.collect::<Vec<_>>()), 12);
+        for (label, path) in [("trace", &self.trace), ("history", &self.history)] {
+            if let Some(path) = path {
+                text += &layout.label(label, &[path.display().to_string()]);
+            }
+        }
+        if let Some(comparison) = &self.comparison {
+            text += &comparison.text(layout);
+        }
+        if self.failure.is_none() {
+            text += &layout.label("replay", std::slice::from_ref(&self.replay));
+        }
+        text
+    }
+}
+
+impl ReplayComparison {
+    fn text(&self, layout: Layout) -> String {
+        if self.same {
+            return layout.label("comparison", &[format!("{GOOD}same{GOOD:#} digest as in the trace")]);
+        }
+        let mut text = layout.label(
+            "comparison",
+            &[format!(
+                "{BAD}different{BAD:#} digest: the trace has {}",
+                self.recorded_digest
+            )],
+        );
+        text += &indented(
+            &format!(
+                "recorded by {}, with the verdict {}",
+                self.recorded_by, self.recorded_verdict
+            ),
+            12,
+        );
+        text + &indented(
+            self.first_difference.as_deref().unwrap_or("no recorded event differs"),
+            12,
+        )
+    }
+}
+
+/// Renders a failure's heading, message and details.
+pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Layout) -> String {
+    const INDENT: usize = 5;
+    let what = failure.to_string();
+    let (scenario, what) = (plain::line(scenario), plain::line(&what));
+    let head = format!("{BAD}FAIL{BAD:#} {seed}  {scenario}  {BAD}{what}{BAD:#}\n");
+    let message = wrapped(
+        &format!("{}: {}", failure.kind.name(), failure.message),
+        layout.width - INDENT,
+    )
+    .join("\n");
+    layout.fit(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&failure.details, INDENT)
+}
+
+/// The log settings that are also fields of `draw` itself, under these names.
+const DRAW_FIELDS: [(&str, &Setting); 13] = [
+    ("pre_vote", &log::PRE_VOTE),
+    ("max_entries_per_append", &log::MAX_ENTRIES_PER_APPEND),
+    ("max_bytes_per_append", &log::MAX_BYTES_PER_APPEND),
+    ("max_inflight", &log::MAX_INFLIGHT),
+    ("check_quorum", &log::CHECK_QUORUM),
+    ("lease_drift_ppm", &log::LEASE),
+    ("priorities", &log::PRIORITIES),
+    ("quiesce_ns", &log::QUIESCE),
+    ("follower_reads", &log::FOLLOWER_READS),
+    ("snapshot_threshold", &log::SNAPSHOT_THRESHOLD),
+    ("snapshot_tail", &log::SNAPSHOT_TAIL),
+    ("snapshot_chunk_bytes", &log::SNAPSHOT_CHUNK),
+    ("codec", &log::CODEC),
+];
+
+/// Returns the drawn parameters as JSON, with the system's settings in scenario file syntax.
+fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
+    let mut told = serde_json::to_value(draw).expect("numbers and words have a JSON form");
+    if let Value::Object(told) = &mut told {
+        for (field, setting) in DRAW_FIELDS {
+            let value = match scenario.settings.get(&scenario.known, setting.name) {
+                // The system has no such setting, so no value would be true of it.
+                None => continue,
+                Some(SettingValue::Off) => Value::Null,
+                Some(SettingValue::Flag(flag)) => flag.into(),
+                Some(SettingValue::Number(number)) => number.into(),
+                Some(SettingValue::Word(word)) => word.into(),
+            };
+            told.insert(field.to_owned(), value);
+        }
+        told.insert("settings".to_owned(), scenario.settings_json().collect());
+    }
+    told
+}
+
+fn drawn(draw: &Parameters) -> Vec<String> {
+    vec![
+        format!("{} nodes", draw.nodes),
+        format!("{} clients{}", draw.clients, if draw.sticky { " (sticky)" } else { "" }),
+        format!("{} keys", draw.keys),
+        format!("{} operations each", draw.operations),
+        format!("{} B values", draw.value_bytes),
+    ]
+}

@@ -1,0 +1,214 @@
+//! The result of shrinking, by itself or as a part of a sweep's.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_base::file_error::FileError;
+use squall_base::shell::quote;
+use squall_base::text::grouped;
+use squall_base::text::style::{BAD, DIM, GOOD};
+use squall_base::text::table::Table;
+use squall_base::{TOOL, atomic_file, program};
+use squall_engine::capsule::{Capsule, Outcome, Size, compare};
+use squall_engine::run::RunOptions;
+use squall_engine::shrink::Shrunk;
+use squall_search::store::draft::Draft;
+use squall_search::store::files;
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The result of shrinking a sweep's failure.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ShrinkSummary {
+    /// The path of the shrunk capsule.
+    pub capsule: PathBuf,
+    /// The size of the seed's run.
+    before: Size,
+    /// The size of the shrunk run.
+    after: Size,
+    /// Whether the shrinker ran out of candidates.
+    finished: bool,
+    /// Wall time, in milliseconds.
+    wall_ms: u64,
+    /// The command line that replays the capsule.
+    replay: String,
+}
+
+impl ShrinkSummary {
+    /// Updates the paths after the capsule has been copied to `folder`.
+    pub fn moved(self, folder: &Path) -> Self {
+        let capsule = folder.join(self.capsule.file_name().unwrap_or_default());
+        Self {
+            replay: replay_line(&capsule),
+            capsule,
+            ..self
+        }
+    }
+
+    /// Renders the size reduction and the replay command.
+    pub fn text(&self) -> String {
+        let Self {
+            before, after, wall_ms, ..
+        } = self;
+        let stopped = if self.finished {
+            String::new()
+        } else {
+            let capsule = quote(&self.capsule.display().to_string());
+            format!(
+                "\n        stopped before it was done; continue with: {} shrink {capsule}",
+                program::name()
+            )
+        };
+        let counts = |of: fn(&Size) -> u64| format!("{} → {}", grouped(of(before)), grouped(of(after)));
+        format!(
+            "{} events, {} faults, {} operations in {}.{} s\n        {}{stopped}",
+            counts(|size| size.events),
+            counts(|size| size.faults as u64),
+            counts(|size| size.operations as u64),
+            wall_ms / 1000,
+            wall_ms % 1000 / 100,
+            self.replay,
+        )
+    }
+}
+
+impl ShrinkSummary {
+    /// Writes a shrunk capsule to `folder`, unless a smaller one with the same signature is already there.
+    ///
+    /// # Errors
+    /// Fails if the capsule cannot be written.
+    pub fn keep(shrunk: &Shrunk, folder: &Path) -> Result<Self, FileError> {
+        let path = folder.join("capsule.json");
+        let kept = files::read_capsule(&path).ok().filter(|kept| {
+            let is_smaller =
+                kept.size().events <= shrunk.after.events && kept.signature() == shrunk.capsule.signature();
+            is_smaller
+                && kept.bug == shrunk.capsule.bug
+                && compare(kept, RunOptions::default()).0.outcome == Outcome::Reproduced
+        });
+        let after = kept.as_ref().map_or(shrunk.after, Capsule::size);
+        if kept.is_none() {
+            set_aside(&path, &shrunk.capsule)?;
+            Draft::create(&path)?.write_capsule(&shrunk.capsule)?;
+        }
+        Ok(ShrinkSummary {
+            before: shrunk.before,
+            after,
+            finished: shrunk.finished,
+            wall_ms: u64::try_from(shrunk.elapsed.as_millis()).unwrap_or(u64::MAX),
+            replay: replay_line(&path),
+            capsule: path,
+        })
+    }
+}
+
+/// Renames the capsule that an earlier sweep left at `path` if its planted bug differs from that of `next`. The same
+/// property can fail for two reasons.
+fn set_aside(path: &Path, next: &Capsule) -> Result<(), FileError> {
+    let Some(earlier) = files::read_capsule(path).ok().filter(|earlier| earlier.bug != next.bug) else {
+        return Ok(());
+    };
+    let bug = earlier.bug.map_or("unplanted", |bug| bug.id);
+    let name = format!("capsule-{bug}-{}.json", earlier.origin.seed);
+    atomic_file::rename(path, &path.with_file_name(name)).map_err(|error| FileError::NotCreatable {
+        path: path.to_owned(),
+        error,
+    })
+}
+
+fn replay_line(capsule: &Path) -> String {
+    format!("{} replay {}", program::name(), quote(&capsule.display().to_string()))
+}
+
+/// The JSON output of `squall shrink`.
+#[derive(Debug, Serialize)]
+pub struct ShrinkResult<'a> {
+    /// `squall-shrink/1`.
+    schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    tool: &'static str,
+    /// The failure's signature, which shrinking preserves.
+    pub signature: &'a str,
+    /// The size of the original run.
+    before: Size,
+    /// The size of the shrunk run.
+    after: Size,
+    /// Runs tried.
+    attempts: u64,
+    /// Whether the shrinker ran out of candidates.
+    finished: bool,
+    /// Whether a signal ended it.
+    pub interrupted: bool,
+    /// Wall time, in milliseconds.
+    wall_ms: u64,
+    /// CPU time in milliseconds; null if the platform does not report it.
+    cpu_ms: Option<u64>,
+    /// The path of the shrunk capsule.
+    capsule: &'a Path,
+    /// The command line that replays the capsule.
+    pub replay: String,
+}
+
+impl<'a> ShrinkResult<'a> {
+    /// Builds the result of shrinking to the capsule at `path`.
+    pub fn new(shrunk: &'a Shrunk, path: &'a Path, interrupted: bool) -> Self {
+        let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
+        Self {
+            schema: "squall-shrink/1",
+            tool: TOOL,
+            signature: shrunk.capsule.signature().unwrap_or_default(),
+            before: shrunk.before,
+            after: shrunk.after,
+            attempts: shrunk.attempts,
+            finished: shrunk.finished,
+            interrupted: interrupted && !shrunk.finished,
+            wall_ms: ms(shrunk.elapsed),
+            cpu_ms: shrunk.cpu.map(ms),
+            capsule: path,
+            replay: replay_line(path),
+        }
+    }
+
+    /// Renders the result for the terminal.
+    pub fn text(&self) -> String {
+        let mut text = String::new();
+        if self.interrupted {
+            let _ = writeln!(
+                text,
+                "{BAD}INTERRUPTED{BAD:#} after {} attempts",
+                grouped(self.attempts)
+            );
+        }
+        let _ = writeln!(text, "{GOOD}shrunk{GOOD:#}  {}", self.signature);
+        let mut table = Table::new(
+            1,
+            ["", "nodes", "clients", "faults", "operations", "decisions", "events"],
+        );
+        for (name, size) in [("before", &self.before), ("after", &self.after)] {
+            let numbers = [
+                size.nodes.into(),
+                size.clients.into(),
+                size.faults as u64,
+                size.operations as u64,
+                size.decisions as u64,
+                size.events,
+            ];
+            table.row(std::iter::once(name.to_owned()).chain(numbers.map(grouped)));
+        }
+        text += &table.text();
+        let end = match (self.finished, self.interrupted) {
+            (true, _) => "nothing left to try",
+            (false, true) => "interrupted: this is the smallest so far",
+            (false, false) => "stopped",
+        };
+        let _ = writeln!(
+            text,
+            "{DIM}{} attempts in {}.{} s, {end}; confirmed by two more runs{DIM:#}",
+            grouped(self.attempts),
+            self.wall_ms / 1000,
+            self.wall_ms % 1000 / 100,
+        );
+        let _ = writeln!(text, "replay      {}", self.replay);
+        text
+    }
+}

@@ -1,0 +1,411 @@
+//! The final result of a sweep as a JSON document and as a CI suite.
+
+use crate::ci::{Case, CaseFailure, Remark, Suite};
+use crate::counts::{Counts, Recovered};
+use crate::shrink::ShrinkSummary;
+use crate::sweep::stored::ReplaySpec;
+use crate::sweep::thin::ScenarioGaps;
+use schemars::JsonSchema;
+use serde::Serialize;
+use squall_base::seed::format_seed;
+use squall_base::text::style::strip_str;
+use squall_base::text::{counted, grouped};
+use squall_base::{TOOL, exit, program};
+use squall_engine::expectation::{self, Goal};
+use squall_engine::pairs::Pairs;
+use squall_engine::scenario::Scenario;
+use squall_engine::tally::Recoveries;
+use squall_engine::verdict::{Failure, FailureKind};
+use squall_search::campaign::KnownFailure;
+use squall_search::subject::Subject;
+use squall_search::sweep::{Group, SweepReport, Tally};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The JSON output of `squall sweep`. Everything except `time` is independent of the number of threads, unless a time
+/// limit or an interruption ended the sweep.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct SweepResult {
+    /// `squall-sweep/1`.
+    schema: &'static str,
+    /// The name and version of the tool that wrote this.
+    pub(super) tool: &'static str,
+    /// In a merged sweep, the build that made the runs, if it is not the one that wrote this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub run_by: Option<String>,
+    /// `pass`, `fail`, `interrupted`, or `incomplete` where parts are missing.
+    pub(super) verdict: &'static str,
+    /// The process exit code.
+    pub exit_code: u8,
+    /// Whether `--max-fail` ended the sweep.
+    pub(super) stopped_early: bool,
+    /// The number of requested runs that were not started because `--time` ran out.
+    pub(super) out_of_time: u64,
+    /// Whether a signal such as Ctrl-C ended the sweep.
+    interrupted: bool,
+    /// The missing parts of a merged sweep.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) missing: Vec<String>,
+    /// The totals over all scenarios.
+    pub(super) total: ScenarioRow,
+    /// How many runs had each feature together with others, with fault classes and with situations.
+    pub(super) pairs: Pairs,
+    /// The results per scenario.
+    pub(super) scenarios: Vec<ScenarioRow>,
+    /// Failures by signature, in order of discovery.
+    pub(super) failures: Vec<FailureGroup>,
+    /// In a campaign, the failures of earlier nights that still fail.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) known: Vec<FailureGroup>,
+    /// Failures beyond the run at which `--max-fail` ended the sweep, reported before that cutoff was known. These
+    /// depend on the machine.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) beyond: Vec<Beyond>,
+    /// Expected faults and situations that did not occur, in too few runs to count as a failure.
+    pub(super) thin_coverage: Vec<ScenarioGaps>,
+    /// The time spent.
+    pub(super) time: Cost,
+    /// Whether the sweep was merged from parts, in which case its total wall time is unknown.
+    #[serde(skip)]
+    pub(super) is_merged: bool,
+    /// The time spent on each scenario, if it is known.
+    #[serde(skip)]
+    scenario_times: Vec<Duration>,
+    /// The fault classes that the scenarios switch on.
+    #[serde(skip)]
+    pub(super) due: BTreeSet<&'static str>,
+}
+
+/// The statistics of one scenario or of the whole sweep.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct ScenarioRow {
+    /// The scenario's name, or `total`.
+    pub(super) name: String,
+    /// The number of runs.
+    pub(super) runs: u64,
+    /// Runs that failed.
+    pub(super) failed: u64,
+    /// Runs that were done twice and compared.
+    pub(super) verified: u64,
+    /// Events handled.
+    pub(super) events: u64,
+    /// Virtual time, in milliseconds.
+    pub(super) simulated_ms: u64,
+    /// Operations that clients started.
+    pub(super) operations: u64,
+    /// The number of operations with an unknown outcome.
+    pub(super) unknown_outcomes: u64,
+    /// Log entries committed.
+    pub(super) committed: u64,
+    /// The sum of all run digests, each hashed with its seed. It is the same for equal builds, regardless of the number
+    /// of threads.
+    pub(super) digests: String,
+    /// The longest time from the end of the faults to each `[recovery]` milestone, in election timeouts.
+    pub(super) slowest_recovery: Recovered,
+    /// For each milestone, the number of runs that reached it within 1, 2, 4, … 256 election timeouts, or later.
+    pub(super) recoveries: [Recoveries; 4],
+    /// How often each fault class fired.
+    pub(super) faults: Counts,
+    /// Planned faults that found no target.
+    pub(super) faults_skipped: u64,
+    /// The number of runs in which each fault class fired.
+    pub(super) runs_with_fault: Counts,
+    /// How often each situation was reached.
+    pub(super) situations: Counts,
+    /// The number of runs that reached each situation.
+    pub(super) runs_with_situation: Counts,
+    /// Fault classes that must fire, by `[expect] fired`, and situations that must be reached, by `[expect] reach`.
+    #[serde(skip)]
+    pub(super) musts: Vec<String>,
+}
+
+/// Failures of one signature.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct FailureGroup {
+    /// The signature that the failures share.
+    pub(super) signature: String,
+    /// The number of runs with this signature; 0 for a failure of the sweep as a whole.
+    pub(super) count: u64,
+    /// The scenario of the first failure.
+    pub(super) scenario: String,
+    /// The seed of the first failure; null for a failure of the sweep as a whole.
+    pub(super) seed: Option<String>,
+    /// The command line that replays the first failure.
+    pub(super) replay: Option<String>,
+    /// The replay arguments in structured form.
+    pub(super) run: ReplaySpec,
+    /// The first failure.
+    pub(super) failure: Failure,
+    /// The directory with the trace, history and summary.
+    pub(super) artefacts: Option<PathBuf>,
+    /// The result of shrinking the first failure.
+    pub(super) shrunk: Option<ShrinkSummary>,
+}
+
+/// A failure in a run beyond the sweep's `--max-fail` cutoff.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Beyond {
+    /// The violated property and its location.
+    pub(super) signature: String,
+    /// The scenario of the failing run.
+    pub(super) scenario: String,
+    /// The seed of the failing run.
+    pub(super) seed: Option<String>,
+    /// The command line that replays the run.
+    pub(super) replay: Option<String>,
+}
+
+/// The time spent on a sweep.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Cost {
+    /// The number of threads, or of merged parts.
+    pub(super) jobs: usize,
+    /// Wall time in milliseconds; for a merged sweep, that of the longest part.
+    pub(super) wall_ms: u64,
+    /// CPU time in milliseconds; wall time multiplied by threads if the platform does not report it.
+    pub(super) cpu_ms: u64,
+    /// Whether the CPU time was measured.
+    pub(super) cpu_measured: bool,
+    /// Whether the times cover all runs. If not, they exclude runs from before a resume or from an unfinished part.
+    pub(super) is_whole: bool,
+    /// Runs per 1,000 seconds of CPU time, including reruns that verify determinism.
+    pub(super) runs_per_1000_cpu_seconds: u64,
+}
+
+impl SweepResult {
+    /// Builds the result of a sweep on `jobs` threads.
+    pub fn new(subjects: &[Subject], report: &SweepReport, failures: Vec<FailureGroup>, jobs: usize) -> Self {
+        let mut total = Tally::default();
+        report.scenarios.iter().for_each(|tally| total.merge(tally));
+        let rows = subjects.iter().zip(&report.scenarios);
+        let musts = |subject: &Subject| {
+            let expect = &subject.scenario.expect;
+            let fired = expect.fired.iter().flatten();
+            fired
+                .chain(&expect.reach)
+                .map(|expected| expected.name.clone())
+                .collect()
+        };
+        let verdict_code = report.gravest().map_or(exit::PASSED, FailureKind::exit_code);
+        Self {
+            schema: "squall-sweep/1",
+            tool: TOOL,
+            run_by: None,
+            missing: Vec::new(),
+            verdict: match (report.interrupted, failures.is_empty()) {
+                (true, _) => "interrupted",
+                (false, true) => "pass",
+                (false, false) => "fail",
+            },
+            exit_code: if report.interrupted {
+                exit::INTERRUPTED
+            } else {
+                verdict_code
+            },
+            stopped_early: report.stopped_early,
+            out_of_time: report.out_of_time,
+            interrupted: report.interrupted,
+            scenarios: rows
+                .map(|(subject, tally)| ScenarioRow::new(subject.scenario.name.clone(), tally, musts(subject)))
+                .collect(),
+            failures,
+            known: Vec::new(),
+            is_merged: false,
+            scenario_times: report.scenario_times.clone(),
+            pairs: total.pairs.clone(),
+            beyond: report.beyond.iter().map(|group| Beyond::new(group, subjects)).collect(),
+            thin_coverage: ScenarioGaps::of(report, subjects.iter().map(|subject| &subject.scenario)),
+            time: Cost::new(&total, report, jobs),
+            due: subjects
+                .iter()
+                .flat_map(|subject| classes_due(&subject.scenario))
+                .collect(),
+            total: ScenarioRow::new("total".to_owned(), &total, Vec::new()),
+        }
+    }
+
+    /// Builds the result of a sweep merged from `parts` parts. `missing` describes any gaps.
+    pub fn of_parts(
+        subjects: &[Subject],
+        report: &SweepReport,
+        failures: Vec<FailureGroup>,
+        parts: usize,
+        missing: Vec<String>,
+    ) -> Self {
+        let mut result = Self::new(subjects, report, failures, parts);
+        if !missing.is_empty() && result.failures.is_empty() {
+            result.verdict = "incomplete";
+            result.exit_code = FailureKind::Inconclusive.exit_code();
+        }
+        result.missing = missing;
+        result.is_merged = true;
+        result
+    }
+
+    /// Sets the exit code of an interrupted sweep to `code`, which tells the signal.
+    pub fn with_signal(mut self, code: u8) -> Self {
+        if self.interrupted {
+            self.exit_code = code;
+        }
+        self
+    }
+
+    /// Whether anything ran.
+    pub fn has_run(&self) -> bool {
+        self.total.runs > 0
+    }
+
+    /// Adds the known failures that still fail, and sets the overall exit code.
+    pub fn with_known(mut self, known: Vec<FailureGroup>, exit_code: u8) -> Self {
+        if self.verdict == "pass" && exit_code != exit::PASSED {
+            self.verdict = "fail";
+        }
+        Self {
+            exit_code,
+            known,
+            ..self
+        }
+    }
+
+    /// Builds the CI suite: one case per failure signature, and one for each scenario that has none of those.
+    pub fn suite(&self, subjects: &[Subject]) -> Suite {
+        let file = |name: &str| {
+            subjects
+                .iter()
+                .find(|one| one.scenario.name == name)
+                .and_then(Subject::file)
+        };
+        let failed = |name: &str| self.failures.iter().any(|group| group.scenario == name);
+        let others = self.scenarios.iter().filter(|row| !failed(&row.name)).map(|row| {
+            let runs = counted(row.runs, "run");
+            let (extent, remark) = match (row.runs, row.failed) {
+                (0, _) => (runs, Some(Remark::NotRun)),
+                (_, 0) => (runs, None),
+                (_, failed) => (
+                    format!("{} of {runs}", grouped(failed)),
+                    Some(Remark::FailedLikeAnother),
+                ),
+            };
+            Case {
+                scenario: row.name.clone(),
+                file: file(&row.name),
+                extent,
+                remark,
+                ..Case::default()
+            }
+        });
+        let failures = self.failures.iter().chain(&self.known).map(|group| Case {
+            scenario: group.scenario.clone(),
+            file: file(&group.scenario),
+            extent: grouped(group.count),
+            failed: Some(CaseFailure {
+                failure: group.failure.clone(),
+                seed: group.seed.clone(),
+                replay: group.replay.clone(),
+                artefacts: group.artefacts.as_ref().map(|path| path.display().to_string()),
+            }),
+            ..Case::default()
+        });
+        let mut cases: Vec<Case> = others.chain(failures).collect();
+        // A scenario with several cases has its time on the first, so that the times add up.
+        for (row, time) in self.scenarios.iter().zip(&self.scenario_times) {
+            if let Some(case) = cases.iter_mut().find(|case| row.runs > 0 && case.scenario == row.name) {
+                *case.time.get_or_insert_default() += *time;
+            }
+        }
+        if matches!(self.verdict, "interrupted" | "incomplete") {
+            cases.push(Case {
+                scenario: "the rest of the sweep".to_owned(),
+                extent: self.verdict.to_owned(),
+                remark: Some(Remark::NotRun),
+                ..Case::default()
+            });
+        }
+        Suite {
+            of: "scenario",
+            name: program::named("squall sweep"),
+            verdict: strip_str(self.verdict_line().trim_end()).to_string(),
+            cases,
+        }
+    }
+}
+
+/// The fault classes that must fire in runs of a scenario.
+fn classes_due(scenario: &Scenario) -> impl Iterator<Item = &'static str> {
+    expectation::due(scenario).into_iter().filter_map(|due| match due.what {
+        Goal::Class(class) => Some(class.name()),
+        Goal::Situation(_) | Goal::Fault(_) => None,
+    })
+}
+
+impl FailureGroup {
+    /// Builds the group for an earlier night's failure that still fails.
+    pub fn known(known: &KnownFailure, replay: String, artefacts: Option<PathBuf>) -> Self {
+        Self {
+            signature: known.failure.signature.clone(),
+            count: 1,
+            scenario: known.run.scenario.clone(),
+            seed: Some(format_seed(known.run.seed)),
+            replay: Some(replay).filter(|replay| !replay.is_empty()),
+            run: ReplaySpec::known(&known.run),
+            failure: known.failure.clone(),
+            artefacts,
+            shrunk: None,
+        }
+    }
+}
+
+impl ScenarioRow {
+    fn new(name: String, tally: &Tally, musts: Vec<String>) -> Self {
+        Self {
+            name,
+            runs: tally.runs,
+            failed: tally.failed,
+            verified: tally.verified,
+            events: tally.events,
+            simulated_ms: u64::try_from(tally.simulated_ns / 1_000_000).unwrap_or(u64::MAX),
+            operations: tally.operations,
+            unknown_outcomes: tally.unknown_outcomes,
+            committed: tally.committed,
+            digests: format!("{:#018x}", tally.digests),
+            slowest_recovery: Recovered::of(tally.slowest),
+            recoveries: tally.recoveries,
+            faults: Counts::of_faults(&tally.exposure),
+            faults_skipped: tally.exposure.skipped(),
+            runs_with_fault: Counts::of_faults(&tally.runs_with_fault),
+            situations: Counts::of_situations(&tally.situations),
+            runs_with_situation: Counts::of_situations(&tally.runs_with_situation),
+            musts,
+        }
+    }
+}
+
+impl Beyond {
+    fn new(group: &Group, subjects: &[Subject]) -> Self {
+        let subject = &subjects[group.scenario];
+        Self {
+            signature: group.failure.signature.clone(),
+            scenario: subject.scenario.name.clone(),
+            seed: group.seed.map(format_seed),
+            replay: group.seed.map(|seed| subject.replay_of(seed, &group.failure)),
+        }
+    }
+}
+
+impl Cost {
+    fn new(total: &Tally, report: &SweepReport, jobs: usize) -> Self {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        let wall_ms = millis(report.wall);
+        let cpu_ms = report.cpu.map_or(wall_ms.saturating_mul(jobs as u64), millis);
+        Self {
+            jobs,
+            wall_ms,
+            cpu_ms,
+            cpu_measured: report.cpu.is_some(),
+            is_whole: report.is_time_whole,
+            runs_per_1000_cpu_seconds: (total.runs + total.verified).saturating_mul(1_000_000) / cpu_ms.max(1),
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! The result of a sweep: as JSON, as text, as a page and as a CI suite.
+
+pub mod document;
+mod page;
+pub mod stored;
+mod text;
+mod thin;
+
+use crate::artifacts;
+use crate::shrink::ShrinkSummary;
+use crate::sweep::document::{FailureGroup, SweepResult};
+use crate::sweep::stored::ReplaySpec;
+use squall_base::notices::{Notices, attempt};
+use squall_base::seed::format_seed;
+use squall_search::subject::Subject;
+use squall_search::sweep::{Group, SweepReport};
+use std::path::{Path, PathBuf};
+
+/// Writes the results to a directory as JSON and HTML, and reports the page's path.
+pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
+    let written = attempt(notices, || {
+        artifacts::write_json(out, result)?;
+        artifacts::write_report(out, &result.page(out))
+    });
+    if let Some(path) = written {
+        notices.notice(&format_args!("report      {}", path.display()));
+    }
+}
+
+/// What was saved of a failure.
+#[derive(Clone, Debug, Default)]
+pub struct SavedFailure {
+    /// The directory with its files.
+    pub folder: Option<PathBuf>,
+    /// The result of shrinking it.
+    pub shrunk: Option<ShrinkSummary>,
+}
+
+/// Returns the report's failures, each with the artifacts that `keep` produces.
+pub fn list_failures(
+    subjects: &[Subject],
+    report: &SweepReport,
+    keep: impl Fn(&Subject, &Group, u64) -> SavedFailure,
+) -> Vec<FailureGroup> {
+    let write = |group: &Group| {
+        let subject = &subjects[group.scenario];
+        let saved = group.seed.map(|seed| keep(subject, group, seed)).unwrap_or_default();
+        FailureGroup {
+            signature: group.failure.signature.clone(),
+            count: group.count,
+            scenario: subject.scenario.name.clone(),
+            seed: group.seed.map(format_seed),
+            replay: group.seed.map(|seed| subject.replay_of(seed, &group.failure)),
+            run: ReplaySpec::of(subject),
+            failure: group.failure.clone(),
+            artefacts: saved.folder,
+            shrunk: saved.shrunk,
+        }
+    };
+    report.groups.iter().map(write).collect()
+}

@@ -1,0 +1,396 @@
+//! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
+//! requests.
+
+use crate::artifacts;
+use crate::counts::Counts;
+use crate::html::{STYLE, escape, pair_map};
+use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
+use squall_base::text::style::strip_str;
+use squall_base::text::{grouped, span};
+use squall_engine::recovery::Milestone;
+use squall_engine::tally::{RECOVERY_BOUNDS, Recoveries};
+use squall_story::view::hash_of;
+use std::fmt::Write as _;
+use std::io::Read as _;
+use std::path::Path;
+
+/// The maximum numbers of scenarios per table and of failures. The rest are in `results.json`.
+const ROWS_MAX: usize = 500;
+
+const FAILURES_MAX: usize = 100;
+
+/// The maximum size of an embedded story, in bytes.
+const STORY_MAX: u64 = 100 << 10;
+
+/// The legend of [`shade`].
+const SHADES: &str = "<span class=\"h1\"></span>any<span class=\"h2\"></span>5 %<span class=\"h3\"></span>25 %\
+                      <span class=\"h4\"></span>60 %<span class=\"h5\"></span>95 %";
+
+impl SweepResult {
+    /// Renders the page, with links relative to the directory `out`.
+    pub(super) fn page(&self, out: &Path) -> String {
+        let verdict = self.verdict_line();
+        let verdict = escape(strip_str(verdict.trim_end()).to_string().as_str());
+        let mood = if self.verdict == "pass" { "good" } else { "bad" };
+        let mut page = format!(
+            "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
+             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+             <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'sha256-{}'\">\n\
+             <title>{verdict} · Squall</title>\n<style>{STYLE}</style>\n\
+             <h1 class=\"{mood}\">{verdict}</h1>\n<p class=\"soft\">{}</p>\n",
+            hash_of(STYLE),
+            escape(self.tool)
+        );
+        page.extend(
+            self.missing
+                .iter()
+                .map(|missing| format!("<p class=\"bad\">Missing: {}</p>\n", escape(missing))),
+        );
+        page += &self.numbers();
+        page += &self
+            .risk()
+            .map_or_else(String::new, |risk| format!("<p class=\"soft\">{risk}</p>\n"));
+        page += &self.failed(out);
+        page += &self.known(out);
+        page += &self.recovered();
+        page += &self.compared();
+        page += &self.heat("Fault classes", "fired", |row| (&row.runs_with_fault, &row.faults));
+        page += &self.heat("Situations", "was reached", |row| {
+            (&row.runs_with_situation, &row.situations)
+        });
+        page + &pair_map(&self.pairs) + "</html>\n"
+    }
+
+    fn numbers(&self) -> String {
+        let (total, time) = (&self.total, &self.time);
+        let numbers = [
+            ("runs", grouped(total.runs)),
+            ("failed", grouped(total.failed)),
+            ("run twice and compared", grouped(total.verified)),
+            ("events", grouped(total.events)),
+            ("simulated", span(u128::from(total.simulated_ms) * 1_000_000)),
+            ("client operations", grouped(total.operations)),
+        ];
+        let took = [
+            (
+                if self.is_merged { "longest shard" } else { "took" },
+                span(u128::from(time.wall_ms) * 1_000_000),
+            ),
+            ("CPU time", span(u128::from(time.cpu_ms) * 1_000_000)),
+        ];
+        let took = took.into_iter().filter(|_| time.is_whole);
+        let mut page = "<dl>".to_owned();
+        for (name, number) in numbers.into_iter().chain(took) {
+            let _ = write!(page, "<div><dt>{name}</dt><dd>{number}</dd></div>");
+        }
+        page + "</dl>\n"
+    }
+
+    fn failed(&self, out: &Path) -> String {
+        if self.failures.is_empty() {
+            return String::new();
+        }
+        let mut page = "<h2>What failed</h2>\n".to_owned();
+        let shown = self.failures.iter().take(FAILURES_MAX);
+        page.extend(shown.map(|group| group.article(out)));
+        page + &left_out(self.failures.len(), FAILURES_MAX, "signatures")
+    }
+
+    /// Renders the failures of a campaign's earlier nights that still fail.
+    fn known(&self, out: &Path) -> String {
+        if self.known.is_empty() {
+            return String::new();
+        }
+        let mut page = "<h2>What failed before, and still does</h2>\n".to_owned();
+        let shown = self.known.iter().take(FAILURES_MAX);
+        page.extend(shown.map(|group| group.article(out)));
+        page + &left_out(self.known.len(), FAILURES_MAX, "failures")
+    }
+
+    /// Renders a histogram of recovery times for each milestone.
+    fn recovered(&self) -> String {
+        let all = &self.total.recoveries;
+        if all.iter().flatten().all(|runs| *runs == 0) {
+            return String::new();
+        }
+        let mut page = "<h2>Recovery after the faults</h2>\n<p class=\"soft\">Runs by the number of election timeouts needed to reach each \
+                        milestone.</p>\n<div class=\"charts\">"
+            .to_owned();
+        for (milestone, runs) in Milestone::ALL.into_iter().zip(all) {
+            let _ = write!(page, "<div><p>{}</p>{}</div>", milestone.about(), chart(runs));
+        }
+        page + "</div>\n"
+    }
+
+    fn compared(&self) -> String {
+        let head = [
+            "runs",
+            "failed",
+            "events",
+            "simulated",
+            "operations",
+            "of unknown outcome",
+            "slowest recovery",
+        ];
+        let mut page = "<h2>Scenarios</h2>\n<div class=\"wide\"><table><thead><tr><th>scenario</th>".to_owned();
+        page.extend(head.map(|name| format!("<th>{name}</th>")));
+        page += "</tr></thead>\n";
+        for row in self.scenarios.iter().take(ROWS_MAX) {
+            let slowest = match row.slowest_recovery.last() {
+                0 => "–".to_owned(),
+                timeouts => grouped(timeouts),
+            };
+            let cells = [
+                grouped(row.runs),
+                grouped(row.failed),
+                grouped(row.events),
+                span(u128::from(row.simulated_ms) * 1_000_000),
+                grouped(row.operations),
+                grouped(row.unknown_outcomes),
+                slowest,
+            ];
+            let mood = if row.failed > 0 { " class=\"bad\"" } else { "" };
+            let _ = write!(page, "<tr><th{mood}>{}</th>", escape(&row.name));
+            page.extend(cells.map(|cell| format!("<td>{cell}</td>")));
+            page += "</tr>\n";
+        }
+        page + "</table></div>\n" + &left_out(self.scenarios.len(), ROWS_MAX, "scenarios")
+    }
+
+    /// Renders a heat map by scenario. For each item, `counts` returns the number of runs with it and its total count.
+    fn heat<'a>(
+        &'a self,
+        title: &str,
+        verb: &str,
+        counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts),
+    ) -> String {
+        let all = &counts(&self.total).0.0;
+        let is_told = |name: &str, runs: u64| {
+            runs > 0
+                || self
+                    .scenarios
+                    .iter()
+                    .any(|row| row.musts.iter().any(|must| must == name))
+        };
+        let told = all.iter().filter(|(name, runs)| is_told(name, *runs));
+        let columns: Vec<&str> = told.map(|(name, _)| *name).collect();
+        if columns.is_empty() {
+            return String::new();
+        }
+        let mut page = format!(
+            "<h2>{title}</h2>\n<p class=\"soft key\">The share of a scenario's runs in which each {verb}:{SHADES}\
+             <span class=\"never\"></span>expected, but never seen</p>\n<div class=\"wide\"><table class=\"heat\"><thead><tr><th>scenario</th>"
+        );
+        page.extend(columns.iter().map(|name| format!("<th>{}</th>", escape(name))));
+        page += "</tr></thead>\n";
+        for row in self.scenarios.iter().take(ROWS_MAX) {
+            let (runs, times) = counts(row);
+            let _ = write!(page, "<tr><th>{}</th>", escape(&row.name));
+            for &name in &columns {
+                let (with, times) = (runs.get(name), times.get(name));
+                let must = row.runs > 0 && row.musts.iter().any(|must| must == name);
+                page += &match (with, must) {
+                    (0, false) => "<td></td>".to_owned(),
+                    (0, true) => format!("<td class=\"never\" title=\"{name}: never in {} runs\"></td>", row.runs),
+                    _ => format!(
+                        "<td class=\"h{}\" title=\"{name}: in {with} of {} runs, {times} times\"></td>",
+                        shade(with, row.runs),
+                        row.runs
+                    ),
+                };
+            }
+            page += "</tr>\n";
+        }
+        page + "</table></div>\n"
+    }
+}
+
+impl FailureGroup {
+    fn article(&self, out: &Path) -> String {
+        let seed = self.seed.as_deref().unwrap_or("(whole sweep)");
+        let mut page = format!(
+            "<article><h3>{}</h3>\n<p>{}</p>\n<p class=\"soft\">{}, seed {seed}{}</p>\n",
+            escape(&self.signature),
+            escape(&self.failure.message),
+            escape(&self.scenario),
+            match self.count {
+                0 => String::new(),
+                1 => "; one run failed this way".to_owned(),
+                count => format!("; {} runs failed this way", grouped(count)),
+            }
+        );
+        if let Some(replay) = &self.replay {
+            let _ = writeln!(page, "<pre>{}</pre>", escape(replay));
+        }
+        if let Some(folder) = &self.artefacts {
+            // The page is next to the `failures` directory.
+            let linked = folder.strip_prefix(out).unwrap_or(folder);
+            let files = [
+                (artifacts::PAGE, "view"),
+                ("capsule.json", "the smallest run"),
+                ("trace.jsonl.zst", "the whole trace"),
+                ("history.jsonl", "what the clients saw"),
+                ("summary.md", "summary"),
+            ];
+            let links = files.into_iter().filter(|(name, _)| folder.join(name).is_file());
+            let links = links.map(|(name, about)| {
+                let path = linked.join(name).display().to_string();
+                format!("<a href=\"{}\">{about}</a>", escape(&path))
+            });
+            let _ = writeln!(page, "<p>{}</p>", links.collect::<Vec<_>>().join(" · "));
+            if let Some(story) = story(&folder.join(artifacts::STORY)) {
+                let _ = writeln!(
+                    page,
+                    "<details open><summary>How it happened</summary>{}</details>",
+                    explanation(&story)
+                );
+            }
+        }
+        page + "</article>\n"
+    }
+}
+
+/// Renders an explanation: its steps as a list that wraps on a phone, and the rest with its tables preformatted.
+fn explanation(story: &str) -> String {
+    /// A line that is indented this far continues the step before it.
+    const CONTINUED: &str = "          ";
+    let Some((before, rest)) = story.split_once("\nHow it happened\n") else {
+        return format!("<pre>{}</pre>", escape(story));
+    };
+    let (steps, after) = rest.split_once("\n\n").unwrap_or((rest, ""));
+    let mut list = String::new();
+    for line in steps.lines() {
+        list += if line.starts_with(CONTINUED) { " " } else { "<li>" };
+        list += &escape(line.trim());
+    }
+    format!(
+        "<pre>{}</pre><ol>{list}</ol><pre>{}</pre>",
+        escape(before),
+        escape(after)
+    )
+}
+
+/// Reads a story file. Returns `None` if it is missing or not text.
+fn story(path: &Path) -> Option<String> {
+    let mut story = Vec::new();
+    let file = std::fs::File::open(path).ok()?;
+    file.take(STORY_MAX).read_to_end(&mut story).ok()?;
+    Some(String::from_utf8_lossy(&story).into_owned())
+}
+
+/// Renders one bar per recovery bound.
+fn chart(runs: &Recoveries) -> String {
+    const WIDTH: usize = 34;
+    const HEIGHT: u64 = 60;
+    let most = runs.iter().copied().max().unwrap_or(0).max(1);
+    let mut svg = format!(
+        "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"runs by election timeouts\">",
+        runs.len() * WIDTH,
+        HEIGHT + 16
+    );
+    for (place, &count) in runs.iter().enumerate() {
+        // Round up so that a single run is visible.
+        let height = (count * HEIGHT).div_ceil(most);
+        let (x, y) = (place * WIDTH, HEIGHT - height);
+        let within = RECOVERY_BOUNDS
+            .get(place)
+            .map_or_else(|| "more".to_owned(), |bound| format!("≤{bound}"));
+        let _ = write!(
+            svg,
+            "<rect x=\"{}\" y=\"{y}\" width=\"{}\" height=\"{height}\"><title>{within}: {} runs</title></rect>\
+             <text x=\"{}\" y=\"{}\" text-anchor=\"middle\">{within}</text>",
+            x + 1,
+            WIDTH - 2,
+            grouped(count),
+            x + WIDTH / 2,
+            HEIGHT + 12
+        );
+    }
+    svg + "</svg>"
+}
+
+/// Returns a shade from 1 (any run at all) to 5 (nearly all runs).
+fn shade(with: u64, runs: u64) -> usize {
+    const FROM_PERCENT: [u64; 4] = [5, 25, 60, 95];
+    1 + FROM_PERCENT
+        .iter()
+        .filter(|percent| with * 100 >= *percent * runs)
+        .count()
+}
+
+fn left_out(all: usize, shown: usize, what: &str) -> String {
+    if all <= shown {
+        return String::new();
+    }
+    format!(
+        "<p class=\"soft\">{} more {what} are in results.json.</p>\n",
+        grouped((all - shown) as u64)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_base::text::layout::Layout;
+    use squall_engine::situations::{Situation, Situations};
+    use squall_engine::tally::Tally;
+    use squall_search::subject::Loader;
+    use squall_search::sweep::SweepReport;
+
+    #[test]
+    fn the_steps_of_a_story_are_a_list() {
+        let story = "FAIL\n\nHow it happened\n  1 s  n0  a <\n           b\n  2 s  n1  c\n\ntable";
+        assert_eq!(
+            explanation(story),
+            "<pre>FAIL\n</pre><ol><li>1 s  n0  a &lt; b<li>2 s  n1  c</ol><pre>table</pre>"
+        );
+    }
+
+    /// A system may reach situations that it has not declared, and then each scenario lists only those that it reached.
+    #[test]
+    fn scenarios_may_list_different_situations() {
+        raft_kv::known();
+        let names = ["calm", "storm"].map(str::to_owned);
+        let subjects = Loader::new(squall_engine::system::default())
+            .load_all(&names)
+            .unwrap_or_else(|_| panic!("they are built in"));
+        let tally = |situation| {
+            let mut situations = Situations::default();
+            situations.reached(situation, 1);
+            Tally {
+                runs: 1,
+                situations,
+                runs_with_situation: situations,
+                ..Tally::default()
+            }
+        };
+        let report = SweepReport {
+            scenarios: vec![tally(Situation::SplitVote), tally(Situation::LeaderElected)],
+            ..SweepReport::default()
+        };
+        let result = SweepResult::new(&subjects, &report, Vec::new(), 1);
+        let page = result.page(Path::new("nowhere"));
+        let row = |name: &str| {
+            let start = format!("<tr><th>{name}</th>");
+            page.lines().rfind(|line| line.starts_with(&start)).unwrap().to_owned()
+        };
+        assert!(row("calm").contains("split-vote: in 1 of 1") && !row("calm").contains("leader-elected: in"));
+        assert!(row("storm").contains("leader-elected: in 1 of 1") && !row("storm").contains("split-vote: in"));
+        assert!(result.text(true, Layout::PLAIN).contains("split-vote"));
+    }
+
+    #[test]
+    fn a_shade_grows_with_the_share_of_runs() {
+        assert_eq!([1, 5, 25, 60, 95, 100].map(|with| shade(with, 100)), [1, 2, 3, 4, 5, 5]);
+        assert_eq!(shade(1, 1_000_000), 1);
+    }
+
+    #[test]
+    fn a_chart_shows_a_single_run_beside_many() {
+        let mut runs = Recoveries::default();
+        (runs[0], runs[3]) = (100_000, 1);
+        let svg = chart(&runs);
+        assert!(svg.contains("height=\"60\"><title>≤1: 100,000 runs"), "{svg}");
+        assert!(svg.contains("height=\"1\"><title>≤8: 1 runs"), "{svg}");
+    }
+}

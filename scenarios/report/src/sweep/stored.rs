@@ -1,0 +1,201 @@
+//! Reads back what a sweep has written: the runs that failed, and the files of a shard's failures.
+
+use crate::shrink::ShrinkSummary;
+use crate::sweep::SavedFailure;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_base::file_error::FileError;
+use squall_base::notices::{Notices, attempt};
+use squall_base::seed::parse_seed;
+use squall_base::shell::split_quoted;
+use squall_engine::system::Info;
+use squall_search::campaign;
+use squall_search::error::LoadError;
+use squall_search::shard_folders::ShardOutput;
+use squall_search::store::failures;
+use squall_search::subject::{Loader, Subject};
+use squall_search::sweep::Group;
+use squall_search::sweep::isolate::PROCESS;
+use std::path::Path;
+
+/// The arguments in `results.json` that reproduce a failure's run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+pub(super) struct ReplaySpec {
+    /// The scenario's built-in name or path, as given on the command line.
+    scenario: String,
+    /// The `--set` overrides.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    set: Vec<(String, String)>,
+    /// The planted bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    bug: Option<String>,
+}
+
+impl ReplaySpec {
+    pub(super) fn of(subject: &Subject) -> Self {
+        Self {
+            scenario: subject.name.clone(),
+            set: subject.set.clone(),
+            bug: subject.bug.map(|bug| bug.id.to_owned()),
+        }
+    }
+
+    /// Reads `squall run SCENARIO --seed SEED [--set KEY=VALUE]… [--bug ID]`, the only form in which the first release
+    /// recorded a run.
+    fn parse(line: &str) -> Option<Self> {
+        let words = split_quoted(line)?;
+        let [_, command, scenario, options @ ..] = words.as_slice() else {
+            return None;
+        };
+        let mut spec = Self {
+            scenario: scenario.clone(),
+            set: Vec::new(),
+            bug: None,
+        };
+        for option in options.chunks(2) {
+            let [flag, value] = option else { return None };
+            match flag.as_str() {
+                "--seed" => {}
+                "--bug" => spec.bug = Some(value.clone()),
+                "--set" => {
+                    let (key, value) = value.split_once('=')?;
+                    spec.set.push((key.to_owned(), value.to_owned()));
+                }
+                _ => return None,
+            }
+        }
+        (command == "run").then_some(spec)
+    }
+
+    /// Converts a run from a campaign's ledger.
+    pub(super) fn known(run: &campaign::RunSpec) -> Self {
+        Self {
+            scenario: run.scenario.clone(),
+            set: run.set.clone(),
+            bug: run.bug.clone(),
+        }
+    }
+}
+
+/// The part of `results.json` that this module reads.
+#[derive(Deserialize)]
+struct Results {
+    failures: Vec<FailureEntry>,
+}
+
+#[derive(Deserialize)]
+struct FailureEntry {
+    signature: String,
+    /// The first release wrote only `replay`.
+    run: Option<ReplaySpec>,
+    replay: Option<String>,
+    seed: Option<String>,
+}
+
+/// The failures of the last sweep.
+pub struct LastFailures {
+    /// The scenarios, each with the first seed of each signature.
+    pub runs: Vec<(Subject, Vec<u64>)>,
+    /// Whether any of them was a process-level failure.
+    pub is_harmful: bool,
+}
+
+/// Reads the failures of the sweep in a directory.
+///
+/// # Errors
+/// Fails if the directory has no readable results, no seed failed, or a scenario no longer exists.
+pub fn read_last_failures(folder: &Path, system: &'static Info) -> Result<LastFailures, LoadError> {
+    let path = folder.join("results.json");
+    let text = std::fs::read_to_string(&path).map_err(|error| FileError::Unreadable {
+        path: path.clone(),
+        error,
+    })?;
+    let results: Results = serde_json::from_str(&text).map_err(|error| FileError::BadFile {
+        path: path.clone(),
+        what: format!("these are not sweep results that can be rerun: {error}"),
+    })?;
+    let mut runs: Vec<(ReplaySpec, Vec<u64>)> = Vec::new();
+    let is_harmful = results
+        .failures
+        .iter()
+        .any(|kept| kept.signature.starts_with(&format!("{PROCESS}/")));
+    for kept in results.failures {
+        let Some(seed) = kept.seed.and_then(|text| parse_seed(&text).ok()) else {
+            continue;
+        };
+        let Some(spec) = kept.run.or_else(|| ReplaySpec::parse(kept.replay.as_deref()?)) else {
+            return Err(FileError::BadFile {
+                path,
+                what: format!(
+                    "the failure {} has no `run`, and its `replay` is no `run` command: sweep its seed again",
+                    squall_base::plain::line(&kept.signature)
+                ),
+            }
+            .into());
+        };
+        match runs.iter_mut().find(|(run, _)| *run == spec) {
+            Some((_, seeds)) => seeds.push(seed),
+            None => runs.push((spec, vec![seed])),
+        }
+    }
+    if runs.is_empty() {
+        return Err(LoadError::Nothing(format!(
+            "{}: no seed failed in that sweep: there is nothing to run again",
+            path.display()
+        )));
+    }
+    let load = |(run, seeds): (ReplaySpec, Vec<u64>)| {
+        let loader = Loader {
+            system,
+            set: &run.set,
+            bug: run.bug.as_deref(),
+        };
+        Ok((loader.load(&run.scenario)?, seeds))
+    };
+    let runs = runs.into_iter().map(load).collect::<Result<_, LoadError>>()?;
+    Ok(LastFailures { runs, is_harmful })
+}
+
+/// Copies a failure's artifacts from its shard to `out`. Returns `None` if the shard was killed before saving them.
+pub fn copy_failure(shards: &[ShardOutput], group: &Group, out: &Path, notices: &dyn Notices) -> Option<SavedFailure> {
+    let has = |shard: &&ShardOutput| shard.kept.begun.groups().iter().any(|known| known.seed == group.seed);
+    let shard = shards.iter().find(has)?;
+    let [from, to] = [&shard.folder, out].map(|out| failures::folder_of(out, &group.failure.signature));
+    // The results are written last.
+    if !from.is_dir() || !shard.folder.join("results.json").is_file() {
+        return None;
+    }
+    let is_copied = attempt(notices, || failures::copy(&from, &to)).is_some();
+    let shrunk = read_shrunk(shard, group);
+    Some(match is_copied {
+        true => SavedFailure {
+            shrunk: shrunk.map(|shrunk| shrunk.moved(&to)),
+            folder: Some(to),
+        },
+        // The shard's own files will do.
+        false => SavedFailure {
+            shrunk,
+            folder: Some(from),
+        },
+    })
+}
+
+/// Reads a failure's shrink result from a shard's `results.json`.
+fn read_shrunk(shard: &ShardOutput, group: &Group) -> Option<ShrinkSummary> {
+    #[derive(Deserialize)]
+    struct Results {
+        failures: Vec<Failure>,
+    }
+    #[derive(Deserialize)]
+    struct Failure {
+        signature: String,
+        shrunk: Option<ShrinkSummary>,
+    }
+    let text = std::fs::read_to_string(shard.folder.join("results.json")).ok()?;
+    let results: Results = serde_json::from_str(&text).ok()?;
+    let entry = results
+        .failures
+        .into_iter()
+        .find(|failure| failure.signature == group.failure.signature);
+    entry?.shrunk
+}

@@ -1,0 +1,303 @@
+//! A sweep's terminal output: the failures and a five-line summary, plus tables with `--verbose`.
+
+use crate::artifacts;
+use crate::counts::Counts;
+use crate::run::render_failure;
+use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
+use crate::sweep::thin;
+use squall_base::program;
+use squall_base::shell::quote;
+use squall_base::text::layout::Layout;
+use squall_base::text::style::{BAD, DIM, GOOD};
+use squall_base::text::table::Table;
+use squall_base::text::{compact, counted, grouped, indented, span};
+use std::fmt::Write as _;
+
+/// The width of a counter's name and total in a table.
+const LABEL_WIDTH: usize = 38;
+
+/// The width of a scenario's column in a table.
+const COLUMN_WIDTH: usize = 8;
+
+/// The indentation of a failure's details.
+const INDENT: usize = 5;
+
+impl SweepResult {
+    /// Renders the result for the terminal. With `all`, includes the coverage of each scenario.
+    pub fn text(&self, all: bool, layout: Layout) -> String {
+        let mut text = String::new();
+        if all {
+            text += &self.tables(layout);
+        }
+        for group in &self.failures {
+            text += &group.text(layout);
+        }
+        for beyond in &self.beyond {
+            let seed = beyond.seed.as_deref().unwrap_or_default();
+            let _ = writeln!(text, "also found {seed}  {}  {}", beyond.scenario, beyond.signature);
+            let _ = writeln!(text, "     replay: {}", beyond.replay.as_deref().unwrap_or_default());
+        }
+        text += &thin::text(&self.thin_coverage, all, layout);
+        for missing in &self.missing {
+            let _ = writeln!(text, "missing: {missing}");
+        }
+        text + &layout.fit(&self.verdict_line(), INDENT) + &layout.fit(&self.summary(layout), 12)
+    }
+
+    /// Renders the verdict, with the reason unless the sweep passed.
+    pub(super) fn verdict_line(&self) -> String {
+        let more = if self.stopped_early {
+            "; stopped early (--max-fail)"
+        } else {
+            ""
+        };
+        let runs = counted(self.total.runs, "run");
+        match self.verdict {
+            "pass" => {
+                let of = counted(self.scenarios.len() as u64, "scenario");
+                let twice = match self.total.verified {
+                    0 => String::new(),
+                    twice => format!(", {} of them twice", grouped(twice)),
+                };
+                let left = match self.out_of_time {
+                    0 => String::new(),
+                    left => format!("; --time was up before {} more", grouped(left)),
+                };
+                format!("{GOOD}PASS{GOOD:#} {runs} of {of}{twice}{left}\n")
+            }
+            "interrupted" => {
+                let failed = grouped(self.total.failed);
+                format!("{BAD}INTERRUPTED{BAD:#} after {runs}, {failed} failed\n")
+            }
+            "incomplete" => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed; the rest is missing\n"),
+            _ => format!("{BAD}FAIL{BAD:#} {}{more}\n", self.reasons()),
+        }
+    }
+
+    /// Describes why the sweep failed: failing runs, missing coverage, or both.
+    fn reasons(&self) -> String {
+        let signatures = self.failures.iter().filter(|group| group.count > 0).count() as u64;
+        let missing = self.failures.len() as u64 - signatures;
+        let runs = grouped(self.total.runs);
+        let failed = format!(
+            "{} of {runs} runs failed, {}",
+            grouped(self.total.failed),
+            counted(signatures, "signature")
+        );
+        let never = format!("{} never met", counted(missing, "expectation"));
+        let reasons = match (signatures, missing) {
+            (_, 0) => failed,
+            (0, _) => format!("{never}; none of {runs} runs failed by itself"),
+            _ => format!("{failed}; {never}"),
+        };
+        match self.known.len() as u64 {
+            0 => reasons,
+            known => format!("{reasons}; {} from earlier nights", counted(known, "open failure")),
+        }
+    }
+
+    /// Renders the summary of all runs.
+    fn summary(&self, layout: Layout) -> String {
+        let (total, time) = (&self.total, &self.time);
+        let rate = time.runs_per_1000_cpu_seconds;
+        let simulated = span(u128::from(total.simulated_ms) * 1_000_000);
+        let events = format!("{} events", grouped(total.events));
+        // A rate can only be computed if the time covers all runs.
+        let ran = if time.is_whole {
+            let took = match self.is_merged {
+                true => span(u128::from(time.cpu_ms) * 1_000_000) + " of CPU time",
+                false => span(u128::from(time.wall_ms) * 1_000_000),
+            };
+            let rate = format!("{}.{} runs per CPU second", grouped(rate / 1000), rate % 1000 / 100);
+            vec![format!("{simulated} simulated in {took}"), events, rate]
+        } else {
+            vec![format!("{simulated} simulated"), events]
+        };
+        let fired = &total.runs_with_fault;
+        let due = fired
+            .0
+            .iter()
+            .filter(|(name, runs)| *runs > 0 || self.due.contains(name));
+        let due = due.count() as u64;
+        let of = format!("of {} fired", counted_as(due, "class", "classes"));
+        let reached = &total.runs_with_situation;
+        let situations = format!("of {} reached", reached.0.len());
+        let mut text = layout.label("ran", &ran);
+        if due > 0 {
+            text += &layout.label("faults", &coverage_summary(fired, &of));
+        }
+        text += &layout.label("situations", &coverage_summary(reached, &situations));
+        if let Some(note) = thin::note(&self.thin_coverage) {
+            text += &layout.label("coverage", &[note]);
+        }
+        if let Some(slowest) = self.slowest() {
+            text += &layout.label("slowest", &[slowest]);
+        }
+        text
+    }
+
+    /// The scenario in which a run took longest to recover.
+    fn slowest(&self) -> Option<String> {
+        let slowest = self
+            .scenarios
+            .iter()
+            .max_by_key(|row| row.slowest_recovery.last())
+            .filter(|row| row.slowest_recovery.last() > 0)?;
+        let took = counted(slowest.slowest_recovery.last(), "election timeout");
+        Some(format!("{}, where a run took {took} to recover", slowest.name))
+    }
+
+    fn tables(&self, layout: Layout) -> String {
+        let mut text = self.runs_table();
+        text += &layout.fit(
+            "\nFault classes: in how many runs, and how often, each fired (! : expected, but never did)\n",
+            0,
+        );
+        text += &self.counts_table(|row| (&row.faults, &row.runs_with_fault), layout);
+        text += &layout.fit(
+            "\nSituations: in how many runs, and how often, each was reached (! : expected, but never was)\n",
+            0,
+        );
+        text += &self.counts_table(|row| (&row.situations, &row.runs_with_situation), layout);
+        text.push('\n');
+        let time = &self.time;
+        if time.is_whole && time.cpu_measured {
+            let _ = writeln!(
+                text,
+                "{DIM}{} of CPU time, summed over threads: {} simulated seconds per CPU second{DIM:#}\n",
+                span(u128::from(time.cpu_ms) * 1_000_000),
+                grouped(self.total.simulated_ms / time.cpu_ms.max(1)),
+            );
+        }
+        text + &self.risk().map_or_else(String::new, |risk| format!("{risk}\n\n"))
+    }
+
+    /// Bounds the failure rate after a passing sweep by the rule of three: if a share p of seeds fails, N runs all pass
+    /// with probability (1 - p)^N, which is below 5 % for p ≥ 3/N. Seeds that were used to fix the code say nothing
+    /// about others, so the sentence is conditional.
+    pub(super) fn risk(&self) -> Option<String> {
+        let one_in = self.total.runs.saturating_mul(1_000) / 2_996;
+        (self.verdict == "pass" && one_in > 1).then(|| {
+            format!(
+                "If these seeds are new to this code, fewer than 1 in {} runs fail, with 95 % confidence.",
+                grouped(one_in)
+            )
+        })
+    }
+
+    fn runs_table(&self) -> String {
+        let head = [
+            "#",
+            "scenario",
+            "runs",
+            "failed",
+            "twice",
+            "events",
+            "simulated",
+            "operations",
+            "unknown",
+        ];
+        let mut table = Table::new(2, head);
+        let total = (self.scenarios.len() > 1).then_some(&self.total);
+        for (number, row) in self.scenarios.iter().chain(total).enumerate() {
+            let number = if number < self.scenarios.len() {
+                (number + 1).to_string()
+            } else {
+                String::new()
+            };
+            let counts = [row.runs, row.failed, row.verified, row.events].map(grouped);
+            let [runs, failed, verified, events] = counts;
+            let simulated = span(u128::from(row.simulated_ms) * 1_000_000);
+            let [operations, unknown] = [row.operations, row.unknown_outcomes].map(grouped);
+            table.row([
+                number,
+                row.name.clone(),
+                runs,
+                failed,
+                verified,
+                events,
+                simulated,
+                operations,
+                unknown,
+            ]);
+        }
+        table.text()
+    }
+
+    /// Renders one row per counter and one numbered column per scenario, after a column with the total number of runs
+    /// that hit the counter.
+    fn counts_table<'a>(
+        &'a self,
+        counts: impl Fn(&'a ScenarioRow) -> (&'a Counts, &'a Counts),
+        layout: Layout,
+    ) -> String {
+        let mut text = String::new();
+        let columns = (layout.width - LABEL_WIDTH) / COLUMN_WIDTH;
+        for (block, rows) in self.scenarios.chunks(columns).enumerate() {
+            let numbers = (1..=rows.len()).map(|number| (block * columns + number).to_string());
+            let head = [String::new(), "runs".to_owned()];
+            let mut table = Table::new(1, head.into_iter().chain(numbers));
+            let (_, runs) = counts(&self.total);
+            for (name, runs) in &runs.0 {
+                let cell = |row: &'a ScenarioRow| match counts(row).0.get(name) {
+                    0 if row.runs > 0 && row.musts.iter().any(|must| must == name) => "!".to_owned(),
+                    count => compact(count),
+                };
+                let cells: Vec<String> = rows.iter().map(cell).collect();
+                if cells.iter().any(|cell| cell != &compact(0)) {
+                    let label = [(*name).to_owned(), compact(*runs)];
+                    table.row(label.into_iter().chain(cells));
+                }
+            }
+            text += &table.text();
+        }
+        text
+    }
+}
+
+impl FailureGroup {
+    fn text(&self, layout: Layout) -> String {
+        let seed = self.seed.as_deref().unwrap_or("(whole sweep)");
+        let mut text = render_failure(seed, &self.scenario, &self.failure, layout);
+        let mut line = |label: &str, said: &str| text += &indented(&format!("{label:<8}{said}"), INDENT);
+        if self.count > 0 {
+            line("runs:", &format!("{} with this signature", grouped(self.count)));
+        }
+        if let Some(shrunk) = &self.shrunk {
+            line("shrunk:", &shrunk.text());
+        }
+        if let Some(folder) = &self.artefacts {
+            let files = [("story:", artifacts::STORY), ("page:", artifacts::PAGE)];
+            for (label, name) in files {
+                let path = folder.join(name);
+                if path.is_file() {
+                    line(label, &path.display().to_string());
+                }
+            }
+            line("more:", &folder.display().to_string());
+            if folder.join(artifacts::PAGE).is_file() {
+                let folder = quote(&folder.display().to_string());
+                line("show:", &format!("{} explain {folder}", program::name()));
+                line("", &format!("{} view {folder} --open", program::name()));
+            }
+        }
+        if let Some(replay) = &self.replay {
+            line("replay:", replay);
+        }
+        text + "\n"
+    }
+}
+
+/// Describes how many items occurred, and the one that occurred in the fewest runs.
+fn coverage_summary(runs: &Counts, of: &str) -> Vec<String> {
+    let all: Vec<_> = runs.0.iter().filter(|(_, runs)| *runs > 0).collect();
+    let mut words = vec![format!("{} {of}", all.len())];
+    if let Some((name, runs)) = all.iter().min_by_key(|(_, runs)| *runs) {
+        words.push(format!("rarest: {name}, in {}", counted(*runs, "run")));
+    }
+    words
+}
+
+fn counted_as(count: u64, one: &str, many: &str) -> String {
+    format!("{} {}", grouped(count), if count == 1 { one } else { many })
+}

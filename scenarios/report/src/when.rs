@@ -1,0 +1,107 @@
+//! The moment at which a failure became inevitable, as JSON and as text.
+
+use crate::explanation;
+use serde::Serialize;
+use squall_base::text::layout::Layout;
+use squall_base::text::style::DIM;
+use squall_base::text::table::Table;
+use squall_search::forks::{Checkpoint, Forks};
+use squall_story::explain::{Sentence, between, span};
+use squall_story::timeline::Timeline;
+use std::fmt::Write as _;
+
+/// The maximum number of events shown between those two moments.
+const EVENTS_SHOWN_MAX: usize = 12;
+
+/// The JSON output of `squall explain --when`.
+#[derive(Debug, Serialize)]
+pub struct WhenResult {
+    /// `squall-when/1`.
+    schema: &'static str,
+    signature: String,
+    /// The true time of the failure, in nanoseconds.
+    failed_at: u64,
+    /// The true time at which a future that has not failed is abandoned, in nanoseconds.
+    until: u64,
+    /// The results of each checkpoint, in time order.
+    checkpoints: Vec<Checkpoint>,
+    /// The first checkpoint from which every future had the same failure; null if there is none.
+    inevitable_from: Option<u64>,
+    /// The last checkpoint at which some future avoided the failure; null if there is none.
+    avoidable_until: Option<u64>,
+    /// The events between those two checkpoints.
+    between: Vec<Sentence>,
+    /// Whether the time was up before all futures had been tried.
+    incomplete: bool,
+}
+
+impl WhenResult {
+    /// Builds the result of a search in the run that `timeline` shows.
+    pub fn new(forks: Forks, timeline: &Timeline<'_>, failed_at: u64) -> Self {
+        Self {
+            schema: "squall-when/1",
+            signature: timeline.trace.footer.verdict.clone(),
+            failed_at,
+            until: forks.until,
+            checkpoints: forks.checkpoints,
+            inevitable_from: forks.inevitable,
+            avoidable_until: forks.avoidable,
+            between: match (forks.avoidable, forks.inevitable) {
+                (Some(low), Some(high)) => between(timeline, low, high),
+                _ => Vec::new(),
+            },
+            incomplete: forks.incomplete,
+        }
+    }
+
+    /// Renders the result for the terminal.
+    pub fn text(&self, layout: Layout) -> String {
+        const BAR: u64 = 30;
+        let mut table = Table::new(0, ["from", "before the failure", "same", "of", "different"]);
+        for one in &self.checkpoints {
+            table.row([
+                seconds(one.t),
+                span(self.failed_at - one.t),
+                one.same.to_string(),
+                one.futures.to_string(),
+                one.otherwise.to_string(),
+            ]);
+        }
+        let mut text = format!(
+            "{DIM}Futures from moments of the run, until {}: how many fail with {}{DIM:#}\n",
+            seconds(self.until),
+            self.signature
+        );
+        let bars = self
+            .checkpoints
+            .iter()
+            .map(|one| "█".repeat((one.same * BAR / one.futures.max(1)) as usize));
+        let rows = table.text();
+        for (line, bar) in rows.lines().zip(std::iter::once(String::new()).chain(bars)) {
+            let _ = writeln!(text, "  {}", format!("{line}  {bar}").trim_end());
+        }
+        text.push('\n');
+        match (self.avoidable_until, self.inevitable_from) {
+            (Some(low), Some(high)) => {
+                let _ = writeln!(
+                    text,
+                    "Inevitable from {} on, {} before the failure; at {} it could still be avoided. In between:",
+                    seconds(high),
+                    span(self.failed_at - high),
+                    seconds(low)
+                );
+                text += &explanation::sentences(
+                    &self.between[self.between.len().saturating_sub(EVENTS_SHOWN_MAX)..],
+                    layout,
+                );
+            }
+            (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
+            _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",
+        }
+        text
+    }
+}
+
+fn seconds(t: u64) -> String {
+    format!("{}.{:06} s", t / 1_000_000_000, t % 1_000_000_000 / 1_000)
+}

@@ -1,0 +1,288 @@
+//! Finds the moment at which a failure became inevitable.
+//!
+//! The world is forked at checkpoints along the run, and many random futures of each are followed until slightly after
+//! the original failure. The share that fails in the same way measures how much was already decided at that checkpoint.
+
+use crate::subject::Subject;
+use serde::Serialize;
+use simulator::Time;
+use squall_base::clock::Stopwatch;
+use squall_engine::capsule::Capsule;
+use squall_engine::run::{Fork, LINEARIZABLE};
+use squall_engine::scenario::ScenarioError;
+use squall_engine::setup::Parameters;
+use squall_engine::swarm;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The distance from the last checkpoint to the failure, in nanoseconds. It doubles for each earlier checkpoint.
+const NEAREST: u64 = 500_000;
+
+/// The number of extra checkpoints between the last avoidable moment and the first inevitable one.
+const FINER: u64 = 8;
+
+/// The limits of the search.
+#[derive(Clone, Copy, Debug)]
+pub struct ForkBudget {
+    /// The number of futures per checkpoint.
+    pub futures: u32,
+    /// The wall time after which no more futures start.
+    pub time: Duration,
+    /// How much later than the run itself a future may fail, in nanoseconds.
+    pub slack: u64,
+    /// The number of threads.
+    pub jobs: usize,
+}
+
+/// The outcomes of the futures forked at one moment.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct Checkpoint {
+    /// True time, in nanoseconds.
+    pub t: u64,
+    /// Futures that were followed.
+    pub futures: u64,
+    /// Futures that failed with the same signature.
+    pub same: u64,
+    /// Futures that failed with a different signature.
+    pub otherwise: u64,
+}
+
+impl Checkpoint {
+    fn is_certain(&self) -> bool {
+        self.futures > 0 && self.same == self.futures
+    }
+}
+
+/// What the futures of a run's checkpoints have shown. Times are true time in nanoseconds.
+#[derive(Debug)]
+pub struct Forks {
+    /// The time at which a future that had not failed was abandoned.
+    pub until: u64,
+    /// The results of each checkpoint, in time order.
+    pub checkpoints: Vec<Checkpoint>,
+    /// The last checkpoint at which some future avoided the failure.
+    pub avoidable: Option<u64>,
+    /// The first checkpoint from which every future had the same failure.
+    pub inevitable: Option<u64>,
+    /// Whether the search ended before all futures had been tried.
+    pub incomplete: bool,
+}
+
+/// Follows a search's progress, from any thread.
+pub trait ForkObserver: Sync {
+    /// This many more futures are to be followed.
+    fn plan(&self, futures: u64);
+
+    /// One more future has been followed.
+    fn advance(&self);
+}
+
+/// Finds when the failure with `signature` at `failed_at` became inevitable.
+pub fn search_forks(
+    fork_source: &ForkSource,
+    signature: &str,
+    failed_at: u64,
+    effort: ForkBudget,
+    interrupted: &AtomicBool,
+    observer: &dyn ForkObserver,
+) -> Forks {
+    let search = ForkSearch {
+        fork_source,
+        parameters: fork_source.draw(),
+        judge: signature.starts_with(LINEARIZABLE),
+        signature,
+        until: failed_at.saturating_add(effort.slack),
+        effort,
+        watch: Stopwatch::start(),
+        interrupted,
+        observer,
+    };
+    let mut times: Vec<u64> = std::iter::successors(Some(NEAREST), |before| before.checked_mul(2))
+        .map_while(|before| failed_at.checked_sub(before))
+        .collect();
+    times.push(0);
+    times.reverse();
+    let mut checkpoints = search.try_checkpoints(&times);
+    let (mut avoidable, mut inevitable) = find_turn(&checkpoints);
+    if let (Some(low), Some(high)) = (avoidable, inevitable) {
+        let step = (high - low) / (FINER + 1);
+        let finer: Vec<u64> = (1..=FINER)
+            .map(|at| low + at * step)
+            .filter(|at| (low + 1..high).contains(at))
+            .collect();
+        checkpoints.extend(search.try_checkpoints(&finer));
+        checkpoints.sort_by_key(|checkpoint| checkpoint.t);
+        (avoidable, inevitable) = find_turn(&checkpoints);
+    }
+    let incomplete = checkpoints
+        .iter()
+        .any(|checkpoint| checkpoint.futures < u64::from(effort.futures));
+    Forks {
+        until: search.until,
+        checkpoints,
+        avoidable,
+        inevitable,
+        incomplete,
+    }
+}
+
+/// Returns the last checkpoint at which the failure was avoidable, and the one after it, if any.
+fn find_turn(checkpoints: &[Checkpoint]) -> (Option<u64>, Option<u64>) {
+    let tried: Vec<&Checkpoint> = checkpoints.iter().filter(|one| one.futures > 0).collect();
+    let last = tried.iter().rposition(|checkpoint| !checkpoint.is_certain());
+    let next = last.map_or(0, |last| last + 1);
+    (
+        last.map(|last| tried[last].t),
+        tried.get(next).map(|checkpoint| checkpoint.t),
+    )
+}
+
+/// The run to fork.
+#[derive(Debug)]
+pub enum ForkSource {
+    /// A seed, with the scenario that it draws.
+    Seed(Box<Subject>, u64),
+    /// A capsule.
+    Capsule(Box<Capsule>),
+}
+
+impl ForkSource {
+    /// Resolves the scenario that `seed` draws.
+    pub fn of_seed(mut subject: Subject, seed: u64) -> Result<Self, ScenarioError> {
+        subject.scenario = swarm::resolve(&subject.scenario, seed)?.into_owned();
+        Ok(Self::Seed(Box::new(subject), seed))
+    }
+
+    fn draw(&self) -> Parameters {
+        match self {
+            Self::Seed(subject, seed) => Parameters::new(&subject.scenario, *seed),
+            Self::Capsule(capsule) => Parameters {
+                damageable: capsule.run_plan.damageable,
+                ..Parameters::new(&capsule.scenario, 0)
+            },
+        }
+    }
+
+    fn start<'a>(&'a self, parameters: &'a Parameters) -> Option<Fork<'a>> {
+        match self {
+            Self::Seed(subject, seed) => Fork::new(&subject.scenario, parameters, *seed, subject.bug),
+            Self::Capsule(capsule) => {
+                Fork::with_run_plan((&capsule.scenario, &capsule.run_plan), parameters, capsule.bug)
+            }
+        }
+        .ok()
+    }
+}
+
+struct ForkSearch<'s> {
+    fork_source: &'s ForkSource,
+    parameters: Parameters,
+    judge: bool,
+    signature: &'s str,
+    until: u64,
+    effort: ForkBudget,
+    watch: Stopwatch,
+    interrupted: &'s AtomicBool,
+    observer: &'s dyn ForkObserver,
+}
+
+impl ForkSearch<'_> {
+    /// Follows futures from each of these times, on all threads.
+    #[expect(clippy::disallowed_methods, reason = "futures of one moment are independent")]
+    fn try_checkpoints(&self, times: &[u64]) -> Vec<Checkpoint> {
+        self.observer.plan(times.len() as u64 * u64::from(self.effort.futures));
+        let jobs = self.effort.jobs.max(1);
+        let parts: Vec<Vec<Checkpoint>> = std::thread::scope(|scope| {
+            let threads: Vec<_> = (0..jobs)
+                .map(|job| scope.spawn(move || self.run_share(times, job, jobs)))
+                .collect();
+            threads
+                .into_iter()
+                .map(|thread| thread.join().expect("a future's panic is its failure"))
+                .collect()
+        });
+        let sum = |at: usize| {
+            let zero = Checkpoint {
+                t: times[at],
+                ..Checkpoint::default()
+            };
+            parts
+                .iter()
+                .filter_map(|part| part.get(at))
+                .fold(zero, |sum, one| Checkpoint {
+                    t: sum.t,
+                    futures: sum.futures + one.futures,
+                    same: sum.same + one.same,
+                    otherwise: sum.otherwise + one.otherwise,
+                })
+        };
+        (0..times.len()).map(sum).collect()
+    }
+
+    /// Runs one thread's share: every `jobs`th future, cycling through the checkpoints.
+    fn run_share(&self, times: &[u64], job: usize, jobs: usize) -> Vec<Checkpoint> {
+        let Some(mut run) = self.fork_source.start(&self.parameters) else {
+            return Vec::new();
+        };
+        let mut forks = Vec::new();
+        for &t in times {
+            if run.advance(Time(t)).is_err() {
+                break;
+            }
+            forks.push((
+                run.copied(),
+                Checkpoint {
+                    t,
+                    ..Checkpoint::default()
+                },
+            ));
+        }
+        for number in (job..self.effort.futures as usize).step_by(jobs) {
+            for (fork, checkpoint) in &mut forks {
+                if self.watch.elapsed() > self.effort.time || self.interrupted.load(Ordering::Relaxed) {
+                    return forks.into_iter().map(|(_, checkpoint)| checkpoint).collect();
+                }
+                let failure = fork.future(number as u64, Time(self.until), self.judge);
+                let is_same = failure
+                    .as_ref()
+                    .is_some_and(|failure| failure.signature == self.signature);
+                checkpoint.futures += 1;
+                checkpoint.same += u64::from(is_same);
+                checkpoint.otherwise += u64::from(failure.is_some() && !is_same);
+                self.observer.advance();
+            }
+        }
+        forks.into_iter().map(|(_, checkpoint)| checkpoint).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_turn_is_after_the_last_checkpoint_that_leaves_a_way_out() {
+        let checkpoint = |t: u64, futures: u64, same: u64| Checkpoint {
+            t,
+            futures,
+            same,
+            otherwise: 0,
+        };
+        let of = |shares: &[(u64, u64)]| {
+            let all: Vec<_> = (0..)
+                .zip(shares)
+                .map(|(t, (futures, same))| checkpoint(t, *futures, *same))
+                .collect();
+            find_turn(&all)
+        };
+        assert_eq!(of(&[(9, 1), (9, 9), (9, 8), (9, 9), (9, 9)]), (Some(2), Some(3)));
+        assert_eq!(of(&[(9, 9), (9, 9)]), (None, Some(0)));
+        assert_eq!(of(&[(9, 1), (9, 2)]), (Some(1), None));
+        assert_eq!(
+            of(&[(9, 1), (0, 0), (9, 9)]),
+            (Some(0), Some(2)),
+            "what was not tried says nothing"
+        );
+        assert_eq!(of(&[]), (None, None));
+    }
+}

@@ -1,0 +1,151 @@
+//! Finds the commit that introduced a failure. Git chooses the commits. Each is built in a separate worktree and replays
+//! the failure's capsule, so a seed need not mean the same on every commit.
+
+use crate::commit::{git, short};
+use crate::error::LoadError;
+use serde::Serialize;
+use squall_base::file_error::FileError;
+use squall_base::notices::Notices;
+use squall_base::shell::quote;
+use squall_engine::verdict::FailureKind;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The outcomes of replaying the capsule at a commit.
+const PASSES: &str = "its capsule passes there";
+
+const FAILS: &str = "its capsule fails there";
+
+/// The exit code that makes `git bisect run` skip a commit.
+const SKIP: u8 = 125;
+
+/// A commit and its description.
+#[derive(Debug, Serialize)]
+pub struct Commit {
+    /// The full hash.
+    pub commit: String,
+    /// The subject line, author and date.
+    pub about: String,
+}
+
+/// A bisection in a temporary worktree, separate from the user's checkout.
+pub struct Bisection {
+    folder: tempfile::TempDir,
+    /// The shell command that builds `program`. The `replay` command then runs the capsule with it.
+    build: String,
+    program: PathBuf,
+    replay: String,
+}
+
+impl Bisection {
+    /// Checks out `good` in a new worktree. The shell command `build` makes `program` there, which replays `capsule`.
+    ///
+    /// # Errors
+    /// Fails if the worktree cannot be created.
+    pub fn begin(build: &str, program: &Path, capsule: &Path, good: &str) -> Result<Self, LoadError> {
+        let folder = tempfile::tempdir().map_err(|error| FileError::NotCreatable {
+            path: std::env::temp_dir(),
+            error,
+        })?;
+        let at = folder.path().join("commit").display().to_string();
+        git(Path::new("."), &["worktree", "add", "--detach", &at, good])?;
+        // A test failure marks the commit bad and a pass marks it good. Skip commits that cannot read the capsule.
+        let kinds = [
+            FailureKind::Safety,
+            FailureKind::Panic,
+            FailureKind::Liveness,
+            FailureKind::NonDeterminism,
+        ];
+        let codes = kinds.map(|kind| kind.exit_code().to_string()).join("|");
+        let replay = format!(
+            "./{} replay {} --expect pass --quiet >/dev/null\ncase $? in 0) exit 0;; {codes}) exit 1;; *) exit {SKIP};; esac",
+            quote(&program.display().to_string()),
+            quote(&capsule.display().to_string()),
+        );
+        Ok(Self {
+            folder,
+            build: build.to_owned(),
+            program: program.to_owned(),
+            replay,
+        })
+    }
+
+    fn at(&self) -> PathBuf {
+        self.folder.path().join("commit")
+    }
+
+    fn run_shell(&self, script: &str) -> Result<i32, LoadError> {
+        let mut command = Command::new("sh");
+        command
+            .args(["-c", script])
+            .current_dir(self.at())
+            .stdout(Stdio::null());
+        let status = command.status().map_err(LoadError::NoProcess)?;
+        Ok(status.code().unwrap_or(SKIP.into()))
+    }
+
+    /// Builds a commit, replays the capsule and describes the outcome.
+    fn try_commit(&self, commit: &str) -> Result<&'static str, LoadError> {
+        git(&self.at(), &["checkout", "--quiet", "--detach", commit])?;
+        if self.run_shell(&self.build)? != 0 {
+            return Ok("the build fails there");
+        }
+        if !self.at().join(&self.program).is_file() {
+            return Ok("the build does not produce --program there");
+        }
+        Ok(match self.run_shell(&self.replay)? {
+            0 => PASSES,
+            1 => FAILS,
+            _ => "the program there cannot run this capsule",
+        })
+    }
+
+    /// Returns the first bad commit, or several candidates if some commits cannot be tested.
+    pub fn first_bad(&self, good: &str, bad: &str, notices: &dyn Notices) -> Result<Vec<Commit>, LoadError> {
+        for (commit, wanted, what) in [(good, PASSES, "does not have"), (bad, FAILS, "has")] {
+            notices.notice(&format_args!("trying {}", short(commit)));
+            let is = self.try_commit(commit)?;
+            if is != wanted {
+                return Err(LoadError::Usage(format!(
+                    "{} should be a commit that {what} this failure, but {is}",
+                    short(commit)
+                )));
+            }
+        }
+        let at = self.at();
+        git(&at, &["bisect", "start", bad, good])?;
+        let test = format!("({}) || exit {SKIP}\n{}", self.build, self.replay);
+        // If Git cannot narrow the range to one commit, it fails and leaves the remaining range in its refs.
+        let run = git(&at, &["bisect", "run", "sh", "-c", &test]);
+        let left = git(
+            &at,
+            &["rev-list", "refs/bisect/bad", "--not", "--glob=refs/bisect/good-*"],
+        );
+        let _ = git(&at, &["bisect", "reset"]);
+        let left = left?;
+        let commits: Vec<&str> = if run.is_ok() {
+            left.lines().take(1).collect()
+        } else {
+            left.lines().collect()
+        };
+        if commits.is_empty() {
+            run?;
+        }
+        let told = |commit: &str| {
+            let about = git(&at, &["log", "-1", "--format=%s (%an, %as)", commit])?;
+            let commit = commit.to_owned();
+            Ok(Commit { commit, about })
+        };
+        commits.into_iter().map(told).collect()
+    }
+}
+
+impl Drop for Bisection {
+    fn drop(&mut self) {
+        // `TempDir` removes the directory anyway, and Git eventually prunes the worktree if this fails.
+        let _ = git(
+            Path::new("."),
+            &["worktree", "remove", "--force", &self.at().display().to_string()],
+        );
+    }
+}

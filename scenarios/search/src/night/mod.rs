@@ -1,0 +1,331 @@
+//! One night of a campaign: it retries the failures of earlier nights, then runs new seeds in batches and records them in
+//! the ledger. An observer shows the night and saves its failures.
+
+pub mod bisect;
+pub mod outcome;
+pub mod outlook;
+pub mod retry;
+pub mod weight;
+
+use crate::campaign::choice::{self, Share};
+use crate::campaign::{Batch, Entry, KnownFailure, Ledger};
+use crate::campaign::{Found, RunSpec};
+use crate::error::LoadError;
+use crate::night::retry::RetryResult;
+use crate::night::weight::Weight;
+use crate::store::corpus::CorpusEntry;
+use crate::store::failures;
+use crate::store::header::{Header, SweepRules, VERIFY_DEFAULT};
+use crate::store::ledger::{LedgerFile, LedgerWriter};
+use crate::subject::Subject;
+use crate::sweep::isolate::Limits;
+use crate::sweep::journal::Record;
+use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, SweepReport, sweep};
+use squall_base::clock::Stopwatch;
+use squall_base::notices::Notices;
+use squall_engine::shrink::Options;
+use squall_engine::system::Info;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The event budget of a scenario's first batch in a night. It doubles with each batch, so most of the night is spent
+/// in long batches.
+const EVENTS_FIRST: u64 = 250_000;
+
+/// The maximum event budget of a batch.
+const EVENTS_MAX: u64 = 1 << 28;
+
+/// The number of runs in a scenario's first batch, when their length is still unknown.
+const RUNS_FIRST: u64 = 4;
+
+/// What a night runs, and for how long. It ends at the first of its limits.
+pub struct NightPlan<'a> {
+    /// The campaign's directory.
+    pub folder: &'a Path,
+    /// The system that runs the scenarios of earlier nights, unless they name one.
+    pub system: &'static Info,
+    /// Tonight's scenarios.
+    pub subjects: &'a [Subject],
+    /// Capsules of failures that are not new, and need not be shrunk again.
+    pub corpus: &'a [CorpusEntry],
+    /// The limit on wall time.
+    pub time: Option<Duration>,
+    /// The limit on CPU time, summed over all threads.
+    pub cpu_time: Option<Duration>,
+    /// The limit on runs of new seeds.
+    pub runs: Option<u64>,
+    /// The first seed of a scenario that is new to the campaign.
+    pub first_seed: u64,
+    /// The number of threads.
+    pub jobs: usize,
+    /// The time limit for shrinking each new failure.
+    pub shrink_time: Duration,
+    /// The per-run limits for retried failures, if each run has its own process.
+    pub isolated: Option<Limits>,
+    /// Ends the night early when it is set.
+    pub interrupted: &'a AtomicBool,
+}
+
+/// How far a night's new seeds have come.
+#[derive(Clone, Copy, Debug)]
+pub struct NightProgress<'a> {
+    /// The scenario of the current batch.
+    pub scenario: &'a str,
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of failed runs.
+    pub failed: u64,
+    /// The time since the night began.
+    pub elapsed: Duration,
+}
+
+/// Shows a night as it happens, and saves its failures.
+pub trait NightObserver {
+    /// A failure of an earlier night was retried, and it is or was open.
+    fn report_retry(&mut self, result: &RetryResult, was_fixed: bool);
+
+    /// More runs are done.
+    fn report_progress(&mut self, progress: NightProgress<'_>);
+
+    /// A run had a failure that is new to the campaign or has regressed. The ledger has it already.
+    fn report_failure(&mut self, subject: &Subject, group: &Group);
+
+    /// A batch cannot be started, so the night ends.
+    fn report_error(&mut self, error: LoadError);
+
+    /// Writes the files of a failing seed, and shrinks it if there are options for that.
+    fn save_failure(&mut self, subject: &Subject, group: &Group, seed: u64, shrink: Option<Options>);
+}
+
+/// The state of a night in progress.
+pub struct NightRunner<'a> {
+    plan: NightPlan<'a>,
+    notices: &'a dyn Notices,
+    watch: Stopwatch,
+    /// Tonight's failures that are already in the corpus, as a map from signature to capsule path.
+    pub in_corpus: BTreeMap<String, String>,
+    /// The campaign's ledger.
+    pub book: LedgerFile,
+    /// The scenario index and report of each batch.
+    pub reports: Vec<(usize, SweepReport)>,
+}
+
+impl<'a> NightRunner<'a> {
+    /// Starts the night's clock without running anything.
+    pub fn new(plan: NightPlan<'a>, book: LedgerFile, notices: &'a dyn Notices) -> Self {
+        Self {
+            plan,
+            notices,
+            watch: Stopwatch::start(),
+            in_corpus: BTreeMap::new(),
+            book,
+            reports: Vec::new(),
+        }
+    }
+
+    /// Returns whether the time is up or a signal has arrived.
+    fn is_over(&self) -> bool {
+        self.plan.interrupted.load(Ordering::Relaxed) || self.left() == Some(Duration::ZERO)
+    }
+
+    /// Returns the remaining time, or `None` if only the number of runs is limited.
+    fn left(&self) -> Option<Duration> {
+        let (elapsed, jobs) = (self.watch.elapsed(), self.plan.jobs as u32);
+        let by_cpu = |budget: Duration| budget.saturating_sub(self.watch.cpu().unwrap_or(elapsed * jobs)) / jobs;
+        let by_clock = self.plan.time.map(|length| length.saturating_sub(elapsed));
+        self.plan.cpu_time.map(by_cpu).into_iter().chain(by_clock).min()
+    }
+
+    /// Runs new seeds until the night is over.
+    pub fn sweep(&mut self, weights: &[Weight], observer: &mut dyn NightObserver) {
+        let places: Vec<usize> = (0..weights.len()).filter(|place| weights[*place].weight > 0).collect();
+        let mut shares: Vec<Share> = places
+            .iter()
+            .map(|place| Share {
+                weight: weights[*place].weight,
+                events: 0,
+                before: self.runs_before(&self.plan.subjects[*place].name),
+            })
+            .collect();
+        // For each scenario: the events per run, and the event budget of the next batch.
+        let mut lengths = vec![(None, EVENTS_FIRST); places.len()];
+
+        let mut left = self.plan.runs.unwrap_or(u64::MAX);
+        while left > 0 && !self.is_over() {
+            let Some(next) = choice::next(&shares) else { break };
+            let (length, events) = lengths[next];
+            let count = length
+                .map_or(RUNS_FIRST, |length: u64| (events / length.max(1)).max(1))
+                .min(left);
+            let Some(report) = self.run_batch(places[next], count, observer) else {
+                break;
+            };
+            let tally = &report.scenarios[0];
+            left -= tally.runs.min(left);
+            // A scenario with no events would otherwise be chosen forever.
+            shares[next].events += tally.events.max(1);
+            lengths[next] = (Some(tally.events / tally.runs.max(1)), (events * 2).min(EVENTS_MAX));
+            self.reports.push((places[next], report));
+        }
+    }
+
+    /// Runs a scenario's next seeds, records the results and saves new failures. Returns `None` if the seeds cannot be
+    /// run.
+    fn run_batch(&mut self, place: usize, count: u64, observer: &mut dyn NightObserver) -> Option<SweepReport> {
+        let subject = &self.plan.subjects[place];
+        let first = self
+            .book
+            .ledger
+            .next_seed(&subject.name)
+            .unwrap_or(self.plan.first_seed);
+        let seeds = Seeds::Range { first, count };
+        let header = Header::new(
+            std::slice::from_ref(subject),
+            &seeds,
+            SweepRules {
+                verify_every: VERIFY_DEFAULT,
+                max_fail: 0,
+                isolated: subject.isolated,
+            },
+        );
+        let isolation = match header.isolation() {
+            Ok(isolation) => isolation,
+            Err(error) => {
+                observer.report_error(error);
+                return None;
+            }
+        };
+        let plan = Sweep {
+            scenarios: std::slice::from_ref(&subject.scenario),
+            seeds,
+            bug: subject.bug,
+            jobs: self.plan.jobs,
+            time: self.left(),
+            max_fail: 0,
+            verify_every: header.verify_every,
+            isolation: isolation.as_ref(),
+        };
+        let (ledger, writer) = self.book.parts();
+        let tallies = || self.reports.iter().map(|(_, report)| &report.scenarios[0]);
+        let mut display = BatchObserver {
+            subject,
+            ledger,
+            writer,
+            watch: self.watch,
+            runs_before: tallies().map(|tally| tally.runs).sum(),
+            failed_before: tallies().map(|tally| tally.failed).sum(),
+            observer: &mut *observer,
+            notices: self.notices,
+        };
+        let mut report = sweep(&plan, self.plan.interrupted, &mut display);
+        if report.scenarios[0].runs == 0 {
+            // The time ran out or a signal arrived before the first run started.
+            return None;
+        }
+
+        report.groups.retain(|group| group.seed.is_some());
+        let is_new = |group: &&Group| {
+            self.book
+                .ledger
+                .find(&group.failure.signature)
+                .is_none_or(|known| !known.is_open())
+        };
+        let new: Vec<Group> = report.groups.iter().filter(is_new).cloned().collect();
+        self.book.add(
+            Entry::Batch(Box::new(Batch {
+                scenario: subject.name.clone(),
+                set: subject.set.clone(),
+                first,
+                runs: report.scenarios[0].runs,
+                took: report.took(),
+                came: Record::of(&report),
+            })),
+            self.notices,
+        );
+        new.iter().for_each(|group| self.keep(subject, group, observer));
+        Some(report)
+    }
+
+    /// Writes a failure's artifacts and shrinks it.
+    fn keep(&mut self, subject: &Subject, group: &Group, observer: &mut dyn NightObserver) {
+        let shrink = Options {
+            jobs: self.plan.jobs,
+            time: Some(self.plan.shrink_time),
+            attempts: u64::MAX,
+        };
+        let (seed, out) = (group.seed.unwrap_or_default(), self.plan.folder);
+        let (bug, signature) = (subject.bug.map(|bug| bug.id), &group.failure.signature);
+        let known = self.plan.corpus.iter().find(|entry| entry.shows(bug, signature));
+        observer.save_failure(subject, group, seed, known.is_none().then_some(shrink));
+        if let Some(entry) = known {
+            // Later nights and `campaign bisect` run this copy.
+            if let Err(error) = failures::write_capsule(out, signature, &entry.capsule) {
+                self.notices.warn(&error);
+            }
+            self.in_corpus
+                .insert(signature.clone(), entry.path.display().to_string());
+        }
+    }
+
+    /// Returns the directory that an earlier night filled for a failure, if its files are those of this run.
+    pub fn find_earlier_folder(&self, subject: &Subject, group: &Group, seed: u64) -> Option<PathBuf> {
+        let signature = &group.failure.signature;
+        let known = self.book.ledger.find(signature)?;
+        let is_its = known.run.seed == seed && known.run.scenario == subject.name;
+        Some(failures::folder_of(self.plan.folder, signature)).filter(|folder| is_its && folder.is_dir())
+    }
+
+    fn runs_before(&self, scenario: &str) -> u64 {
+        let nights = self.book.ledger.nights.iter();
+        nights.filter_map(|past| Some(past.scenarios.get(scenario)?.runs)).sum()
+    }
+}
+
+/// Passes a batch's progress on, and records each failure in the ledger before it is reported.
+struct BatchObserver<'a> {
+    subject: &'a Subject,
+    /// The results of earlier batches and nights.
+    ledger: &'a Ledger,
+    writer: &'a mut LedgerWriter,
+    /// Measures the time since the night began.
+    watch: Stopwatch,
+    /// The runs of tonight's earlier batches.
+    runs_before: u64,
+    failed_before: u64,
+    observer: &'a mut dyn NightObserver,
+    notices: &'a dyn Notices,
+}
+
+impl SweepObserver for BatchObserver<'_> {
+    fn progress(&mut self, progress: &SweepProgress) {
+        self.observer.report_progress(NightProgress {
+            scenario: &self.subject.scenario.name,
+            runs: self.runs_before + progress.done,
+            failed: self.failed_before + progress.failed,
+            elapsed: self.watch.elapsed(),
+        });
+    }
+
+    fn found(&mut self, group: &Group) {
+        // An open failure has been reported once, and is only counted after that.
+        if self
+            .ledger
+            .find(&group.failure.signature)
+            .is_some_and(KnownFailure::is_open)
+        {
+            return;
+        }
+        let run = RunSpec {
+            scenario: self.subject.name.clone(),
+            set: self.subject.set.clone(),
+            bug: self.subject.bug.map(|bug| bug.id.to_owned()),
+            seed: group.seed.unwrap_or_default(),
+        };
+        let failure = group.failure.clone();
+        self.writer
+            .write(&Entry::Found(Box::new(Found { run, failure })), self.notices);
+        self.observer.report_failure(self.subject, group);
+    }
+}

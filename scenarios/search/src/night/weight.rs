@@ -1,0 +1,37 @@
+//! Each scenario's share of a night.
+
+use crate::campaign::Ledger;
+use crate::campaign::choice::{self, Reason};
+use crate::subject::Subject;
+use serde::Serialize;
+
+/// A scenario's share of the night.
+#[derive(Clone, Debug, Serialize)]
+pub struct Weight {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The weight relative to the other scenarios.
+    pub weight: u64,
+    /// The reasons for a raised weight.
+    pub because: Vec<&'static str>,
+}
+
+/// Computes a scenario's share of the night. `own` holds the user's `--weight` arguments.
+pub fn weigh(ledger: &Ledger, subject: &Subject, own: &[(String, u64)]) -> Weight {
+    let own = own
+        .iter()
+        .rev()
+        .find(|(name, _)| *name == subject.name)
+        .map_or(1, |(_, weight)| *weight);
+    // On the first night every scenario is new, so none gets a boost.
+    let reasons = if ledger.nights.is_empty() {
+        Vec::new()
+    } else {
+        choice::reasons(ledger, &subject.name)
+    };
+    Weight {
+        scenario: subject.name.clone(),
+        weight: reasons.iter().map(|reason| reason.factor()).product::<u64>() * own,
+        because: reasons.into_iter().map(Reason::about).collect(),
+    }
+}

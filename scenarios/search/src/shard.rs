@@ -1,0 +1,203 @@
+//! Cuts a sweep's seeds into shards: which part is this machine's (`--shard 2/8`, or `--shard auto` to ask the
+//! scheduler), and how many parts there should be.
+
+use crate::error::LoadError;
+use crate::store::header::Header;
+use crate::subject::Subject;
+use crate::sweep::{Group, Seeds, Sweep, SweepObserver, SweepProgress, sweep};
+use squall_engine::scenario::Scenario;
+use std::fmt;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+/// One of `of` parts of a seed range. The parts differ in size by at most one seed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Shard {
+    /// The shard's number, starting at 1.
+    number: u64,
+    /// The total number of shards.
+    of: u64,
+}
+
+/// For each scheduler: its name, the environment variables for the job index and job count, and the first index.
+const SCHEDULERS: [(&str, &str, &str, u64); 6] = [
+    ("Slurm", "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
+    ("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
+    ("CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
+    ("Buildkite", "BUILDKITE_PARALLEL_JOB", "BUILDKITE_PARALLEL_JOB_COUNT", 0),
+    ("Kubernetes", "JOB_COMPLETION_INDEX", "SQUALL_SHARDS", 0),
+    ("GNU parallel", "PARALLEL_SEQ", "SQUALL_SHARDS", 1),
+];
+
+impl Shard {
+    /// Parses `K/N` or `auto`.
+    ///
+    /// # Errors
+    /// Returns a message that explains the expected syntax.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        if text == "auto" {
+            return Self::scheduled(variable);
+        }
+        let wrong = || "write K/N for the K-th of N shards, as in 2/8, or `auto`".to_owned();
+        let parts = text.split_once('/').ok_or_else(wrong)?;
+        let count = |text: &str| text.parse::<u64>().map_err(|_| wrong());
+        Self::new(count(parts.0)?, count(parts.1)?).ok_or_else(wrong)
+    }
+
+    /// The shard `number`, counted from 1; `None` if there is no such shard.
+    pub fn new(number: u64, of: u64) -> Option<Self> {
+        (1..=of).contains(&number).then_some(Self { number, of })
+    }
+
+    /// Reads the shard from a scheduler's environment variables.
+    fn scheduled(variable: impl Fn(&str) -> Option<u64>) -> Result<Self, String> {
+        for (name, index, count, first) in SCHEDULERS {
+            let (Some(index), Some(of)) = (variable(index), variable(count)) else {
+                continue;
+            };
+            // Slurm array indices have a user-defined start and step.
+            let first = variable("SLURM_ARRAY_TASK_MIN")
+                .filter(|_| name == "Slurm")
+                .unwrap_or(first);
+            let step = variable("SLURM_ARRAY_TASK_STEP").filter(|step| name == "Slurm" && *step > 0);
+            let number = index.checked_sub(first).map(|index| index / step.unwrap_or(1) + 1);
+            let shard = number.and_then(|number| Self::new(number, of));
+            return shard.ok_or_else(|| format!("{name} says that this is job {index} of {of}, which is out of range"));
+        }
+        let known: Vec<String> = SCHEDULERS
+            .iter()
+            .map(|(name, index, count, _)| format!("{name} ({index} and {count})"))
+            .collect();
+        Err(format!(
+            "no scheduler says which shard this is; supported: {}. Write K/N instead",
+            known.join(", ")
+        ))
+    }
+
+    /// Returns this shard's part of `seeds`.
+    ///
+    /// # Errors
+    /// Fails if the seeds are not a bounded range, or if there are fewer seeds than shards.
+    pub fn part(self, seeds: &Seeds) -> Result<Seeds, String> {
+        let Seeds::Range { first, count } = *seeds else {
+            return Err("--shard splits a range of seeds: give one with --seeds A..B".to_owned());
+        };
+        if count == u64::MAX {
+            return Err("--shard needs to know where the seeds end: give them with --seeds A..B".to_owned());
+        }
+        if count < self.of {
+            return Err(format!("{count} seeds cannot be split among {} shards", self.of));
+        }
+        let at = |shard: u64| (u128::from(count) * u128::from(shard) / u128::from(self.of)) as u64;
+        let (from, to) = (at(self.number - 1), at(self.number));
+        Ok(Seeds::Range {
+            first: first.wrapping_add(from),
+            count: to - from,
+        })
+    }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the choice of shard does not affect any run, and clap reads only the variables declared to it"
+)]
+fn variable(name: &str) -> Option<u64> {
+    std::env::var(name).ok()?.parse().ok()
+}
+
+impl fmt::Display for Shard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.number, self.of)
+    }
+}
+
+/// The duration of the sample used to size the shards.
+const SAMPLE: Duration = Duration::from_secs(3);
+
+/// Times the first seeds locally and returns how many jobs are needed for each to take `time`.
+///
+/// # Errors
+/// Fails if runs are isolated and the path of the current executable is unknown.
+pub fn count_shards(subjects: &[Subject], header: &Header, time: Duration) -> Result<u64, LoadError> {
+    struct Silent;
+    impl SweepObserver for Silent {
+        fn progress(&mut self, _: &SweepProgress) {}
+        fn found(&mut self, _: &Group) {}
+    }
+    let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let isolation = header.isolation()?;
+    let plan = Sweep {
+        scenarios: &scenarios,
+        seeds: header.seeds.clone(),
+        bug: subjects.iter().find_map(|subject| subject.bug),
+        jobs: 1,
+        time: Some(SAMPLE),
+        max_fail: 0,
+        verify_every: 0,
+        isolation: isolation.as_ref(),
+    };
+    let report = sweep(&plan, &AtomicBool::new(false), &mut Silent);
+    let runs: u64 = report.scenarios.iter().map(|tally| tally.runs).sum();
+    let took = report.cpu.unwrap_or(report.wall).as_millis();
+    let all = u128::from(header.seeds.count()) * scenarios.len() as u128 * took / u128::from(runs.max(1));
+    Ok(u64::try_from(all.div_ceil(time.as_millis().max(1))).unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn a_shard_is_counted_from_one() {
+        assert_eq!(Shard::parse("2/8"), Ok(Shard { number: 2, of: 8 }));
+        for wrong in ["0/8", "9/8", "2", "2/", "/8", "-1/8", "a/b", ""] {
+            assert!(Shard::parse(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn schedulers_number_their_jobs_in_their_own_ways() {
+        let among = |variables: &[(&str, u64)]| {
+            Shard::scheduled(|name| {
+                variables
+                    .iter()
+                    .find(|(known, _)| *known == name)
+                    .map(|(_, value)| *value)
+            })
+        };
+        let slurm = [
+            ("SLURM_ARRAY_TASK_ID", 14),
+            ("SLURM_ARRAY_TASK_COUNT", 4),
+            ("SLURM_ARRAY_TASK_MIN", 10),
+            ("SLURM_ARRAY_TASK_STEP", 2),
+        ];
+        assert_eq!(among(&slurm), Ok(Shard { number: 3, of: 4 }));
+        let gitlab = [("CI_NODE_INDEX", 1), ("CI_NODE_TOTAL", 5)];
+        assert_eq!(among(&gitlab), Ok(Shard { number: 1, of: 5 }));
+        let kubernetes = [("JOB_COMPLETION_INDEX", 0), ("SQUALL_SHARDS", 3)];
+        assert_eq!(among(&kubernetes), Ok(Shard { number: 1, of: 3 }));
+        assert!(
+            among(&[("CI_NODE_INDEX", 6), ("CI_NODE_TOTAL", 5)])
+                .unwrap_err()
+                .contains("GitLab")
+        );
+        assert!(among(&[]).unwrap_err().contains("no scheduler"));
+    }
+
+    proptest! {
+        #[test]
+        fn the_shards_have_every_seed_once_and_are_alike_in_size(first: u64, count in 1_u64..10_000, of in 1_u64..100) {
+            prop_assume!(count >= of);
+            let all = Seeds::Range { first, count };
+            let mut next = first;
+            for number in 1..=of {
+                let Seeds::Range { first, count: of_part } = Shard { number, of }.part(&all).unwrap() else { unreachable!() };
+                prop_assert_eq!(first, next);
+                prop_assert!((count / of..=count.div_ceil(of)).contains(&of_part));
+                next = next.wrapping_add(of_part);
+            }
+            prop_assert_eq!(next, first.wrapping_add(count));
+        }
+    }
+}

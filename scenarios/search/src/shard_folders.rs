@@ -1,0 +1,236 @@
+//! Merges the sweeps that several machines have left in their output directories, and says which seeds are missing.
+
+use crate::error::LoadError;
+use crate::store::journal::{Journal, JournalContents};
+use crate::subject::Subject;
+use crate::sweep::merge::{MergedSweep, SweepPart};
+use crate::sweep::{Group, Seeds, SweepReport};
+use squall_base::file_error::FileError;
+use squall_base::notices::Notices;
+use squall_base::program;
+use squall_base::seed::format_seed;
+use squall_base::shell::quote;
+use squall_engine::system::Info;
+use std::path::{Path, PathBuf};
+
+/// One shard's output directory and journal.
+pub struct ShardOutput {
+    /// The directory.
+    pub folder: PathBuf,
+    first: u64,
+    count: u64,
+    /// What its journal says.
+    pub kept: JournalContents,
+}
+
+impl ShardOutput {
+    /// Reads a shard's directory. Returns `None` if the sweep stopped before writing anything.
+    fn read(folder: &Path) -> Result<Option<Self>, LoadError> {
+        let Some(kept) = Journal::contents(folder)? else {
+            return Ok(None);
+        };
+        let Seeds::Range { first, count } = kept.header.seeds else {
+            return Err(FileError::BadFile {
+                path: folder.to_owned(),
+                what: "its seeds are a list, and only ranges can be merged".to_owned(),
+            }
+            .into());
+        };
+        Ok(Some(Self {
+            folder: folder.to_owned(),
+            first,
+            count,
+            kept,
+        }))
+    }
+
+    /// Formats the seed range for messages.
+    fn seeds(&self) -> String {
+        format!("{}+{}", format_seed(self.first), self.count)
+    }
+
+    fn begin(&self) -> u128 {
+        u128::from(self.first)
+    }
+
+    fn end(&self) -> u128 {
+        u128::from(self.first) + u128::from(self.count)
+    }
+
+    /// Describes why the shard is incomplete, if it was killed or a limit stopped it early.
+    fn missing(&self) -> Option<String> {
+        if self.kept.took.is_none() {
+            let folder = quote(&self.folder.display().to_string());
+            let program = program::name();
+            return Some(format!(
+                "{} did not end: `{program} sweep --resume {folder}` resumes it",
+                self.folder.display()
+            ));
+        }
+        let header = &self.kept.header;
+        let (folder, made) = (self.folder.display(), self.kept.begun.runs());
+        match header.runs() {
+            Some(all) if made < all => Some(format!(
+                "{folder} ended after {made} of its {all} runs (--time or --max-fail)"
+            )),
+            // The shard was meant to run until its time limit.
+            None if self.kept.begun.is_over(header.max_fail) => Some(format!(
+                "{folder} ended after {made} runs (--max-fail), before its time was up"
+            )),
+            _ => None,
+        }
+    }
+}
+
+/// The sum of several sweeps.
+pub struct MergedShards {
+    /// The sweeps that count, in the order of their seeds. There is at least one.
+    pub shards: Vec<ShardOutput>,
+    /// The scenarios that all of them have run.
+    pub subjects: Vec<Subject>,
+    /// The report that one sweep of all their seeds would have given.
+    pub report: SweepReport,
+    /// A sentence about each gap, with the command that fills it.
+    pub missing: Vec<String>,
+}
+
+/// Merges the sweeps whose output directories are `folders`.
+///
+/// # Errors
+/// Fails if a journal is unreadable, none has begun, or they are not disjoint parts of one sweep.
+pub fn merge_folders(folders: &[PathBuf], system: &Info, notices: &dyn Notices) -> Result<MergedShards, LoadError> {
+    let mut shards = Vec::with_capacity(folders.len());
+    let mut empty = Vec::new();
+    for folder in folders {
+        match ShardOutput::read(folder)? {
+            Some(shard) => shards.push(shard),
+            None => empty.push(format!("{}: it has no sweep journal and is skipped", folder.display())),
+        }
+    }
+    if shards.is_empty() {
+        return Err(LoadError::Nothing(
+            "no directory holds a sweep that has started".to_owned(),
+        ));
+    }
+    check_one_sweep(&shards)?;
+    // If a job ran twice, keep the attempt that got furthest.
+    let farthest = |shard: &ShardOutput| std::cmp::Reverse((shard.kept.begun.runs(), shard.kept.took.is_some()));
+    shards.sort_by_key(|shard| (shard.first, shard.count, farthest(shard)));
+    let found: Vec<Group> = shards
+        .iter()
+        .flat_map(|shard| shard.kept.begun.groups())
+        .cloned()
+        .collect();
+    shards.dedup_by_key(|shard| (shard.first, shard.count));
+    let mut missing = list_gaps(&shards, system)?;
+    // Shards record the full seed range. Without it, an empty directory might stand for missing seeds.
+    if shards.iter().any(|shard| shard.kept.header.whole.is_some()) {
+        empty.iter().for_each(|line| notices.notice(line));
+    } else {
+        empty.sort();
+        missing.extend(empty);
+    }
+    let subjects = shards[0].kept.header.subjects(system)?;
+    let scenarios: Vec<_> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+    let mut merged = MergedSweep::new(scenarios.len());
+    for ShardOutput { kept, .. } in &shards {
+        merged.add(
+            &kept.header.seeds,
+            SweepPart {
+                begun: kept.begun.clone(),
+                took: kept.took,
+            },
+        );
+    }
+    rescue(notices, &mut merged, &found);
+    let report = merged.report(&scenarios);
+    Ok(MergedShards {
+        shards,
+        subjects,
+        report,
+        missing,
+    })
+}
+
+/// Adds and reports each failure in `found` that the merged parts do not contain.
+pub fn rescue(notices: &dyn Notices, merged: &mut MergedSweep, found: &[Group]) {
+    for group in found.iter().filter(|group| merged.rescue(group)) {
+        let signature = &group.failure.signature;
+        notices.notice(&format_args!(
+            "{signature}: no merged result shows this failure, so it is added as one more run"
+        ));
+    }
+}
+
+/// Checks that all shards belong to the same sweep.
+fn check_one_sweep(shards: &[ShardOutput]) -> Result<(), LoadError> {
+    let first = &shards[0];
+    for shard in &shards[1..] {
+        if let Some(difference) = first.kept.header.apart_from_seeds(&shard.kept.header) {
+            return Err(LoadError::Usage(format!(
+                "{} and {} are not parts of one sweep: the second is a sweep {difference}",
+                first.folder.display(),
+                shard.folder.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Lists the gaps around and within the shards, with the commands that fill them.
+///
+/// # Errors
+/// Fails if the seeds of two shards overlap.
+fn list_gaps(shards: &[ShardOutput], system: &Info) -> Result<Vec<String>, LoadError> {
+    let mut all = Vec::new();
+    let mut gap = |from: u128, to: u128| {
+        let first = u64::try_from(from).unwrap_or(u64::MAX);
+        let seeds = format!("{}+{}", format_seed(first), to - from);
+        let line = shards[0].kept.header.line(system);
+        all.push(format!(
+            "no directory has the seeds {seeds}: `{line} --seeds {seeds} --out DIR` runs them"
+        ));
+    };
+    // The whole sweep may start before the first shard and end after the last.
+    let wholes = || {
+        shards
+            .iter()
+            .filter_map(|shard| shard.kept.header.whole.as_ref())
+            .filter_map(ends)
+    };
+    let (first, last) = (&shards[0], &shards[shards.len() - 1]);
+    if let Some(begin) = wholes()
+        .map(|(begin, _)| begin)
+        .min()
+        .filter(|begin| *begin < first.begin())
+    {
+        gap(begin, first.begin());
+    }
+    for (one, next) in shards.iter().zip(&shards[1..]) {
+        if next.begin() < one.end() {
+            return Err(LoadError::Usage(format!(
+                "{} and {} have some seeds in common, {} and {}: leave one of them out",
+                one.folder.display(),
+                next.folder.display(),
+                one.seeds(),
+                next.seeds()
+            )));
+        }
+        if one.end() < next.begin() {
+            gap(one.end(), next.begin());
+        }
+    }
+    if let Some(end) = wholes().map(|(_, end)| end).max().filter(|end| *end > last.end()) {
+        gap(last.end(), end);
+    }
+    all.extend(shards.iter().filter_map(ShardOutput::missing));
+    Ok(all)
+}
+
+/// Returns the start and exclusive end of a seed range.
+fn ends(seeds: &Seeds) -> Option<(u128, u128)> {
+    match *seeds {
+        Seeds::Range { first, count } => Some((u128::from(first), u128::from(first) + u128::from(count))),
+        Seeds::List(_) => None,
+    }
+}

@@ -1,0 +1,193 @@
+//! A corpus: a directory with the smallest known capsule of each failure.
+
+use crate::error::LoadError;
+use crate::store::draft::Draft;
+use crate::store::{failures, files};
+use squall_base::atomic_file;
+use squall_base::file_error::FileError;
+use squall_engine::capsule::{Capsule, Expectation, Outcome, compare};
+use squall_engine::run::RunOptions;
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// A capsule in the corpus.
+pub struct CorpusEntry {
+    /// The file.
+    pub path: PathBuf,
+    /// Its contents.
+    pub capsule: Capsule,
+}
+
+impl CorpusEntry {
+    /// Returns the key that identifies the capsule's failure. The corpus needs only one capsule per key.
+    fn failure(&self) -> (Option<&str>, Option<&str>, Expectation) {
+        let bug = self.capsule.bug.map(|bug| bug.id);
+        (bug, self.capsule.signature(), self.capsule.outcome.verdict)
+    }
+
+    /// Returns whether the capsule expects this failure with this planted bug, and still reproduces it.
+    pub fn shows(&self, bug: Option<&str>, signature: &str) -> bool {
+        self.failure() == (bug, Some(signature), Expectation::Fail)
+            && compare(&self.capsule, RunOptions::default()).0.outcome == Outcome::Reproduced
+    }
+
+    /// Returns the file's name.
+    pub fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().display().to_string()
+    }
+}
+
+/// Reads all capsules in a directory, sorted by name.
+pub fn read_entries(dir: &Path) -> Result<Vec<CorpusEntry>, LoadError> {
+    let unreadable = |error| FileError::Unreadable {
+        path: dir.to_owned(),
+        error,
+    };
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(dir).map_err(unreadable)? {
+        let path = entry.map_err(unreadable)?.path();
+        if files::is_capsule(&path) {
+            paths.push(path);
+        }
+    }
+    paths.sort();
+    let read = |path: PathBuf| {
+        let capsule = files::read_capsule(&path)?;
+        Ok(CorpusEntry { path, capsule })
+    };
+    paths.into_iter().map(read).collect()
+}
+
+/// Copies capsules into a corpus, except those for which it has a smaller one. Returns a line about each. With
+/// `expect_pass`, the copies expect their runs to pass.
+///
+/// # Errors
+/// Fails, before anything is added, if a capsule is invalid or does not end as expected.
+pub fn add(capsules: &[PathBuf], dir: &Path, expect_pass: bool) -> Result<String, LoadError> {
+    files::create_folder(dir)?;
+    let mut there = read_entries(dir)?;
+    let mut text = String::new();
+    // Read and replay all capsules before adding any.
+    let mut tried = Vec::new();
+    for path in capsules {
+        let mut capsule = files::read_capsule(path)?;
+        if expect_pass {
+            capsule.outcome.verdict = Expectation::Pass;
+        }
+        let (comparison, report) = compare(&capsule, RunOptions::default());
+        let ended = report.failure.as_ref().map(|failure| failure.signature.as_str());
+        let is_met = match capsule.outcome.verdict {
+            Expectation::Pass => ended.is_none(),
+            Expectation::Fail => comparison.outcome == Outcome::Reproduced,
+        };
+        if !is_met {
+            return Err(FileError::BadFile {
+                path: path.clone(),
+                what: format!(
+                    "it does not end as expected ({}), so it cannot be added: recreate it, or see --expect-pass",
+                    ended.unwrap_or("pass")
+                ),
+            }
+            .into());
+        }
+        tried.push((path, capsule));
+    }
+    for (path, capsule) in tried {
+        let entry = CorpusEntry {
+            path: dir.join(failures::folder_name(&name_of(&capsule)) + ".capsule.json"),
+            capsule,
+        };
+        let smaller = there.iter().find(|kept| {
+            kept.failure() == entry.failure() && kept.capsule.outcome.events <= entry.capsule.outcome.events
+        });
+        if let Some(kept) = smaller {
+            let _ = writeln!(
+                text,
+                "{}: {} has the same failure and is not larger",
+                path.display(),
+                kept.name()
+            );
+            continue;
+        }
+        let entry = CorpusEntry {
+            path: find_free_path(entry.path.clone(), &entry, &there),
+            capsule: entry.capsule,
+        };
+        Draft::create(&entry.path)?.write_capsule(&entry.capsule)?;
+        let _ = writeln!(text, "{}: added as {}", path.display(), entry.path.display());
+        there.retain(|kept| kept.path != entry.path);
+        there.push(entry);
+    }
+    Ok(text)
+}
+
+/// Returns `path`, with a numeric suffix if needed to avoid overwriting the capsule of a different failure.
+fn find_free_path(path: PathBuf, entry: &CorpusEntry, there: &[CorpusEntry]) -> PathBuf {
+    let is_free = |path: &Path| {
+        there
+            .iter()
+            .all(|kept| kept.path != path || kept.failure() == entry.failure())
+    };
+    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let stem = name.strip_suffix(".capsule.json").unwrap_or(&name).to_owned();
+    let others = (2..).map(|number| path.with_file_name(format!("{stem}-{number}.capsule.json")));
+    let mut paths = std::iter::once(path.clone()).chain(others);
+    paths.find(|path| is_free(path)).unwrap_or(path)
+}
+
+fn name_of(capsule: &Capsule) -> String {
+    let bug = capsule
+        .bug
+        .map_or_else(|| "none".to_owned(), |bug| bug.id.to_ascii_lowercase());
+    let ends = match capsule.outcome.verdict {
+        Expectation::Pass => "-passes",
+        Expectation::Fail => "",
+    };
+    format!(
+        "{bug}-{}{ends}",
+        capsule.signature().unwrap_or(&capsule.origin.scenario)
+    )
+}
+
+/// A capsule that was removed from a corpus.
+#[derive(Debug)]
+pub struct Removed {
+    /// The file's name.
+    pub name: String,
+    /// Why the corpus did not need it.
+    pub why: String,
+}
+
+/// Removes the capsules that no longer reproduce their failure or are not the smallest for it.
+///
+/// # Errors
+/// Fails if a file cannot be removed.
+pub fn remove_needless(entries: &[CorpusEntry]) -> Result<Vec<Removed>, FileError> {
+    let mut removed = Vec::new();
+    for (number, entry) in entries.iter().enumerate() {
+        let size = |entry: &CorpusEntry| entry.capsule.outcome.events;
+        let smaller = entries
+            .iter()
+            .enumerate()
+            .find(|(other, kept)| kept.failure() == entry.failure() && (size(kept), *other) < (size(entry), number));
+        let ends_otherwise = || {
+            let (comparison, _) = compare(&entry.capsule, RunOptions::default());
+            entry.capsule.outcome.verdict == Expectation::Fail && comparison.outcome != Outcome::Reproduced
+        };
+        let why = match smaller {
+            Some((_, kept)) => format!("{} is smaller", kept.name()),
+            None if ends_otherwise() => "its failure is gone".to_owned(),
+            None => continue,
+        };
+        atomic_file::remove(&entry.path).map_err(|error| FileError::Unwritable {
+            path: entry.path.clone(),
+            error,
+        })?;
+        removed.push(Removed {
+            name: entry.name(),
+            why,
+        });
+    }
+    Ok(removed)
+}

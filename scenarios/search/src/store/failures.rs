@@ -1,0 +1,156 @@
+//! The directories under `failures/`, one for each signature: their names, and which file a directory stands for when
+//! it is given in place of a file.
+
+use crate::store::draft::Draft;
+use crate::store::files;
+use squall_base::file_error::FileError;
+use squall_engine::capsule::Capsule;
+use std::path::{Path, PathBuf};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The maximum length of a directory name, in bytes. Signatures can contain paths.
+const NAME_MAX: usize = 150;
+
+/// Copies the files in a failure's directory to `to`.
+pub fn copy(from: &Path, to: &Path) -> Result<(), FileError> {
+    files::create_folder(to)?;
+    let unreadable = |error| FileError::Unreadable {
+        path: from.to_owned(),
+        error,
+    };
+    for entry in std::fs::read_dir(from).map_err(unreadable)? {
+        let path = entry.map_err(unreadable)?.path();
+        if let (true, Some(name)) = (path.is_file(), path.file_name()) {
+            let mut file = std::fs::File::open(&path).map_err(unreadable)?;
+            Draft::create(&to.join(name))?.copy(&mut file)?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the capsule of a run found by a search into the directory for its signature, and returns the file's path.
+pub fn write_capsule(out: &Path, signature: &str, capsule: &Capsule) -> Result<PathBuf, FileError> {
+    let path = folder_of(out, signature);
+    files::create_folder(&path)?;
+    Draft::create(&path.join("capsule.json"))?.write_capsule(capsule)
+}
+
+/// Converts a signature to a directory name.
+pub fn folder_name(signature: &str) -> String {
+    // Some systems forbid colons in file names, and colons separate the entries of path lists.
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let readable = signature.replace('/', "--").replace(':', "-");
+    let mut name: String = readable
+        .chars()
+        .map(|c| if is_plain(c) { c } else { '_' })
+        .take(NAME_MAX)
+        .collect();
+    // Two signatures can sanitize to the same name, so append a hash.
+    if name != readable {
+        let mark = format!("-{:08x}", xxh3_64(signature.as_bytes()) >> 32);
+        name.truncate(NAME_MAX - mark.len());
+        name += &mark;
+    }
+    // `.` and `..` are not valid names, and a hidden directory would be overlooked.
+    if name.starts_with('.') {
+        format!("_{name}")
+    } else {
+        name
+    }
+}
+
+/// Returns the directory under `out` that holds the files of a failure.
+pub fn folder_of(out: &Path, signature: &str) -> PathBuf {
+    out.join("failures").join(folder_name(signature))
+}
+
+/// The files to look for in a failure directory, most useful first.
+const FILES: [&str; 3] = ["capsule.json", "trace.jsonl.zst", "trace.jsonl"];
+
+/// Returns the file that `path` stands for.
+pub fn file_of(path: PathBuf) -> Result<PathBuf, String> {
+    // A sweep's results file is next to its `failures` directory.
+    let folder = match path.file_name() {
+        Some(name) if name == "results.json" => path.parent().unwrap_or(Path::new(".")).join("failures"),
+        _ => path.clone(),
+    };
+    if !folder.is_dir() {
+        return Ok(path);
+    }
+    if let Some(file) = FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
+        return Ok(file);
+    }
+    let failures = Some(folder.join("failures")).filter(|failures| failures.is_dir());
+    let mut kept = failures_in(&failures.unwrap_or(folder));
+    match kept.len() {
+        0 => Err("no failure is saved in this directory: name a trace or a capsule".to_owned()),
+        1 => Ok(kept.remove(0)),
+        count => {
+            let shown: Vec<String> = kept.iter().take(3).map(|file| file.display().to_string()).collect();
+            let more = if count > shown.len() { ", …" } else { "" };
+            Err(format!(
+                "{count} failures are saved there; name one: {}{more}",
+                shown.join(", ")
+            ))
+        }
+    }
+}
+
+/// Returns the best file of each failure under a directory, sorted by name.
+fn failures_in(folder: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let files = entries.filter_map(|entry| {
+        let of = entry.path();
+        FILES.iter().map(|name| of.join(name)).find(|file| file.is_file())
+    });
+    let mut files: Vec<PathBuf> = files.collect();
+    files.sort_unstable();
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_folder_stands_for_the_one_failure_in_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let of = |name: &str| dir.path().join("failures").join(name);
+        std::fs::create_dir_all(of("a")).unwrap();
+        std::fs::write(of("a").join("trace.jsonl.zst"), "").unwrap();
+        std::fs::write(dir.path().join("results.json"), "").unwrap();
+        let trace = of("a").join("trace.jsonl.zst");
+        for path in [
+            dir.path().to_owned(),
+            dir.path().join("failures"),
+            of("a"),
+            dir.path().join("results.json"),
+        ] {
+            assert_eq!(file_of(path.clone()), Ok(trace.clone()), "{}", path.display());
+        }
+        assert_eq!(file_of(trace.clone()), Ok(trace.clone()));
+        std::fs::write(of("a").join("capsule.json"), "").unwrap();
+        assert_eq!(file_of(dir.path().to_owned()), Ok(of("a").join("capsule.json")));
+        std::fs::create_dir_all(of("b")).unwrap();
+        std::fs::write(of("b").join("trace.jsonl"), "").unwrap();
+        let refused = file_of(dir.path().to_owned()).unwrap_err();
+        assert!(
+            refused.starts_with("2 failures are saved there; name one: "),
+            "{refused}"
+        );
+        assert!(file_of(tempfile::tempdir().unwrap().path().to_owned()).is_err());
+    }
+
+    #[test]
+    fn a_folder_name_stays_in_its_folder() {
+        assert_eq!(
+            folder_name("panic/raft-core/src/raft.rs:12"),
+            "panic--raft-core--src--raft.rs-12"
+        );
+        assert_eq!(folder_name("../../etc"), "_..--..--etc");
+        assert!(folder_name("a b\0c").starts_with("a_b_c-"));
+        assert_ne!(folder_name("a b"), folder_name("a_b"));
+        assert_ne!(folder_name("a b"), folder_name("a\tb"));
+        assert_eq!(folder_name(&"x".repeat(1000)).len(), NAME_MAX);
+    }
+}

@@ -1,0 +1,303 @@
+//! The definition of a sweep: the first line of its journal, and what its workers and its shards are given.
+
+use crate::error::LoadError;
+use crate::subject::{self, Subject, format_limits};
+use crate::sweep::Seeds;
+use crate::sweep::isolate::Limits;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_base::shell::quote;
+use squall_base::{TOOL, plain, program};
+use squall_engine::scenario;
+use squall_engine::system::{self, Info};
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::sync::OnceLock;
+use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
+
+/// The schema of the first line.
+const SCHEMA: &str = "squall-journal/1";
+
+/// The first line of a journal, which defines the sweep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Header {
+    /// `squall-journal/1`.
+    schema: String,
+    /// The name and version of the tool that wrote this.
+    tool: String,
+    /// The hash of the binary. A different build may run the same seeds differently.
+    build: String,
+    /// The scenarios being swept.
+    pub(super) scenarios: Vec<JournalScenario>,
+    /// The seeds to run for each scenario.
+    pub seeds: Seeds,
+    /// The seeds of the whole sweep, if this is a shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub whole: Option<Seeds>,
+    /// The planted bug's id.
+    bug: Option<String>,
+    /// One in this many seeds is run twice.
+    pub verify_every: u64,
+    /// The sweep stops after this many distinct failure signatures.
+    pub max_fail: usize,
+    /// The per-run limits, if each run has its own process.
+    pub isolated: Option<Limits>,
+    /// Whether failures are shrunk at the end. This is not part of the sweep's identity.
+    pub shrinks: bool,
+}
+
+/// How a sweep treats its runs. By default it runs each seed once, in this process, and never stops early.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SweepRules {
+    /// One in this many seeds is run twice; 0 for none.
+    pub verify_every: u64,
+    /// The sweep stops after this many distinct failure signatures; 0 for no limit.
+    pub max_fail: usize,
+    /// The per-run limits, if each run has its own process.
+    pub isolated: Option<Limits>,
+}
+
+/// A scenario of a sweep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(super) struct JournalScenario {
+    /// The built-in name or path, as given on the command line.
+    name: String,
+    /// The scenario as TOML, with overrides applied.
+    toml: String,
+    /// The hash of `toml`.
+    hash: String,
+    /// The `--set` overrides.
+    set: Vec<(String, String)>,
+}
+
+pub(super) fn hash(bytes: &[u8]) -> String {
+    format!("{:016x}", xxh3_64(bytes))
+}
+
+/// Returns the hash of this binary, or `unknown` if it cannot be read. The binary may be large, so it is read in
+/// chunks.
+pub fn build() -> String {
+    static BUILD: OnceLock<String> = OnceLock::new();
+    let hashed = || -> io::Result<String> {
+        let mut binary = File::open(std::env::current_exe()?)?;
+        let (mut hasher, mut piece) = (Xxh3Default::new(), vec![0; 1 << 16]);
+        loop {
+            match binary.read(&mut piece)? {
+                0 => return Ok(format!("{:016x}", hasher.digest())),
+                length => hasher.update(&piece[..length]),
+            }
+        }
+    };
+    BUILD
+        .get_or_init(|| hashed().unwrap_or_else(|_| "unknown".to_owned()))
+        .clone()
+}
+
+impl Header {
+    /// Creates the header of a new sweep.
+    pub fn new(subjects: &[Subject], seeds: &Seeds, rules: SweepRules) -> Self {
+        let SweepRules {
+            verify_every,
+            max_fail,
+            isolated,
+        } = rules;
+        let swept = |subject: &Subject| {
+            let toml = subject.scenario.to_toml();
+            JournalScenario {
+                name: subject.name.clone(),
+                hash: hash(toml.as_bytes()),
+                toml,
+                set: subject.set.clone(),
+            }
+        };
+        Self {
+            schema: SCHEMA.to_owned(),
+            tool: TOOL.to_owned(),
+            build: build(),
+            scenarios: subjects.iter().map(swept).collect(),
+            seeds: seeds.clone(),
+            whole: None,
+            bug: subjects
+                .iter()
+                .find_map(|subject| subject.bug)
+                .map(|bug| bug.id.to_owned()),
+            verify_every,
+            max_fail,
+            isolated,
+            shrinks: true,
+        }
+    }
+
+    /// Loads the subjects that the header describes.
+    ///
+    /// # Errors
+    /// Fails if a scenario is invalid.
+    pub fn subjects(&self, system: &Info) -> Result<Vec<Subject>, LoadError> {
+        let known = system.known;
+        let subject = |swept: &JournalScenario| {
+            // A swarm reapplies the overrides to the configuration that each seed draws.
+            let scenario = scenario::parse(&swept.name, &swept.toml, &swept.set, &known)?;
+            let bug = self
+                .bug
+                .as_deref()
+                .map(|bug| system::of(&scenario).bug(bug))
+                .transpose()?;
+            Ok(Subject {
+                name: swept.name.clone(),
+                scenario,
+                set: swept.set.clone(),
+                bug,
+                isolated: self.isolated,
+                warnings: Vec::new(),
+            })
+        };
+        self.scenarios.iter().map(subject).collect()
+    }
+
+    /// Describes the first difference between this sweep and `other`.
+    pub(super) fn difference(&self, other: &Self) -> Option<String> {
+        let names = |header: &Self| {
+            let names: Vec<&str> = header.scenarios.iter().map(|swept| &*swept.name).collect();
+            names.join(", ")
+        };
+        if names(self) != names(other) {
+            return Some(format!("of the scenarios {}, not {}", names(other), names(self)));
+        }
+        let mut pairs = self.scenarios.iter().zip(&other.scenarios);
+        if let Some((swept, _)) = pairs.find(|(one, other)| one.hash != other.hash || one.set != other.set) {
+            return Some(format!("of the scenario `{}` with different settings", swept.name));
+        }
+        let bug = |header: &Self| header.bug.clone().unwrap_or_else(|| "none".to_owned());
+        let seeds = |header: &Self| match &header.seeds {
+            Seeds::Range { first, count } => format!("{count} from {first} up"),
+            Seeds::List(seeds) => format!("a list of {}", seeds.len()),
+        };
+        let isolated = |header: &Self| {
+            header
+                .isolated
+                .map_or_else(|| "off".to_owned(), |limits| limits.to_string())
+        };
+        type Said<'a> = &'a dyn Fn(&Header) -> String;
+        let all: [(&str, Said<'_>); 5] = [
+            ("with the planted bug", &bug),
+            ("of the seeds", &seeds),
+            ("with --verify-determinism", &|header| {
+                format!("1/{}", header.verify_every)
+            }),
+            ("with --max-fail", &|header| header.max_fail.to_string()),
+            ("with --isolate", &isolated),
+        ];
+        if self.seeds != other.seeds && seeds(self) == seeds(other) {
+            return Some("of different seeds".to_owned());
+        }
+        let differs = all.into_iter().find(|(_, of)| of(self) != of(other));
+        differs.map(|(what, of)| format!("{what} {}, not {}", of(other), of(self)))
+    }
+}
+
+impl Header {
+    /// Describes the first difference between this sweep and `other`, ignoring seeds.
+    pub fn apart_from_seeds(&self, other: &Self) -> Option<String> {
+        let same_seeds = Self {
+            seeds: self.seeds.clone(),
+            ..other.clone()
+        };
+        self.difference(&same_seeds).or_else(|| {
+            let (ours, theirs) = (self.writer(), other.writer());
+            (ours != theirs).then(|| format!("by {theirs}, not {ours}, and the runs of two builds may differ"))
+        })
+    }
+
+    /// Names the binary that ran the sweep.
+    fn writer(&self) -> String {
+        plain::line(&format!("{} (build {})", self.tool, self.build)).to_string()
+    }
+
+    /// Names the binary that ran the sweep, unless it is this one. Only that binary can run the sweep's seeds again.
+    pub fn other_writer(&self) -> Option<String> {
+        (self.tool != TOOL || self.build != build()).then(|| self.writer())
+    }
+
+    /// Returns the planned number of runs, or `None` if only time limits the sweep.
+    pub fn runs(&self) -> Option<u64> {
+        self.seeds.runs(self.scenarios.len())
+    }
+
+    /// Returns the command line for this sweep, without its seeds.
+    pub fn line(&self, system: &Info) -> String {
+        let mut line = format!("{} sweep", program::name());
+        let builtin = system.scenarios.iter().map(|builtin| builtin.name);
+        if !self.scenarios.iter().map(|swept| &*swept.name).eq(builtin) {
+            for swept in &self.scenarios {
+                line = line + " " + &quote(&swept.name);
+            }
+        }
+        for (key, value) in self
+            .scenarios
+            .iter()
+            .flat_map(|swept| &swept.set)
+            .take(self.scenarios[0].set.len())
+        {
+            line += &format!(" --set {}", quote(&format!("{key}={value}")));
+        }
+        if let Some(bug) = &self.bug {
+            line += &format!(" --bug {bug}");
+        }
+        if let Some(subject) = self.subjects(system).unwrap_or_default().first() {
+            line += &subject::system_option(&subject.scenario);
+        }
+        match self.verify_every {
+            VERIFY_DEFAULT => {}
+            0 => line += " --verify-determinism off",
+            every => line += &format!(" --verify-determinism 1/{every}"),
+        }
+        line + &format!(" --max-fail {}", self.max_fail) + &self.isolated.map(format_limits).unwrap_or_default()
+    }
+}
+
+impl Header {
+    /// Parses the first line and checks that this build wrote it.
+    pub fn parse(line: &[u8]) -> Result<Header, String> {
+        let header = Self::parse_any_build(line)?;
+        if header.other_writer().is_some() {
+            return Err(format!(
+                "it was written by a different build of {}, whose runs may differ: use that binary, or sweep these seeds \
+                 again",
+                program::name()
+            ));
+        }
+        Ok(header)
+    }
+
+    /// Parses the first line for a command that adds no runs to the sweep.
+    pub fn parse_any_build(line: &[u8]) -> Result<Header, String> {
+        #[derive(Deserialize)]
+        struct Writer {
+            schema: String,
+            tool: String,
+        }
+        let no_journal = |error| format!("this is not a sweep journal: {error}");
+        let writer: Writer = serde_json::from_slice(line).map_err(no_journal)?;
+        if writer.schema != SCHEMA {
+            return Err(format!(
+                "it was written by {} as {}, but this is {TOOL} with {SCHEMA}: use that version",
+                writer.tool, writer.schema
+            ));
+        }
+        let header: Header = serde_json::from_slice(line).map_err(no_journal)?;
+        if header.scenarios.is_empty() {
+            return Err("it names no scenario".to_owned());
+        }
+        if header
+            .scenarios
+            .iter()
+            .any(|swept| swept.hash != hash(swept.toml.as_bytes()))
+        {
+            return Err("a scenario in it has been changed".to_owned());
+        }
+        Ok(header)
+    }
+}
+
+/// By default, one in this many seeds is run twice.
+pub const VERIFY_DEFAULT: u64 = 20;

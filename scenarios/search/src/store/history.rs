@@ -1,0 +1,96 @@
+//! Histories and their witnesses as files.
+
+use crate::error::LoadError;
+use crate::store::draft::Draft;
+use crate::store::files::{open_unpacked, unpack};
+use checker::history::{Format, History, Keys, OperationId, jsonl};
+use checker::linearizability::Witness;
+use serde::{Deserialize, Serialize};
+use squall_base::file_error::FileError;
+use squall_base::program;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+/// Reads a history from `source`, which may be compressed, locating its keys according to `keys`. Errors cite `name`.
+pub fn read_history(name: &str, source: Box<dyn Read + Send>, keys: Keys) -> Result<(History, Format), LoadError> {
+    History::read_with(unpack(source, Path::new(name))?, keys).map_err(|error| LoadError::History {
+        path: name.to_owned(),
+        error: Box::new(error),
+    })
+}
+
+/// Reads a witness that `squall check --witness` has written.
+pub fn read_witness(path: &Path, history: &History) -> Result<Witness, FileError> {
+    let bad = |what: String| FileError::BadFile {
+        path: path.to_owned(),
+        what,
+    };
+    // This exceeds the size of any witness for this history, even with one number per line.
+    let bytes_max = WITNESS_BYTES + WITNESS_BYTES_PER_OPERATION * history.len() as u64;
+    let mut limited = open_unpacked(path)?.take(bytes_max + 1);
+    let file: Result<WitnessFile, _> = serde_json::from_reader(&mut limited);
+    if limited.limit() == 0 {
+        return Err(bad(format!(
+            "a witness of {} operations has at most {bytes_max} bytes, and this file has more; is it the right one?",
+            history.len()
+        )));
+    }
+    let file = file.map_err(|error| {
+        bad(format!(
+            "this is not a witness: {error}; write one with `{} check --witness FILE`",
+            program::name()
+        ))
+    })?;
+    if file.schema != WITNESS_SCHEMA {
+        return Err(bad(format!(
+            "the schema is {:?}, but only {WITNESS_SCHEMA:?} is supported",
+            file.schema
+        )));
+    }
+    let id = |index: usize| {
+        let unknown = || {
+            bad(format!(
+                "operation {index} is not in the history; is the witness for a different history?"
+            ))
+        };
+        history.id(index).ok_or_else(unknown)
+    };
+    let order = |order: Vec<usize>| order.into_iter().map(id).collect::<Result<Vec<_>, _>>();
+    let orders = file.orders.into_iter().map(order).collect::<Result<Vec<_>, _>>()?;
+    Ok(Witness::from_orders(orders))
+}
+
+/// The size limit of a witness is this base plus an allowance per operation.
+const WITNESS_BYTES: u64 = 64 << 10;
+
+const WITNESS_BYTES_PER_OPERATION: u64 = 64;
+
+/// The schema of [`WitnessFile`].
+const WITNESS_SCHEMA: &str = "squall-witness/1";
+
+/// A witness on disk.
+#[derive(Deserialize, Serialize)]
+struct WitnessFile {
+    /// `squall-witness/1`.
+    schema: String,
+    /// For each key, the operations in the order they took effect, as zero-based lines of the history.
+    orders: Vec<Vec<usize>>,
+}
+
+/// Writes a witness as JSON.
+pub fn write_witness(draft: Draft, witness: &Witness) -> Result<PathBuf, FileError> {
+    let order = |order: &[OperationId]| order.iter().map(|id| id.index()).collect();
+    let file = WitnessFile {
+        schema: WITNESS_SCHEMA.to_owned(),
+        orders: witness.orders().map(order).collect(),
+    };
+    draft.write(|mut out| {
+        serde_json::to_writer(&mut out, &file)?;
+        out.write_all(b"\n")
+    })
+}
+
+/// Writes a history as JSON Lines.
+pub fn write_history(draft: Draft, history: &History) -> Result<PathBuf, FileError> {
+    draft.write(|mut out| jsonl::write(history, &mut out))
+}

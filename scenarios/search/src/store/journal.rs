@@ -1,0 +1,174 @@
+//! The journal of a sweep, `journal.jsonl`, from which `squall sweep --resume DIR` continues.
+//!
+//! The first line describes the sweep, and each later line is a [`Record`]. Each line is written in one piece, and a
+//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. Any build reads a
+//! journal, but only the one that wrote it resumes it, because its counts would be added to unrelated runs.
+
+use crate::store::files;
+use crate::store::header::Header;
+use crate::sweep::SweepState;
+use crate::sweep::journal::{Record, Took};
+use squall_base::atomic_file;
+use squall_base::file_error::FileError;
+use squall_base::json_log::{self, Durability, JsonLog, LogReader, line_of};
+use squall_base::notices::{Notices, attempt};
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+
+const NAME: &str = "journal.jsonl";
+
+/// The new name of an unfinished journal when another sweep starts in its directory.
+const PREVIOUS: &str = "journal.previous.jsonl";
+
+/// The maximum line length, in bytes.
+const LINE_MAX: u64 = 64 << 20;
+
+/// The contents of a journal.
+#[derive(Debug)]
+pub struct JournalContents {
+    /// The first line.
+    pub header: Header,
+    /// The progress so far.
+    pub begun: SweepState,
+    /// The time spent, if the sweep has ended.
+    pub took: Option<Took>,
+}
+
+/// A journal that is being written.
+#[derive(Debug)]
+pub struct Journal(JsonLog);
+
+impl Journal {
+    /// Creates a sweep's journal in a directory. An error becomes a warning, and the sweep goes without a journal.
+    pub fn begin(folder: &Path, header: &Header, notices: &dyn Notices) -> Option<Self> {
+        attempt(notices, || Self::create(folder, header, notices))
+    }
+
+    fn create(folder: &Path, header: &Header, notices: &dyn Notices) -> Result<Self, FileError> {
+        let path = &folder.join(NAME);
+        let unwritable = |error| FileError::not_added(path, error);
+        files::create_folder(folder)?;
+        if let Ok(old) = File::open(path) {
+            old.try_lock_shared()
+                .map_err(|error| json_log::refuse_busy(path, error))?;
+            // Someone may still want to resume the sweep that wrote it.
+            if !has_ended(old) {
+                let previous = folder.join(PREVIOUS);
+                atomic_file::rename(path, &previous).map_err(unwritable)?;
+                notices.notice(&format_args!(
+                    "{} is from a sweep that did not end: kept as {}",
+                    path.display(),
+                    previous.display()
+                ));
+            }
+        }
+        atomic_file::write(path, line_of(header).as_bytes()).map_err(unwritable)?;
+        JsonLog::open(path, FileError::not_added).map(Self)
+    }
+
+    /// Reopens the journal in a directory and returns it with its contents.
+    ///
+    /// # Errors
+    /// Fails if the journal is missing, unreadable, locked, or from a different build.
+    pub fn resume(folder: &Path) -> Result<(Self, JournalContents), FileError> {
+        let path = folder.join(NAME);
+        if !path.exists() {
+            return Err(refuse_folder(folder));
+        }
+        let log = JsonLog::open(&path, FileError::unreadable)?;
+        let mut reader = LogReader::open(&path, LINE_MAX)?;
+        let Some(contents) = read(&mut reader, Header::parse)? else {
+            return Err(reader.reject("it is cut off: nothing of the sweep was recorded"));
+        };
+        log.drop_torn_line(&reader, FileError::unreadable)?;
+        Ok((Self(log), contents))
+    }
+
+    /// Reads the journal of a finished or killed sweep of any build. Returns `None` if the sweep was killed before it
+    /// wrote its header.
+    ///
+    /// # Errors
+    /// Fails if the directory does not exist, or if the journal is unreadable.
+    pub fn contents(folder: &Path) -> Result<Option<JournalContents>, FileError> {
+        let path = folder.join(NAME);
+        if !path.exists() {
+            return if folder.is_dir() {
+                Ok(None)
+            } else {
+                Err(refuse_folder(folder))
+            };
+        }
+        read(&mut LogReader::open(&path, LINE_MAX)?, Header::parse_any_build)
+    }
+
+    /// Checks that the journal belongs to the `wanted` sweep.
+    ///
+    /// # Errors
+    /// Returns the first difference if it does not.
+    pub fn refuse_another(&self, header: &Header, wanted: &Header) -> Result<(), FileError> {
+        match wanted.difference(header) {
+            None => Ok(()),
+            Some(difference) => Err(FileError::BadFile {
+                path: self.0.path().to_owned(),
+                what: format!(
+                    "it is the journal of a different sweep, {difference}; omit the arguments that it records, or \
+                     start over with --out"
+                ),
+            }),
+        }
+    }
+
+    /// Appends a record. A write error is reported once, and the sweep continues.
+    pub fn add(&mut self, record: &Record, notices: &dyn Notices) {
+        // Counts can be made again by running their seeds. A failure is about to be printed, and must not be lost.
+        let durability = if record.is_finding() {
+            Durability::Synced
+        } else {
+            Durability::Written
+        };
+        self.0.append(record, durability, notices);
+    }
+}
+
+/// Returns whether the sweep ended normally, so that its journal is no longer needed.
+fn has_ended(file: File) -> bool {
+    let mut last = String::new();
+    for line in BufReader::new(file).lines() {
+        match line {
+            Ok(line) => last = line,
+            Err(_) => return false,
+        }
+    }
+    matches!(serde_json::from_str(&last), Ok(Record::End(_)))
+}
+
+fn refuse_folder(folder: &Path) -> FileError {
+    FileError::BadFile {
+        path: folder.to_owned(),
+        what: format!("there is no {NAME} in it: pass the --out directory of a sweep"),
+    }
+}
+
+/// Reads a whole journal. Returns `None` if its first line is torn.
+fn read(
+    reader: &mut LogReader,
+    parse_header: fn(&[u8]) -> Result<Header, String>,
+) -> Result<Option<JournalContents>, FileError> {
+    let Some(line) = reader.next_line()? else {
+        return Ok(None);
+    };
+    let header = parse_header(&line).map_err(|what| reader.reject(what))?;
+    let (mut begun, mut took) = (SweepState::new(header.scenarios.len()), None);
+    while let Some(line) = reader.next_line()? {
+        let record =
+            serde_json::from_slice(&line).map_err(|error| reader.reject(format!("invalid sweep record: {error}")))?;
+        // A sweep that is resumed after its end gets a new end record.
+        took = match &record {
+            Record::End(took) => Some(*took),
+            _ => None,
+        };
+        begun.add(record).map_err(|gap| reader.reject(gap))?;
+    }
+    Ok(Some(JournalContents { header, begun, took }))
+}

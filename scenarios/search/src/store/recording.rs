@@ -1,0 +1,98 @@
+//! Streams a trace to disk during the run, so that memory use does not depend on its length.
+
+use crate::store::draft::{Draft, DraftWriter};
+use crate::store::trace::Length;
+use simulator::trace::format::{self, TraceFooter, TraceHeader};
+use simulator::{EventLine, TraceSink};
+use squall_base::file_error::FileError;
+use std::io::{self, Write as _};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A trace being written, shared between the run and its caller.
+///
+/// A write error does not stop the run. [`Recording::finish`] reports it once the verdict is known.
+pub struct Recording(Arc<Mutex<Shared>>);
+
+struct Shared {
+    state: State,
+    /// The number of events recorded. A run can record events without producing a report.
+    events: u64,
+    /// The total size of the event lines.
+    bytes: u64,
+}
+
+enum State {
+    Writing(DraftWriter),
+    Failed(FileError),
+    Over,
+}
+
+impl Recording {
+    /// Begins a trace with its header.
+    pub fn begin(draft: Draft, header: &TraceHeader) -> Self {
+        let mut state = State::Writing(draft.begin());
+        state.write(|out| format::write_line(out, header));
+        Self(Arc::new(Mutex::new(Shared {
+            state,
+            events: 0,
+            bytes: 0,
+        })))
+    }
+
+    /// Returns a sink for the run's events.
+    pub fn sink(&self) -> Box<dyn TraceSink> {
+        Box::new(Sink(Arc::clone(&self.0)))
+    }
+
+    /// Returns the length recorded so far.
+    pub fn length(&self) -> Length {
+        let shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let [events, bytes] = [shared.events, shared.bytes].map(|count| usize::try_from(count).unwrap_or(usize::MAX));
+        Length { events, bytes }
+    }
+
+    /// Writes the footer and returns the file's path.
+    pub fn finish(self, footer: &TraceFooter) -> Result<PathBuf, FileError> {
+        let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let footer = TraceFooter {
+            events: shared.events,
+            ..footer.clone()
+        };
+        shared.state.write(|out| format::write_line(out, &footer));
+        match std::mem::replace(&mut shared.state, State::Over) {
+            State::Writing(writing) => writing.finish(),
+            State::Failed(error) => Err(error),
+            State::Over => unreachable!("a recording is finished once"),
+        }
+    }
+}
+
+impl State {
+    fn write(&mut self, piece: impl FnOnce(&mut DraftWriter) -> io::Result<()>) {
+        let Self::Writing(writing) = self else { return };
+        // This is the run's thread, but a panic in the writer must not be blamed on the run.
+        let written = catch_unwind(AssertUnwindSafe(|| piece(writing)));
+        let Err(error) = written.unwrap_or_else(|_| Err(io::Error::other("squall itself panicked"))) else {
+            return;
+        };
+        if let Self::Writing(writing) = std::mem::replace(self, Self::Over) {
+            *self = Self::Failed(writing.failed(error));
+        }
+    }
+}
+
+struct Sink(Arc<Mutex<Shared>>);
+
+impl TraceSink for Sink {
+    fn record(&mut self, event: EventLine<'_>) {
+        let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        shared.events += 1;
+        shared.bytes += event.json.len() as u64;
+        shared.state.write(|out| {
+            out.write_all(event.json.as_bytes())?;
+            out.write_all(b"\n")
+        });
+    }
+}

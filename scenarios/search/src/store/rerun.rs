@@ -1,0 +1,231 @@
+//! From a run to its files and back: the capsule of a seed, the trace of a capsule, and the trace header that says how to
+//! repeat its run.
+
+use crate::error::LoadError;
+use crate::store::draft::Draft;
+use crate::store::files;
+use crate::store::recording::Recording;
+use crate::store::trace::{self, Length, TraceBuffer, TraceReader};
+use crate::subject::{self, Subject};
+use crate::sweep::divergence;
+use serde::{Deserialize, Serialize};
+use simulator::trace::format::{Trace, TraceHeader};
+use simulator::{EventLine, TraceSink};
+use squall_base::file_error::FileError;
+use squall_base::program;
+use squall_base::seed::format_seed;
+use squall_engine::capsule::Capsule;
+use squall_engine::run::{RunOptions, guarded_with_sink};
+use squall_engine::scenario::{self, Scenario};
+use squall_engine::setup::Parameters;
+use squall_engine::swarm;
+use squall_engine::system::{self, Info};
+use std::borrow::Cow;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The `run` key of a trace header, which describes the run apart from its seed.
+#[derive(Debug, Serialize, Deserialize)]
+struct RunDescription {
+    /// The scenario's built-in name or path, as given on the command line.
+    name: String,
+    /// The scenario as TOML, with overrides applied.
+    toml: String,
+    /// The `--set` overrides.
+    set: Vec<(String, String)>,
+    /// The planted bug's id.
+    bug: Option<String>,
+    /// The contents of the capsule, if the run came from one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    capsule: Option<String>,
+    /// The capsule's path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    file: Option<String>,
+    /// The program that ran it, unless that is `squall`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    program: Option<String>,
+    /// The system, if that program needs `--system`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    system: Option<String>,
+}
+
+/// Creates the capsule of a seed.
+pub fn capsule_of(subject: &Subject, seed: u64) -> Result<Capsule, LoadError> {
+    Capsule::of_seed(&subject.name, &subject.scenario, seed, subject.bug).map_err(|error| LoadError::NoCapsule {
+        seed: format_seed(seed),
+        error: Box::new(error),
+    })
+}
+
+/// Loads a trace file, or runs a capsule to get its trace.
+pub fn trace_of(path: &Path) -> Result<Trace, LoadError> {
+    if !files::is_capsule(path) {
+        return trace::read_trace(path);
+    }
+    trace_of_capsule(path, Length::HELD)
+}
+
+/// Opens a trace for streaming. A capsule is run first, with its trace written to a temporary file.
+pub fn reader_of(path: &Path) -> Result<TraceReader, LoadError> {
+    if !files::is_capsule(path) {
+        return TraceReader::open(path);
+    }
+    let capsule = files::read_capsule(path)?;
+    let unmade = |error| FileError::NotCreatable {
+        path: std::env::temp_dir(),
+        error,
+    };
+    let folder = tempfile::tempdir().map_err(unmade)?;
+    let trace = Draft::create(&folder.path().join("trace.jsonl"))?;
+    let recording = Recording::begin(trace, &capsule_header(&capsule, &path.display().to_string()));
+    let report = capsule.run_recorded(RunOptions::default(), Some(recording.sink()));
+    TraceReader::open(&recording.finish(&report.trace_footer())?)
+}
+
+/// Runs a capsule and returns its trace, unless the trace exceeds `most`.
+pub fn trace_of_capsule(path: &Path, most: Length) -> Result<Trace, LoadError> {
+    let capsule = files::read_capsule(path)?;
+    let held = Arc::new(Mutex::new(TraceBuffer::new(most)));
+    let report = capsule.run_recorded(RunOptions::default(), Some(Box::new(BufferSink(Arc::clone(&held)))));
+    let held = std::mem::take(&mut *held.lock().unwrap_or_else(PoisonError::into_inner));
+    Ok(Trace {
+        header: capsule_header(&capsule, &path.display().to_string()),
+        footer: report.trace_footer(),
+        events: held.events(path)?,
+    })
+}
+
+/// Buffers a run's trace in memory, as [`read_trace`](super::trace::read_trace) does for a file.
+struct BufferSink(Arc<Mutex<TraceBuffer>>);
+
+impl TraceSink for BufferSink {
+    fn record(&mut self, event: EventLine<'_>) {
+        let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        held.take(event.abbreviated());
+    }
+}
+
+/// Returns the trace header for a capsule's run, embedding the capsule and its path `file`.
+pub fn capsule_header(capsule: &Capsule, file: &str) -> TraceHeader {
+    let run = RunDescription {
+        name: capsule.origin.scenario.clone(),
+        toml: capsule.scenario.to_toml(),
+        set: Vec::new(),
+        bug: capsule.bug.map(|bug| bug.id.to_owned()),
+        capsule: Some(capsule.to_json()),
+        file: Some(file.to_owned()),
+        program: program::told(),
+        system: None,
+    };
+    let run = serde_json::to_value(run).expect("a record of strings is JSON");
+    TraceHeader {
+        run: Some(run),
+        seed: capsule.origin.seed.clone(),
+        scenario: capsule.origin.qualified(&capsule.scenario.name),
+        ..bare_header(&capsule.scenario, 0)
+    }
+}
+
+/// Returns a run's trace header, with everything needed for a replay. It is known before the run starts.
+pub fn trace_header(subject: &Subject, seed: u64) -> TraceHeader {
+    // A scenario that cannot be resolved still produces a run, though one without events.
+    let resolved = swarm::resolve(&subject.scenario, seed).unwrap_or(Cow::Borrowed(&subject.scenario));
+    let run = RunDescription {
+        name: subject.name.clone(),
+        toml: resolved.to_toml(),
+        set: subject.set.clone(),
+        bug: subject.bug.map(|bug| bug.id.to_owned()),
+        capsule: None,
+        file: None,
+        program: program::told(),
+        system: subject::system_named(&subject.scenario),
+    };
+    let run = serde_json::to_value(run).expect("a record of strings is JSON");
+    TraceHeader {
+        run: Some(run),
+        scenario: subject.scenario.name.clone(),
+        ..bare_header(&resolved, seed)
+    }
+}
+
+fn bare_header(scenario: &Scenario, seed: u64) -> TraceHeader {
+    let draw = Parameters::new(scenario, seed);
+    TraceHeader::new(squall_base::TOOL, &scenario.name, seed, draw.nodes, draw.clients)
+}
+
+/// Returns the capsule embedded in a trace header, if there is one.
+///
+/// # Errors
+/// Fails if the embedded capsule is invalid.
+pub fn read_embedded_capsule(path: &Path, header: &TraceHeader) -> Result<Option<Capsule>, LoadError> {
+    let text = header
+        .run
+        .as_ref()
+        .and_then(|run| run.get("capsule"))
+        .and_then(|text| text.as_str());
+    let parse = |text| Capsule::parse("the header", text);
+    text.map(parse).transpose().map_err(|error| LoadError::Capsule {
+        path: path.to_owned(),
+        error: Box::new(error),
+    })
+}
+
+/// Repeats a traced run and describes where it diverges from the trace.
+pub fn find_difference(trace: &Path, subject: &Subject, seed: u64) -> Result<Option<String>, LoadError> {
+    let mut recorded = TraceReader::open(trace)?;
+    if recorded.header().is_first_schema() {
+        // Line by line, even the same run would differ from its second event on.
+        let remedy = "the trace has the schema squall-trace/1: write this run with --trace, and `squall diff` finds \
+                      the first step that differs";
+        return Ok(Some(program::named(remedy).into_owned()));
+    }
+    let next = move || recorded.next_line().ok().flatten().map(str::to_owned);
+    let options = RunOptions {
+        bug: subject.bug,
+        ..RunOptions::default()
+    };
+    Ok(divergence::of_run(next, |sink| {
+        guarded_with_sink(&subject.scenario, seed, options, Some(sink));
+    }))
+}
+
+/// Returns the subject and seed that a trace header describes.
+///
+/// # Errors
+/// Fails if the header is incomplete.
+pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<(Subject, u64), LoadError> {
+    let bad = |what: &str| FileError::BadFile {
+        path: path.to_owned(),
+        what: format!("line 1: {what}"),
+    };
+    let remedy = program::named("record the trace again, with `squall run … --trace`");
+    let seed = header
+        .seed()
+        .ok_or_else(|| bad(&format!("`seed` is invalid; {remedy}")))?;
+    let run = header
+        .run
+        .clone()
+        .ok_or_else(|| bad(&format!("`run` is missing, so the scenario is unknown; {remedy}")))?;
+    let run: RunDescription = serde_json::from_value(run).map_err(|error| bad(&format!("`run`: {error}; {remedy}")))?;
+    let source = format!(
+        "scenario in the header of {}",
+        path.file_name().unwrap_or_default().display()
+    );
+    let scenario = scenario::parse(&source, &run.toml, &[], &system.known)?;
+    let bug = run
+        .bug
+        .as_deref()
+        .map(|bug| system::of(&scenario).bug(bug))
+        .transpose()?;
+    Ok((
+        Subject {
+            name: run.name,
+            scenario,
+            set: run.set,
+            bug,
+            isolated: None,
+            warnings: Vec::new(),
+        },
+        seed,
+    ))
+}

@@ -1,0 +1,188 @@
+//! Reads traces, whole or event by event.
+
+use crate::error::LoadError;
+use crate::store::files::open_unpacked;
+use simulator::TraceEvent;
+use simulator::trace::format::{self, Trace, TraceError, TraceFooter, TraceHeader};
+use squall_base::file_error::FileError;
+use squall_base::program;
+use std::io::BufRead;
+use std::path::{Path, PathBuf};
+
+/// The maximum number of events in an in-memory trace.
+const TRACE_EVENTS_MAX: usize = 1 << 22;
+
+/// The maximum total size of those events, in bytes.
+const TRACE_BYTES_MAX: usize = 1 << 30;
+
+/// Reads a trace into memory, abbreviating long messages. A truncated trace is read as far as it goes.
+pub fn read_trace(path: &Path) -> Result<Trace, LoadError> {
+    let mut trace = TraceReader::open(path)?.allow_truncated().abbreviating();
+    let mut held = TraceBuffer::default();
+    while let Some(event) = trace.next_event()? {
+        held.take(event);
+        if held.is_too_long {
+            break;
+        }
+    }
+    let events = held.events(path)?;
+    let (header, footer) = trace.ends()?;
+    Ok(Trace { header, events, footer })
+}
+
+/// The length of a trace, or a limit on it.
+#[derive(Clone, Copy, Debug)]
+pub struct Length {
+    /// The number of events.
+    pub events: usize,
+    /// The total size of the event lines.
+    pub bytes: usize,
+}
+
+impl Length {
+    /// The limit for an in-memory trace.
+    pub const HELD: Self = Self {
+        events: TRACE_EVENTS_MAX,
+        bytes: TRACE_BYTES_MAX,
+    };
+
+    /// Returns whether neither count exceeds `most`.
+    pub fn is_within(self, most: Self) -> bool {
+        self.events <= most.events && self.bytes <= most.bytes
+    }
+}
+
+/// A bounded in-memory buffer of trace events.
+pub struct TraceBuffer {
+    events: Vec<TraceEvent>,
+    bytes: usize,
+    most: Length,
+    is_too_long: bool,
+}
+
+impl Default for TraceBuffer {
+    fn default() -> Self {
+        Self::new(Length::HELD)
+    }
+}
+
+impl TraceBuffer {
+    /// Creates a buffer with the given limit.
+    pub fn new(most: Length) -> Self {
+        Self {
+            events: Vec::new(),
+            bytes: 0,
+            most,
+            is_too_long: false,
+        }
+    }
+
+    /// Adds an event unless that would exceed the limit.
+    pub fn take(&mut self, event: TraceEvent) {
+        let bytes = self.bytes + event.fields.line().map_or(0, str::len);
+        let length = Length {
+            events: self.events.len() + 1,
+            bytes,
+        };
+        self.is_too_long |= !length.is_within(self.most);
+        if !self.is_too_long {
+            self.bytes = bytes;
+            self.events.push(event);
+        }
+    }
+
+    /// Returns all events, or an error that names `path` if they did not fit.
+    pub fn events(self, path: &Path) -> Result<Vec<TraceEvent>, LoadError> {
+        if !self.is_too_long {
+            return Ok(self.events);
+        }
+        let what = format!(
+            "the trace exceeds the in-memory limit of {} events and {} bytes; \
+             `{program} diff`, `{program} replay` and `{program} export --to csv|jsonl` take any length",
+            self.most.events,
+            self.most.bytes,
+            program = program::name(),
+        );
+        Err(FileError::BadFile {
+            path: path.to_owned(),
+            what,
+        }
+        .into())
+    }
+}
+
+fn bad_trace(path: &Path, error: TraceError) -> LoadError {
+    LoadError::Trace {
+        path: path.to_owned(),
+        error: Box::new(error),
+    }
+}
+
+/// Reads a trace event by event.
+pub struct TraceReader {
+    path: PathBuf,
+    reader: format::Reader<Box<dyn BufRead + Send>>,
+}
+
+impl TraceReader {
+    /// Opens a trace and reads its header.
+    pub fn open(path: &Path) -> Result<Self, LoadError> {
+        let reader = format::Reader::new(open_unpacked(path)?).map_err(|error| bad_trace(path, error))?;
+        Ok(Self {
+            path: path.to_owned(),
+            reader,
+        })
+    }
+
+    /// Returns the file's path and the reader of its lines.
+    pub fn into_parts(self) -> (PathBuf, format::Reader<Box<dyn BufRead + Send>>) {
+        (self.path, self.reader)
+    }
+
+    /// Returns the header, which describes the run.
+    pub fn header(&self) -> &TraceHeader {
+        self.reader.header()
+    }
+
+    /// Makes [`TraceReader::next_event`] abbreviate long messages.
+    pub fn abbreviating(self) -> Self {
+        Self {
+            reader: self.reader.abbreviating(),
+            ..self
+        }
+    }
+
+    /// Makes the reader accept a truncated trace and substitute a placeholder for its footer.
+    pub fn allow_truncated(self) -> Self {
+        Self {
+            reader: self.reader.allow_truncated(),
+            ..self
+        }
+    }
+
+    /// Returns the next event, or `None` at the end.
+    pub fn next_event(&mut self) -> Result<Option<TraceEvent>, LoadError> {
+        self.reader.next_event().map_err(|error| bad_trace(&self.path, error))
+    }
+
+    /// Returns the raw line of the next event, or `None` at the end.
+    pub fn next_line(&mut self) -> Result<Option<&str>, LoadError> {
+        self.reader.next_line().map_err(|error| bad_trace(&self.path, error))
+    }
+
+    /// Returns the sequence number of the last event read.
+    pub fn last_seq(&self) -> Option<u64> {
+        self.reader.last_seq()
+    }
+
+    /// Returns the footer once all events have been read.
+    pub fn footer(&self) -> Option<&TraceFooter> {
+        self.reader.footer()
+    }
+
+    /// Skips the remaining events and returns the header and the footer, which only a complete trace has.
+    pub fn ends(mut self) -> Result<(TraceHeader, TraceFooter), LoadError> {
+        while self.next_line()?.is_some() {}
+        Ok(self.reader.ends())
+    }
+}

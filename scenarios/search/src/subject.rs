@@ -1,0 +1,358 @@
+//! The subject of a search: a scenario with its overrides and an optional planted bug. This module loads subjects and
+//! formats their replay commands.
+
+use crate::error::LoadError;
+use crate::store::files;
+use crate::sweep::isolate::{Limits, PROCESS};
+use glob::Pattern;
+use squall_base::program;
+use squall_base::seed::format_seed;
+use squall_base::shell::quote;
+use squall_engine::capsule::Capsule;
+use squall_engine::expectation::tags;
+use squall_engine::scenario::{self, Builtin, Scenario};
+use squall_engine::system::{self, Info, PlantedBug};
+use squall_engine::verdict::Failure;
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::path::Path;
+
+/// The scenario that is run when none is named.
+pub const DEFAULT: &str = "storm";
+
+/// Returns a warning if overriding a swarm has removed all of the scenario's expectations.
+fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
+    let expect = &scenario.expect;
+    let is_changed = set.iter().any(|(path, _)| path.starts_with("swarm."));
+    let is_said = set.iter().any(|(path, _)| path.starts_with("expect"));
+    let is_empty = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
+    (scenario.swarm.is_some() && is_changed && is_empty && !is_said).then(|| {
+        format!(
+            "nothing that `{}` expects is checked: its rates assume its own [swarm]; specify what must occur \
+             with --set 'expect.fired=[{{ name = \"crash\", rate = \"1/50\" }}]'",
+            scenario.name
+        )
+    })
+}
+
+/// Returns whether `name` is a glob over built-in scenarios. A path never is, because the shell has already expanded
+/// it. In `TAG/GLOB`, a directory of that name takes precedence over the tag.
+fn is_pattern(name: &str) -> bool {
+    let (first, glob) = name.split_once('/').unwrap_or((name, name));
+    let is_path = first.is_empty() || glob.contains(['/', '.']) || Path::new(first).exists();
+    glob.contains(['*', '?', '[']) && !is_path
+}
+
+/// Loads scenarios for one system, all with the same overrides and planted bug.
+#[derive(Clone, Copy, Debug)]
+pub struct Loader<'a> {
+    /// The system whose built-in scenarios can be named, and which runs a file that names none.
+    pub system: &'static Info,
+    /// The overrides, by dotted path.
+    pub set: &'a [(String, String)],
+    /// The ID or name of the planted bug.
+    pub bug: Option<&'a str>,
+}
+
+impl Loader<'_> {
+    /// Creates a loader that changes nothing.
+    pub fn new(system: &'static Info) -> Self {
+        Self {
+            system,
+            set: &[],
+            bug: None,
+        }
+    }
+
+    /// Loads a scenario. A name that ends in `.toml` or contains `/` is a path, and any other is a built-in name.
+    ///
+    /// # Errors
+    /// Fails if there is no such scenario or bug, or the scenario is invalid.
+    pub fn load(self, name: &str) -> Result<Subject, LoadError> {
+        let is_path = name.contains('/') || Path::new(name).extension().is_some_and(|extension| extension == "toml");
+        let text = if is_path {
+            files::read_scenario(Path::new(name))?
+        } else {
+            self.system.scenario(name)?.text.to_owned()
+        };
+        let scenario = scenario::parse(name, &text, self.set, &self.system.known)?;
+        let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;
+        let idle = scenario::idle(&scenario);
+        let warnings = idle.iter().map(|idle| idle.located(name, &text, self.set).to_string());
+        let warnings = warnings.chain(expects_nothing(&scenario, self.set)).collect();
+        Ok(Subject {
+            name: name.to_owned(),
+            scenario,
+            set: self.set.to_vec(),
+            bug,
+            isolated: None,
+            warnings,
+        })
+    }
+
+    /// Loads the named scenarios, or all built-in ones. A name with `*`, `?` or `[…]` is a glob over the built-in
+    /// names.
+    ///
+    /// # Errors
+    /// Fails like [`load`](Self::load), or if a pattern is invalid or matches nothing.
+    pub fn load_all(self, names: &[String]) -> Result<Vec<Subject>, LoadError> {
+        if names.is_empty() {
+            let load = |builtin: &Builtin| self.load(builtin.name);
+            return self.system.scenarios.iter().map(load).collect();
+        }
+        let mut subjects = Vec::new();
+        for name in names {
+            match is_pattern(name) {
+                true => subjects.extend(self.load_matching(name)?),
+                false => subjects.push(self.load(name)?),
+            }
+        }
+        // A scenario that is named twice is swept once.
+        let mut names = BTreeSet::new();
+        subjects.retain(|subject| names.insert(subject.name.clone()));
+        Ok(subjects)
+    }
+
+    fn load_matching(self, pattern: &str) -> Result<Vec<Subject>, LoadError> {
+        if let Some((tag, glob)) = pattern.split_once('/') {
+            return Subject::keep_tagged(self.load_matching(glob)?, &[tag.to_owned()]);
+        }
+        let matcher = Pattern::new(pattern).map_err(|error| LoadError::Usage(format!("`{pattern}`: {error}")))?;
+        let matched = self
+            .system
+            .scenarios
+            .iter()
+            .filter(|builtin| matcher.matches(builtin.name));
+        let subjects: Vec<Subject> = matched
+            .map(|builtin| self.load(builtin.name))
+            .collect::<Result<_, _>>()?;
+        if subjects.is_empty() {
+            let list = program::named("`squall list scenarios`");
+            return Err(LoadError::Usage(format!(
+                "no built-in scenario matches `{pattern}`; {list} shows them"
+            )));
+        }
+        Ok(subjects)
+    }
+}
+
+/// A scenario that is ready to run.
+#[derive(Clone, Debug)]
+pub struct Subject {
+    /// The built-in name or path, as given on the command line.
+    pub name: String,
+    /// The scenario, overrides applied.
+    pub scenario: Scenario,
+    /// The `--set` overrides.
+    pub set: Vec<(String, String)>,
+    /// The planted bug.
+    pub bug: Option<&'static PlantedBug>,
+    /// The per-run limits, if each run has its own process.
+    pub isolated: Option<Limits>,
+    /// Warnings about settings that can have no effect, each with its location and a remedy.
+    pub warnings: Vec<String>,
+}
+
+impl Subject {
+    /// Returns the subject that a capsule runs.
+    pub fn of_capsule(capsule: &Capsule) -> Self {
+        Self {
+            name: capsule.origin.scenario.clone(),
+            scenario: capsule.scenario.clone(),
+            set: Vec::new(),
+            bug: capsule.bug,
+            isolated: None,
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Keeps the subjects that have all the `wanted` tags.
+    ///
+    /// # Errors
+    /// Fails if no subject matches.
+    pub fn keep_tagged(mut subjects: Vec<Self>, wanted: &[String]) -> Result<Vec<Self>, LoadError> {
+        if wanted.is_empty() {
+            return Ok(subjects);
+        }
+        let all: BTreeSet<&str> = subjects.iter().flat_map(|subject| tags(&subject.scenario)).collect();
+        if let Some(unknown) = wanted.iter().find(|tag| !all.contains(tag.as_str())) {
+            let all: Vec<&str> = all.into_iter().collect();
+            let meant =
+                scenario::nearest(unknown, &all).map_or_else(String::new, |near| format!(" (did you mean `{near}`?)"));
+            let list = program::named("`squall list tags`");
+            return Err(LoadError::Usage(format!(
+                "none of these scenarios has the tag `{unknown}`{meant}; {list} shows all"
+            )));
+        }
+        subjects.retain(|subject| {
+            let tags = tags(&subject.scenario);
+            wanted.iter().all(|tag| tags.contains(tag.as_str()))
+        });
+        if subjects.is_empty() {
+            return Err(LoadError::Usage(format!(
+                "no scenario has all the tags {}",
+                wanted.join(", ")
+            )));
+        }
+        Ok(subjects)
+    }
+
+    /// Returns the scenario's path, or `None` for a built-in scenario.
+    pub fn file(&self) -> Option<String> {
+        system::of(&self.scenario)
+            .scenario(&self.name)
+            .is_err()
+            .then(|| self.name.clone())
+    }
+
+    /// Returns the shell command that replays a seed.
+    pub fn replay_line(&self, seed: u64) -> String {
+        format!(
+            "{} run {} --seed {}{}{}",
+            program::name(),
+            quote(&self.name),
+            format_seed(seed),
+            self.changes_line(),
+            system_option(&self.scenario)
+        )
+    }
+
+    /// Returns the command that replays a failing seed, with `--isolate` for a process-level failure.
+    pub fn replay_of(&self, seed: u64, failure: &Failure) -> String {
+        let isolated = self.isolated.filter(|_| failure.property == PROCESS);
+        self.replay_line(seed) + &isolated.map(format_limits).unwrap_or_default()
+    }
+
+    /// Formats the `--set` and `--bug` options, each preceded by a space.
+    pub fn changes_line(&self) -> String {
+        let mut line = String::new();
+        for (key, value) in &self.set {
+            let _ = write!(line, " --set {}", quote(&format!("{key}={value}")));
+        }
+        if let Some(bug) = self.bug {
+            let _ = write!(line, " --bug {}", bug.id);
+        }
+        line
+    }
+}
+
+/// Formats the `--system` option with a leading space, or nothing for the default system.
+pub fn system_option(scenario: &Scenario) -> String {
+    system_named(scenario).map_or_else(String::new, |name| format!(" --system {}", quote(&name)))
+}
+
+/// Returns the name of a scenario's system unless it is the default.
+pub fn system_named(scenario: &Scenario) -> Option<String> {
+    let name = scenario.known.system;
+    (name != system::default().name).then(|| name.to_owned())
+}
+
+/// Formats `limits` as command-line options, each preceded by a space.
+pub fn format_limits(limits: Limits) -> String {
+    let mut line = " --isolate".to_owned();
+    if limits.time != Limits::DEFAULT.time {
+        line += &format!(" --run-time {}ms", limits.time.as_millis());
+    }
+    if limits.memory != Limits::DEFAULT.memory {
+        line += &format!(" --run-memory {}MiB", limits.memory >> 20);
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn a_replay_line_holds_all_that_is_not_default() {
+        raft_kv::known();
+        let set = vec![("cluster.nodes".to_owned(), "[3, 5]".to_owned())];
+        let loader = Loader {
+            set: &set,
+            bug: Some("halfquorum"),
+            ..Loader::new(system::default())
+        };
+        let subject = loader.load("calm").unwrap();
+        assert_eq!(
+            subject.replay_line(1015),
+            "squall run calm --seed 0x00000000000003f7 --set 'cluster.nodes=[3, 5]' --bug Q1"
+        );
+    }
+
+    #[test]
+    fn a_pattern_stands_for_the_built_in_scenarios_that_it_matches() {
+        raft_kv::known();
+        let names = |pattern: &str| {
+            let loaded = Loader::new(system::default()).load_all(&[pattern.to_owned()]);
+            loaded.map(|subjects| subjects.into_iter().map(|subject| subject.name).collect::<Vec<_>>())
+        };
+        let net = names("net/*").unwrap();
+        assert!(
+            net.contains(&"lossy-network".to_owned()) && !net.contains(&"calm".to_owned()),
+            "{net:?}"
+        );
+        let partitions = names("*-partition").unwrap();
+        assert!(
+            partitions.len() > 1 && partitions.iter().all(|name| name.ends_with("-partition")),
+            "{partitions:?}"
+        );
+        assert!(
+            names("nothing-*")
+                .unwrap_err()
+                .to_string()
+                .contains("no built-in scenario matches")
+        );
+        assert!(names("[").unwrap_err().to_string().starts_with("`[`: "));
+    }
+
+    #[test]
+    fn tags_choose_the_scenarios_that_have_all_of_them() {
+        raft_kv::known();
+        let chosen = |tags: &[&str]| {
+            let wanted: Vec<String> = tags.iter().map(|tag| (*tag).to_owned()).collect();
+            let all = Loader::new(system::default()).load_all(&[])?;
+            let chosen = Subject::keep_tagged(all, &wanted)?;
+            Ok::<_, LoadError>(chosen.into_iter().map(|subject| subject.name).collect::<Vec<_>>())
+        };
+        let bank = chosen(&["bank"]).unwrap();
+        assert_eq!(bank, ["bank-sagas"]);
+        let (wide, narrow) = (chosen(&["crash"]).unwrap(), chosen(&["crash", "membership"]).unwrap());
+        assert!(
+            !narrow.is_empty() && narrow.len() < wide.len(),
+            "{narrow:?} of {wide:?}"
+        );
+        let refused = chosen(&["menbership"]).unwrap_err().to_string();
+        assert!(refused.contains("did you mean `membership`?"), "{refused}");
+        assert!(
+            chosen(&["bank", "lock"])
+                .unwrap_err()
+                .to_string()
+                .contains("all the tags bank, lock")
+        );
+    }
+
+    #[test]
+    fn another_system_than_the_usual_is_named() {
+        raft_kv::known();
+        let mut subject = Loader::new(system::default()).load("calm").unwrap();
+        subject.scenario.known.system = "another one";
+        assert_eq!(
+            subject.replay_line(1),
+            "squall run calm --seed 0x0000000000000001 --system 'another one'"
+        );
+    }
+
+    #[test]
+    fn limits_are_said_again_where_they_are_not_the_usual_ones() {
+        assert_eq!(format_limits(Limits::DEFAULT), " --isolate");
+        let limits = Limits {
+            time: Duration::from_secs(2),
+            memory: 1 << 30,
+        };
+        assert_eq!(
+            format_limits(limits),
+            " --isolate --run-time 2000ms --run-memory 1024MiB"
+        );
+    }
+}
