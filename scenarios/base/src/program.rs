@@ -10,27 +10,6 @@ use std::sync::OnceLock;
 /// The default program name.
 const OURS: &str = "squall";
 
-/// The subcommands that this crate's messages mention.
-const COMMANDS: [&str; 17] = [
-    "run",
-    "sweep",
-    "replay",
-    "explain",
-    "shrink",
-    "corpus",
-    "view",
-    "export",
-    "diff",
-    "check",
-    "explore",
-    "bugs",
-    "list",
-    "new",
-    "schema",
-    "completions",
-    "man",
-];
-
 static NAME: OnceLock<String> = OnceLock::new();
 
 /// Sets the name from the path used to start the program. The first name set wins.
@@ -77,10 +56,9 @@ fn renamed<'t>(text: &'t str, name: &str) -> Cow<'t, str> {
         out.push_str(before);
         // Do not rename directories, files, variables or mentions of the tool itself.
         let begins = !before.ends_with(|c: char| c.is_alphanumeric() || "/-_.".contains(c));
-        let command = after
-            .strip_prefix(' ')
-            .map(|after| after.split(|c: char| !c.is_ascii_lowercase()).next().unwrap_or(""));
-        let is_command = begins && command.is_some_and(|command| COMMANDS.contains(&command));
+        // Whatever word follows is a command, so that no list of commands has to be kept up to date.
+        let next = after.strip_prefix(' ').filter(|next| !next.starts_with("itself"));
+        let is_command = begins && next.is_some_and(|next| next.starts_with(|c: char| c.is_ascii_lowercase()));
         out.push_str(if is_command { name } else { OURS });
         rest = after;
     }
@@ -110,5 +88,6 @@ mod tests {
             "abd run storm\n  zcat a | abd check -  target/squall/run squall.toml; `abd list bugs`, squall itself, my-squall run"
         );
         assert_eq!(renamed(text, "squall"), text);
+        assert_eq!(renamed("`squall a-new-command`", "abd"), "`abd a-new-command`");
     }
 }

@@ -92,9 +92,9 @@ fn all() -> &'static [CustomCommand] {
     COMMANDS.get().map_or(&[], Vec::as_slice)
 }
 
-/// Adds the custom commands to the engine's command line.
-pub(super) fn added(engine: clap::Command) -> clap::Command {
-    let own = all().iter().map(|own| (own.arguments)());
+/// Adds the custom commands to the engine's command line, each after `adapt` has seen it.
+pub(super) fn add_custom(engine: clap::Command, adapt: fn(clap::Command) -> clap::Command) -> clap::Command {
+    let own = all().iter().map(|own| adapt((own.arguments)()));
     engine.subcommands(own)
 }
 

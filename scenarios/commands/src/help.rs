@@ -1,10 +1,125 @@
-//! Adapts the help texts, which are written for `squall` and its system, to the running program and its terminal.
+//! Adapts the help texts, which are written for `squall` and its system, to the running program and its terminal. Man
+//! pages and completions are made from the same texts.
 
+use clap::Command;
+use clap::builder::StyledStr;
 use squall_base::program;
-use squall_engine::system::{self, Info};
+use squall_engine::system::Info;
+
+/// Where `squall` in a help text is not the program's name: defaults that every program shares, a database, and the
+/// harness as opposed to the code under test. Everywhere else it is replaced.
+const KEPT: [&str; 5] = [
+    "target/squall",
+    "job/squall-",
+    "job squall-",
+    "db/squall",
+    "squall itself panicked",
+];
+
+/// The planted bugs that the examples name.
+const BUGS: [&str; 5] = ["L2", "E7", "D1", "G29", "R1"];
+
+/// What the examples say of this repository's files and failures, and what stands for it in any other program.
+const GENERAL: [(&str, &str); 5] = [
+    ("squall/tests/digests.txt", "digests.txt"),
+    ("linearizable--kv", "SIGNATURE"),
+    ("linearizable/kv", "SIGNATURE"),
+    ("read-freshness--stale-read", "SIGNATURE"),
+    ("--tag membership", "--tag net"),
+];
+
+/// Rewrites the help of the built-in commands for a program that is not `squall`, with `system` as its default.
+pub(crate) fn adapt(command: Command, system: &Info) -> Command {
+    let name = program::name();
+    let adapt_text = |text: &str| {
+        // Without a ladder, the option is refused.
+        let is_possible = |line: &&str| !(is_example(line) && line.contains(" --ladder") && system.ladder.is_empty());
+        let lines = text.split('\n').filter(is_possible);
+        let lines: Vec<String> = lines.map(|line| adapt_line(line, name, system)).collect();
+        lines.join("\n")
+    };
+    rewrite(command, &adapt_text).name(name).bin_name(name)
+}
+
+/// Puts the program's name into the commands that the help of a custom command mentions. The rest is its author's.
+pub(crate) fn adapt_custom(command: Command) -> Command {
+    rewrite(command, &|text| program::named(text).into_owned())
+}
+
+fn is_example(line: &str) -> bool {
+    line.starts_with("  squall ")
+}
+
+fn adapt_line(line: &str, name: &str, system: &Info) -> String {
+    let adapt = |text: &str| replace_name(&replace_subjects(text, system), name);
+    let columns = line.strip_prefix("  ").and_then(|rest| rest.split_once("  "));
+    let Some((example, about)) = columns.filter(|_| is_example(line)) else {
+        return adapt(line);
+    };
+    // The descriptions stay in one column, which moves with the length of the name.
+    let gap = about.len() - about.trim_start().len();
+    let width = example.len() + gap + name.len() - "squall".len();
+    format!("  {:<width$}  {}", adapt(example), adapt(about.trim_start()))
+}
+
+/// Replaces `squall` by `name`, except in the [`KEPT`] phrases.
+fn replace_name(text: &str, name: &str) -> String {
+    match KEPT.iter().find_map(|kept| Some((kept, text.split_once(kept)?))) {
+        Some((kept, (before, after))) => replace_name(before, name) + kept + &replace_name(after, name),
+        None => text.replace("squall", name),
+    }
+}
+
+/// Replaces the scenarios, bugs and failures that `system` does not have.
+fn replace_subjects(text: &str, system: &Info) -> String {
+    let text = GENERAL
+        .iter()
+        .fold(text.to_owned(), |text, (ours, general)| text.replace(ours, general));
+    let scenarios = || system.scenarios.iter().map(|builtin| builtin.name);
+    let mut bugs = system.bugs.iter().map(|bug| bug.id);
+    let replace = |word: &str| match word {
+        "leader-isolation" | "storm" | "calm" if scenarios().all(|name| name != word) => {
+            // Scenarios are ordered from the gentlest to the harshest.
+            let like = if word == "calm" {
+                scenarios().next()
+            } else {
+                scenarios().next_back()
+            };
+            like.unwrap_or("my.toml").to_owned()
+        }
+        "'disk-*'" if !scenarios().any(|name| name.starts_with("disk-")) => "'*-disks'".to_owned(),
+        _ if BUGS.contains(&word) && system.bug(word).is_err() => bugs.next().unwrap_or("NAME").to_owned(),
+        _ => word.to_owned(),
+    };
+    text.split(' ').map(replace).collect::<Vec<_>>().join(" ")
+}
+
+/// Applies `change` to every help text of a command and of its subcommands.
+fn rewrite(mut command: Command, change: &dyn Fn(&str) -> String) -> Command {
+    let changed = |text: Option<&StyledStr>| text.map(|text| change(&text.ansi().to_string()));
+    if let Some(text) = changed(command.get_about()) {
+        command = command.about(text);
+    }
+    if let Some(text) = changed(command.get_long_about()) {
+        command = command.long_about(text);
+    }
+    if let Some(text) = changed(command.get_after_help()) {
+        command = command.after_help(text);
+    }
+    command = command.mut_args(|mut arg| {
+        if let Some(text) = changed(arg.get_help()) {
+            arg = arg.help(text);
+        }
+        if let Some(text) = changed(arg.get_long_help()) {
+            arg = arg.long_help(text);
+        }
+        arg
+    });
+    command.mut_subcommands(|command| rewrite(command, change))
+}
 
 /// Moves the descriptions of examples below their commands wherever the two columns do not fit the width.
-pub(crate) fn with_fitted_examples(mut command: clap::Command, width: usize) -> clap::Command {
+pub(crate) fn fit_examples(mut command: Command, width: usize) -> Command {
     let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let start = format!("  {} ", program::name());
     if text
@@ -17,47 +132,5 @@ pub(crate) fn with_fitted_examples(mut command: clap::Command, width: usize) -> 
         };
         command = command.after_help(text.lines().map(stacked).collect::<Vec<_>>().join("\n"));
     }
-    command.mut_subcommands(|command| with_fitted_examples(command, width))
-}
-
-/// Replaces the scenario and planted bugs in help examples if this program's system does not have them.
-fn with_own_names(text: &str, system: &Info) -> String {
-    let mut text = text.to_owned();
-    let has = |scenario: &str| system.scenarios.iter().any(|builtin| builtin.name == scenario);
-    if let (false, Some(last)) = (has("leader-isolation"), system.scenarios.last()) {
-        text = text.replace("leader-isolation", last.name);
-    }
-    if let (Err(_), Some(first)) = (system.bug("L2"), system.bugs.first()) {
-        for ours in ["--bug L2", "--bug E7"] {
-            text = text.replace(ours, &format!("--bug {}", first.id));
-        }
-    }
-    text
-}
-
-/// Substitutes this program's name in the help of a command and its subcommands.
-pub(crate) fn renamed(mut command: clap::Command) -> clap::Command {
-    let said = |text: Option<&clap::builder::StyledStr>| {
-        let text = text.map(|text| text.ansi().to_string());
-        text.map(|text| with_own_names(&program::named(&text), system::default()))
-    };
-    if let Some(text) = said(command.get_about()) {
-        command = command.about(text);
-    }
-    if let Some(text) = said(command.get_long_about()) {
-        command = command.long_about(text);
-    }
-    if let Some(text) = said(command.get_after_help()) {
-        command = command.after_help(text);
-    }
-    command = command.mut_args(|mut arg| {
-        if let Some(text) = said(arg.get_help()) {
-            arg = arg.help(text);
-        }
-        if let Some(text) = said(arg.get_long_help()) {
-            arg = arg.long_help(text);
-        }
-        arg
-    });
-    command.mut_subcommands(renamed)
+    command.mut_subcommands(|command| fit_examples(command, width))
 }

@@ -42,7 +42,7 @@ use crate::explain::ExplainArgs;
 use crate::explore::ExploreArgs;
 use crate::export::ExportArgs;
 use crate::fleet::FleetArgs;
-use crate::help::{renamed, with_fitted_examples};
+
 use crate::list::ListArgs;
 use crate::manual::{CompletionsArgs, ManArgs};
 use crate::merge::MergeArgs;
@@ -61,7 +61,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 #[cfg(feature = "bugs")]
 use squall_base::atomic_file::fault;
 use squall_base::{exit, program};
-use squall_engine::system;
+use squall_engine::system::{self, Info};
 #[cfg(feature = "bugs")]
 use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -153,14 +153,13 @@ enum CliCommand {
     Worker(WorkerArgs),
 }
 
-/// Builds the clap command under this program's name.
-fn command() -> clap::Command {
-    let name = program::name();
+/// Builds the clap command under this program's name, with examples that suit `system`.
+fn command(system: &Info) -> clap::Command {
     let command = match program::told() {
-        None => command::added(Cli::command()),
-        Some(_) => renamed(command::added(Cli::command())).name(name).bin_name(name),
+        None => command::add_custom(Cli::command(), std::convert::identity),
+        Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
-    with_fitted_examples(command, layout().width.min(HELP_WIDTH))
+    help::fit_examples(command, layout().width.min(HELP_WIDTH))
 }
 
 /// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the
@@ -172,7 +171,9 @@ fn refuse_two_folders(matches: &clap::ArgMatches) {
     let is_said = |name| sweep.value_source(name) == Some(clap::parser::ValueSource::CommandLine);
     if is_said("resume") && is_said("out") {
         let text = "--resume DIR continues in that directory: omit --out";
-        command().error(clap::error::ErrorKind::ArgumentConflict, text).exit();
+        command(system::default())
+            .error(clap::error::ErrorKind::ArgumentConflict, text)
+            .exit();
     }
 }
 
@@ -180,7 +181,7 @@ fn refuse_two_folders(matches: &clap::ArgMatches) {
 /// registered.
 pub fn main() -> ExitCode {
     program::started_as(std::env::args_os().next().as_deref());
-    let matches = command().get_matches();
+    let matches = command(system::default()).get_matches();
     refuse_two_folders(&matches);
     if let Some((own, arguments)) = command::called(&matches) {
         let global = Global::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
@@ -249,8 +250,8 @@ fn dispatch(cli: &Cli) -> Done {
         CliCommand::List(args) => list::list(args, global),
         CliCommand::New(args) => new::new(args, global),
         CliCommand::Schema(args) => schema::schema(args, global),
-        CliCommand::Completions(args) => manual::completions(args, global, command()),
-        CliCommand::Man(args) => manual::man(args, global, command()),
+        CliCommand::Completions(args) => manual::completions(args, global, command(system::default())),
+        CliCommand::Man(args) => manual::man(args, global, command(system::default())),
         CliCommand::Worker(args) => worker::worker(args, global),
     }
 }
@@ -274,11 +275,4 @@ impl CliCommand {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_arguments_are_consistent() {
-        Cli::command().debug_assert();
-    }
-}
+mod tests;

@@ -59,7 +59,7 @@ pub(crate) fn completions(args: &CompletionsArgs, global: &Global, whole: Comman
 }
 
 /// Adds the known scenario, tag, bug and system names as completion candidates.
-fn with_names(command: Command, shell: Shell, system: &'static Info) -> Command {
+pub(crate) fn with_names(command: Command, shell: Shell, system: &'static Info) -> Command {
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
     let systems: Vec<&'static str> = squall_engine::system::all()
@@ -104,7 +104,7 @@ pub(crate) fn man(args: &ManArgs, global: &Global, mut whole: Command) -> Done {
 }
 
 /// Returns the name and man page of a command and of each of its subcommands.
-fn pages(command: &Command, name: &str) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn pages(command: &Command, name: &str) -> Vec<(String, Vec<u8>)> {
     let mut all = vec![(name.to_owned(), page(command.clone()))];
     let below = command.get_subcommands().filter(|below| below.get_name() != "help");
     for below in below {

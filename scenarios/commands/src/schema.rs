@@ -5,7 +5,9 @@ use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::{Args, ValueEnum};
 use schemars::JsonSchema;
+use serde_json::Value;
 use squall_base::exit;
+use squall_base::program;
 use squall_engine::{capsule, scenario};
 use squall_report::check::document;
 use squall_report::operations;
@@ -49,9 +51,19 @@ enum JournalLine {
     Record(Record),
 }
 
+/// Puts this program's name into the commands that a schema's descriptions mention.
+fn rename_commands(schema: &mut Value) {
+    match schema {
+        Value::String(text) => *text = program::named(text).into_owned(),
+        Value::Array(items) => items.iter_mut().for_each(rename_commands),
+        Value::Object(fields) => fields.values_mut().for_each(rename_commands),
+        _ => {}
+    }
+}
+
 /// Runs `squall schema`.
 pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
-    let schema = match args.what {
+    let mut schema = match args.what {
         SchemaKind::Capsule => capsule::json_schema(),
         SchemaKind::Trace => simulator::trace::json_schema(),
         SchemaKind::History => operations::json_schema(),
@@ -60,6 +72,7 @@ pub(crate) fn schema(args: &SchemaArgs, global: &Global) -> Done {
         SchemaKind::Verdict => document::verdict_schema(),
         SchemaKind::Scenario => scenario::json_schema(&global.system().known),
     };
+    rename_commands(&mut schema);
     let text = || format!("{schema:#}\n");
     output::result(global, &schema, text)?;
     Ok(exit::PASSED)

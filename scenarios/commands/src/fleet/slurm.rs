@@ -7,6 +7,7 @@ use crate::terminal::output;
 use clap::Args;
 use serde_json::json;
 use squall_base::exit;
+use squall_base::program;
 use squall_base::shell::quote;
 use squall_base::text::counted;
 use squall_search::error::LoadError;
@@ -176,8 +177,9 @@ impl Jobs<'_> {
             .iter()
             .chain(self.options)
             .map(|option| format!("#SBATCH --{option}\n"));
+        let program = program::name();
         format!(
-            "#!/bin/bash\n#SBATCH --job-name=squall-{name}\n#SBATCH --output={}/log/{log}\n#SBATCH --ntasks=1\n{}",
+            "#!/bin/bash\n#SBATCH --job-name={program}-{name}\n#SBATCH --output={}/log/{log}\n#SBATCH --ntasks=1\n{}",
             self.out,
             options.collect::<String>()
         )

@@ -13,6 +13,7 @@ use clap::{Args, ValueEnum};
 use serde::Serialize;
 use simulator::FaultClass;
 use squall_base::exit;
+use squall_base::program;
 use squall_base::text::table::Table;
 use squall_base::text::wrapped;
 use squall_engine::expectation::tags;
@@ -39,7 +40,8 @@ pub(crate) struct ListArgs {
 enum ListTopic {
     /// The built-in scenarios
     Scenarios,
-    /// The tags for `squall sweep --tag`, and the scenarios that have each
+    // clap cannot change the help of a value once it is built, so the name is put in here.
+    #[value(help = program::named("The tags for `squall sweep --tag`, and the scenarios that have each").into_owned())]
     Tags,
     /// The models that a history can be checked against
     Models,
