@@ -1,6 +1,6 @@
 //! An append-only log of JSON lines: a header, then one record a line. A sweep's journal, a measurement's trials and a
-//! campaign's ledger are such logs. This module owns the lock, appending, and recovery from a last line that a kill or a
-//! full disk has torn. What the lines mean is left to their owners.
+//! campaign's ledger are such logs. This module owns the lock, appending, and recovery from a last line that a kill or
+//! a full disk has torn. What the lines mean is left to their owners.
 
 use crate::atomic_file::AppendFile;
 use crate::file_error::FileError;

@@ -19,6 +19,7 @@ use squall_base::{atomic_file, program};
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::folder_of;
+use squall_search::store::failures::{PAGE, STORY};
 use squall_search::store::recording::Recording;
 use squall_search::store::rerun::{trace_header, trace_of_capsule};
 use squall_search::store::trace::{self, Length};
@@ -35,12 +36,6 @@ const SHOWN_MAX: Length = Length {
     events: 50_000,
     bytes: 10 << 20,
 };
-
-/// The file name of the story next to a trace.
-pub const STORY: &str = "explained.txt";
-
-/// The file name of the HTML page next to a trace.
-pub const PAGE: &str = "view.html";
 
 /// Writes `results.json` into a directory. The previous sweep's file stays in place until the new one is complete.
 pub(crate) fn write_json(path: &Path, results: &impl Serialize) -> Result<PathBuf, FileError> {

@@ -1,12 +1,12 @@
 //! Reports for CI: JUnit XML, GitHub annotations and a Markdown summary. Each failure comes with its seed and replay
 //! command. A result is converted to a [`Suite`], which renders all three.
 
-use crate::artifacts::STORY;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_base::plain;
 use squall_base::text::style::strip_str;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::{expectation, scenario};
+use squall_search::store::failures::STORY;
 use squall_search::store::files;
 use std::borrow::Cow;
 use std::fmt::Write as _;

@@ -1,4 +1,5 @@
-//! Numbers, words and paragraphs as every report writes them. Nothing here writes to the terminal or asks for its width.
+//! Numbers, words and paragraphs as every report writes them. Nothing here writes to the terminal or asks for its
+//! width.
 
 pub mod layout;
 pub mod style;

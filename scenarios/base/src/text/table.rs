@@ -66,6 +66,7 @@ impl Table {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::style::strip_str;
 
     #[test]
     fn a_table_is_aligned_by_characters() {

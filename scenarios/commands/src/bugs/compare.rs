@@ -1,6 +1,6 @@
 //! `squall bugs compare` and `squall bugs ablate`: compares whole measurements at equal CPU time.
 
-use crate::bugs::{self, MeasurementArgs};
+use crate::bugs::measuring::{self, MeasurementArgs};
 use crate::error::Done;
 use crate::shared::parse;
 use crate::terminal::options::{Global, OutputFormat};
@@ -90,7 +90,10 @@ fn measure_variants(
     global: &Global,
 ) -> Done {
     let harmful = |bug: &&'static PlantedBug| bug.is_harmful();
-    let bugs: Vec<&'static PlantedBug> = bugs::choose_bugs(effort, global)?.into_iter().filter(harmful).collect();
+    let bugs: Vec<&'static PlantedBug> = measuring::choose_bugs(effort, global)?
+        .into_iter()
+        .filter(harmful)
+        .collect();
     let interrupted = interruption();
     let mut columns = Vec::new();
     for variant in variants {
@@ -123,9 +126,9 @@ fn measure_variants(
 }
 
 fn measure_column(plan: &Plan<'_>, interrupted: &AtomicBool, global: &Global) -> Vec<BugReport> {
-    let bar = bugs::create_bar(global);
+    let bar = measuring::create_bar(global);
     let reports = measure(plan, interrupted, |progress| {
-        bugs::show_progress(bar.as_ref(), progress)
+        measuring::show_progress(bar.as_ref(), progress)
     });
     if let Some(bar) = bar {
         bar.finish_and_clear();

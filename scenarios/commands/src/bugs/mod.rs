@@ -1,26 +1,17 @@
 //! `squall bugs`: the planted bugs, and how long it takes to find each.
 //!
-//! This module holds the shared arguments and the `list` subcommand. `run` measures each bug, and `compare` compares
-//! whole measurements across strategies or ablations.
+//! `run` measures each bug, and `compare` compares whole measurements across strategies or ablations.
 
 mod compare;
+mod measuring;
 mod run;
 
 use crate::bugs::compare::{AblateArgs, CompareArgs};
 use crate::bugs::run::BugsRunArgs;
-use crate::error::{CliError, Done};
-use crate::shared::args::processors;
+use crate::error::Done;
 use crate::shared::publish::publish_bug_list;
 use crate::terminal::options::Global;
-use crate::terminal::progress;
 use clap::{Args, Subcommand};
-use indicatif::ProgressBar;
-use squall_engine::scenario::Scenario;
-use squall_engine::system::PlantedBug;
-use squall_search::bugs::TrialProgress;
-use squall_search::store::files;
-use squall_search::subject::Loader;
-use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -55,32 +46,6 @@ enum BugsCommand {
     Ablate(AblateArgs),
 }
 
-/// Arguments shared by all measurements: the bugs, the scenarios and the resource limits.
-#[derive(Args, Debug)]
-struct MeasurementArgs {
-    /// IDs or names of planted bugs (default: all but the ladder)
-    #[arg(value_name = "NAME")]
-    names: Vec<String>,
-    /// Read more names from a file, one per line; `#` starts a comment
-    #[arg(long, value_name = "FILE")]
-    list: Option<PathBuf>,
-    /// Measure the ladder: deep bugs that are enabled only after several rare situations
-    #[arg(long, conflicts_with_all = ["names", "list"])]
-    ladder: bool,
-    /// Maximum number of runs per trial, each with its own seed
-    #[arg(long, value_name = "N", default_value_t = 1 << 32, value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
-    runs: u64,
-    /// Number of the first seed range, for measuring on seeds that nothing was tuned on
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=1_000_000))]
-    first_range: u64,
-    /// Number of threads (default: one per CPU). Each trial is timed on the thread that runs it
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), env = "SQUALL_JOBS")]
-    jobs: Option<u16>,
-    /// Run this built-in scenario or .toml file; may be repeated (default: all built-in scenarios, weighted by share)
-    #[arg(long, value_name = "SCENARIO")]
-    scenario: Vec<String>,
-}
-
 /// Runs `squall bugs`.
 pub(crate) fn bugs(args: &BugsArgs, global: &Global) -> Done {
     match &args.action {
@@ -88,64 +53,5 @@ pub(crate) fn bugs(args: &BugsArgs, global: &Global) -> Done {
         BugsCommand::Run(args) => run::run(args, global),
         BugsCommand::Compare(args) => compare::compare(args, global),
         BugsCommand::Ablate(args) => compare::ablate(args, global),
-    }
-}
-
-impl MeasurementArgs {
-    /// Loads the named scenarios, or all built-in ones if none is named.
-    fn scenarios(&self, global: &Global) -> Result<Vec<Scenario>, CliError> {
-        let subjects = Loader::new(global.system()).load_all(&self.scenario)?;
-        Ok(subjects.into_iter().map(|subject| subject.scenario).collect())
-    }
-
-    fn jobs(&self) -> usize {
-        self.jobs.map_or_else(processors, usize::from)
-    }
-}
-
-fn choose_bugs(args: &MeasurementArgs, global: &Global) -> Result<Vec<&'static PlantedBug>, CliError> {
-    if args.ladder {
-        return match global.system().ladder {
-            [] => Err(CliError::Nothing(
-                "this build of the system has no ladder: leave out --ladder".to_owned(),
-            )),
-            ladder => Ok(ladder.iter().collect()),
-        };
-    }
-    let mut names = args.names.clone();
-    if let Some(path) = &args.list {
-        let text = files::read_scenario(path)?;
-        let lines = text
-            .lines()
-            .map(|line| line.split('#').next().unwrap_or_default().trim());
-        names.extend(lines.filter(|line| !line.is_empty()).map(str::to_owned));
-    }
-    if names.is_empty() && args.list.is_none() {
-        return Ok(global.system().bugs.iter().collect());
-    }
-    if names.is_empty() {
-        return Err(CliError::Nothing(
-            "the list names no bug: there is nothing to run".to_owned(),
-        ));
-    }
-    let mut bugs: Vec<&'static PlantedBug> = Vec::new();
-    for name in &names {
-        let bug = global.system().bug(name)?;
-        if bugs.iter().all(|other| other.id != bug.id) {
-            bugs.push(bug);
-        }
-    }
-    Ok(bugs)
-}
-
-fn create_bar(global: &Global) -> Option<ProgressBar> {
-    progress::bar(global, "{wide_bar} {human_pos}/{human_len} trials  {msg}  ETA {eta}")
-}
-
-fn show_progress(bar: Option<&ProgressBar>, progress: TrialProgress) {
-    if let Some(bar) = bar {
-        bar.set_length(progress.total);
-        bar.set_position(progress.done);
-        bar.set_message(format!("{} found", progress.found));
     }
 }

@@ -1,6 +1,6 @@
 //! `squall bugs run`: how long it takes to find each planted bug.
 
-use crate::bugs::{self, MeasurementArgs};
+use crate::bugs::measuring::{self, MeasurementArgs};
 use crate::error::Done;
 use crate::shared::{args, parse};
 use crate::terminal::options::{Global, OutputFormat};
@@ -57,7 +57,7 @@ pub(crate) struct BugsRunArgs {
 
 /// Runs `squall bugs run`.
 pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
-    let bugs = bugs::choose_bugs(&args.effort, global)?;
+    let bugs = measuring::choose_bugs(&args.effort, global)?;
     let scenarios = args.effort.scenarios(global)?;
     let draft = Draft::beside(args.svg.as_deref(), global);
     let interrupted = interruption();
@@ -86,7 +86,7 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
         (Some(path), None) => (Some(Trials::begin(path, &plan)?), Vec::new()),
         (None, None) => (None, Vec::new()),
     };
-    let bar = bugs::create_bar(global);
+    let bar = measuring::create_bar(global);
     let reports = resume(&plan, &known, &interrupted, |progress, ended| {
         if let Some(ended) = ended {
             if let Some(trials) = &mut trials {
@@ -94,7 +94,7 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
             }
             progress::suspend(bar.as_ref(), || output::notice(global, &describe_trial(ended)));
         }
-        bugs::show_progress(bar.as_ref(), progress);
+        measuring::show_progress(bar.as_ref(), progress);
     });
     if let Some(bar) = bar {
         bar.finish_and_clear();

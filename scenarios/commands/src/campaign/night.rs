@@ -17,7 +17,7 @@ use squall_report::campaign::page;
 use squall_report::sweep::document::{FailureGroup, SweepResult};
 use squall_report::sweep::{self, SavedFailure};
 use squall_search::campaign::{Entry, FailureStatus, Ledger, Night};
-use squall_search::night::outcome::{attribute_to_first_runs, merge_batches};
+use squall_search::night::outcome::{attribute_to_first_runs, decide_exit_code, merge_batches};
 use squall_search::night::outlook::Outlook;
 use squall_search::night::retry::RetryResult;
 use squall_search::night::weight::{self, Weight};
@@ -188,7 +188,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     }
     let exit_code = match report.interrupted {
         true => signals::exit_code(),
-        false => squall_search::night::outcome::exit_code(&before, &retried, &report),
+        false => decide_exit_code(&before, &retried, &report),
     };
     let was_fixed = |signature: &String| before.find(signature).is_some_and(|known| !known.is_open());
     let signatures = report.groups.iter().map(|group| group.failure.signature.clone());

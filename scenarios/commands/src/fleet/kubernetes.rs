@@ -1,7 +1,7 @@
 //! `squall fleet kubernetes`: an indexed Job with one shard per index, and a Job that merges the shards.
 
 use crate::error::Done;
-use crate::fleet::{JOB_TIME, ShardingArgs};
+use crate::fleet::sharding::{JOB_TIME, ShardingArgs};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;

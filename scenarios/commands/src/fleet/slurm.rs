@@ -1,7 +1,7 @@
 //! `squall fleet slurm`: a job array, and a job that merges the shards.
 
 use crate::error::{CliError, Done};
-use crate::fleet::{JOB_TIME, ShardingArgs};
+use crate::fleet::sharding::{JOB_TIME, ShardingArgs};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;

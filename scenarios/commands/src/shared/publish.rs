@@ -1,5 +1,5 @@
-//! Prints results in the requested format and writes the files that go with them. A write error is reported but does not
-//! change the verdict.
+//! Prints results in the requested format and writes the files that go with them. A write error is reported but does
+//! not change the verdict.
 
 use crate::error::Done;
 use crate::terminal::options::{Global, OutputFormat};

@@ -1,8 +1,8 @@
 //! The report of a whole campaign: `campaign.html`, a badge and a short text summary.
 
+use crate::campaign;
 use crate::campaign::night::describe_status;
 use crate::html::{STYLE, escape, pair_map};
-use crate::{artifacts, campaign};
 use serde::Serialize;
 use squall_base::atomic_file;
 use squall_base::file_error::FileError;
@@ -254,7 +254,7 @@ impl CampaignReport {
                 is_there.then(|| format!("<a href=\"{}\">{about}</a>", escape(&path.display().to_string())))
             };
             let links = [
-                link(artifacts::PAGE, "view"),
+                link(failures::PAGE, "view"),
                 link("capsule.json", "the smallest run"),
                 link("summary.md", "summary"),
             ];

@@ -1,9 +1,10 @@
 //! The JSON output of `squall check`.
 
+use crate::check::LeftOut;
 use crate::check::TestDirectory;
 use crate::check::isolation::{AnomalyPart, IsolationResult};
 use crate::schema;
-use checker::history::{Clock, Disturbance, Import};
+use checker::history::{Clock, Disturbance};
 use checker::linearizability::{Attempt, Method, OperationLine, Refusal, Report, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -68,36 +69,6 @@ pub struct VerifyResult {
     pub operations: usize,
     /// The reason the witness is invalid; null if it is valid.
     pub reason: Option<String>,
-}
-
-/// Counts of the items in a file that were not checked.
-#[derive(Debug, Serialize, JsonSchema)]
-pub struct LeftOut {
-    /// Operations that failed.
-    pub failed_operations: usize,
-    /// Reads that returned nil.
-    pub nil_reads: usize,
-    /// Versions attached to values.
-    pub versions: usize,
-    /// Requests that say nothing about the current state.
-    pub other_requests: usize,
-    /// Nemesis events.
-    pub nemesis_events: usize,
-    /// Fields that were ignored because they do not describe an operation.
-    pub passed_fields: usize,
-}
-
-impl From<&Import> for LeftOut {
-    fn from(import: &Import) -> Self {
-        Self {
-            failed_operations: import.failed.len(),
-            nil_reads: import.nil_reads,
-            versions: import.versions,
-            other_requests: import.other_requests,
-            nemesis_events: import.nemesis_events,
-            passed_fields: import.passed_fields,
-        }
-    }
 }
 
 /// The JSON output of `squall check`.

@@ -1,6 +1,6 @@
 //! The result of checking transactions at an isolation level, and the anomalies that were found.
 
-use crate::check::document::LeftOut;
+use crate::check::LeftOut;
 use crate::check::{count_operations, render_left_out};
 use checker::history::History;
 use checker::transactions::{Anomaly, IsolationReport, IsolationVerdict, Level};

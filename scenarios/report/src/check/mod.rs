@@ -102,3 +102,33 @@ impl From<FoundHistory> for TestDirectory {
         }
     }
 }
+
+/// Counts of the items in a file that were not checked.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct LeftOut {
+    /// Operations that failed.
+    pub failed_operations: usize,
+    /// Reads that returned nil.
+    pub nil_reads: usize,
+    /// Versions attached to values.
+    pub versions: usize,
+    /// Requests that say nothing about the current state.
+    pub other_requests: usize,
+    /// Nemesis events.
+    pub nemesis_events: usize,
+    /// Fields that were ignored because they do not describe an operation.
+    pub passed_fields: usize,
+}
+
+impl From<&Import> for LeftOut {
+    fn from(import: &Import) -> Self {
+        Self {
+            failed_operations: import.failed.len(),
+            nil_reads: import.nil_reads,
+            versions: import.versions,
+            other_requests: import.other_requests,
+            nemesis_events: import.nemesis_events,
+            passed_fields: import.passed_fields,
+        }
+    }
+}

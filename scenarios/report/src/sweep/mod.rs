@@ -7,14 +7,14 @@ mod text;
 mod thin;
 
 use crate::artifacts;
-use crate::shrink::ShrinkSummary;
 use crate::sweep::document::{FailureGroup, SweepResult};
 use crate::sweep::stored::ReplaySpec;
+pub use crate::sweep::stored::SavedFailure;
 use squall_base::notices::{Notices, attempt};
 use squall_base::seed::format_seed;
 use squall_search::subject::Subject;
 use squall_search::sweep::{Group, SweepReport};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Writes the results to a directory as JSON and HTML, and reports the page's path.
 pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
@@ -25,15 +25,6 @@ pub fn write_results(notices: &dyn Notices, out: &Path, result: &SweepResult) {
     if let Some(path) = written {
         notices.notice(&format_args!("report      {}", path.display()));
     }
-}
-
-/// What was saved of a failure.
-#[derive(Clone, Debug, Default)]
-pub struct SavedFailure {
-    /// The directory with its files.
-    pub folder: Option<PathBuf>,
-    /// The result of shrinking it.
-    pub shrunk: Option<ShrinkSummary>,
 }
 
 /// Returns the report's failures, each with the artifacts that `keep` produces.

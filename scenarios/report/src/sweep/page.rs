@@ -1,7 +1,6 @@
 //! `report.html`: a sweep's report for desktop, mobile and print. It is a single file with no scripts and no network
 //! requests.
 
-use crate::artifacts;
 use crate::counts::Counts;
 use crate::html::{STYLE, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
@@ -9,6 +8,7 @@ use squall_base::text::style::strip_str;
 use squall_base::text::{grouped, span};
 use squall_engine::recovery::Milestone;
 use squall_engine::tally::{RECOVERY_BOUNDS, Recoveries};
+use squall_search::store::failures;
 use squall_story::view::hash_of;
 use std::fmt::Write as _;
 use std::io::Read as _;
@@ -226,7 +226,7 @@ impl FailureGroup {
             // The page is next to the `failures` directory.
             let linked = folder.strip_prefix(out).unwrap_or(folder);
             let files = [
-                (artifacts::PAGE, "view"),
+                (failures::PAGE, "view"),
                 ("capsule.json", "the smallest run"),
                 ("trace.jsonl.zst", "the whole trace"),
                 ("history.jsonl", "what the clients saw"),
@@ -238,7 +238,7 @@ impl FailureGroup {
                 format!("<a href=\"{}\">{about}</a>", escape(&path))
             });
             let _ = writeln!(page, "<p>{}</p>", links.collect::<Vec<_>>().join(" · "));
-            if let Some(story) = story(&folder.join(artifacts::STORY)) {
+            if let Some(story) = story(&folder.join(failures::STORY)) {
                 let _ = writeln!(
                     page,
                     "<details open><summary>How it happened</summary>{}</details>",

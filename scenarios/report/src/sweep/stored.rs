@@ -1,7 +1,6 @@
 //! Reads back what a sweep has written: the runs that failed, and the files of a shard's failures.
 
 use crate::shrink::ShrinkSummary;
-use crate::sweep::SavedFailure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
@@ -17,6 +16,7 @@ use squall_search::subject::{Loader, Subject};
 use squall_search::sweep::Group;
 use squall_search::sweep::isolate::PROCESS;
 use std::path::Path;
+use std::path::PathBuf;
 
 /// The arguments in `results.json` that reproduce a failure's run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -198,4 +198,13 @@ fn read_shrunk(shard: &ShardOutput, group: &Group) -> Option<ShrinkSummary> {
         .into_iter()
         .find(|failure| failure.signature == group.failure.signature);
     entry?.shrunk
+}
+
+/// What was saved of a failure.
+#[derive(Clone, Debug, Default)]
+pub struct SavedFailure {
+    /// The directory with its files.
+    pub folder: Option<PathBuf>,
+    /// The result of shrinking it.
+    pub shrunk: Option<ShrinkSummary>,
 }

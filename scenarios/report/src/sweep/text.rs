@@ -1,6 +1,5 @@
 //! A sweep's terminal output: the failures and a five-line summary, plus tables with `--verbose`.
 
-use crate::artifacts;
 use crate::counts::Counts;
 use crate::run::render_failure;
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
@@ -11,6 +10,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{compact, counted, grouped, indented, span};
+use squall_search::store::failures;
 use std::fmt::Write as _;
 
 /// The width of a counter's name and total in a table.
@@ -267,7 +267,7 @@ impl FailureGroup {
             line("shrunk:", &shrunk.text());
         }
         if let Some(folder) = &self.artefacts {
-            let files = [("story:", artifacts::STORY), ("page:", artifacts::PAGE)];
+            let files = [("story:", failures::STORY), ("page:", failures::PAGE)];
             for (label, name) in files {
                 let path = folder.join(name);
                 if path.is_file() {
@@ -275,7 +275,7 @@ impl FailureGroup {
                 }
             }
             line("more:", &folder.display().to_string());
-            if folder.join(artifacts::PAGE).is_file() {
+            if folder.join(failures::PAGE).is_file() {
                 let folder = quote(&folder.display().to_string());
                 line("show:", &format!("{} explain {folder}", program::name()));
                 line("", &format!("{} view {folder} --open", program::name()));

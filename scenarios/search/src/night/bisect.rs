@@ -1,5 +1,5 @@
-//! Finds the commit that introduced a failure. Git chooses the commits. Each is built in a separate worktree and replays
-//! the failure's capsule, so a seed need not mean the same on every commit.
+//! Finds the commit that introduced a failure. Git chooses the commits. Each is built in a separate worktree and
+//! replays the failure's capsule, so a seed need not mean the same on every commit.
 
 use crate::commit::{git, short};
 use crate::error::LoadError;

@@ -1,5 +1,5 @@
-//! One night of a campaign: it retries the failures of earlier nights, then runs new seeds in batches and records them in
-//! the ledger. An observer shows the night and saves its failures.
+//! One night of a campaign: it retries the failures of earlier nights, then runs new seeds in batches and records them
+//! in the ledger. An observer shows the night and saves its failures.
 
 pub mod bisect;
 pub mod outcome;

@@ -10,7 +10,7 @@ use squall_engine::scenario::Scenario;
 use squall_engine::verdict::FailureKind;
 
 /// Returns the exit code of the most severe failure, whether it came from the sweep or from a retry.
-pub fn exit_code(before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> u8 {
+pub fn decide_exit_code(before: &Ledger, retried: &[RetryResult], report: &SweepReport) -> u8 {
     let kind = |tried: &RetryResult| match tried.now {
         Some(FailureStatus::Passes) => None,
         Some(FailureStatus::Flaky) => Some(FailureKind::NonDeterminism),

@@ -108,6 +108,12 @@ fn failures_in(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
+/// The file name of the story next to a trace.
+pub const STORY: &str = "explained.txt";
+
+/// The file name of the HTML page next to a trace.
+pub const PAGE: &str = "view.html";
+
 #[cfg(test)]
 mod tests {
     use super::*;

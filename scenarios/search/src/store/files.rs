@@ -1,4 +1,5 @@
-//! Opens input files, which may be compressed whatever their names, and reads scenarios and capsules within their limits.
+//! Opens input files, which may be compressed whatever their names, and reads scenarios and capsules within their
+//! limits.
 
 use crate::error::LoadError;
 use crate::store::zstd::{self};

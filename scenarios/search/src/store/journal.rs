@@ -1,8 +1,8 @@
 //! The journal of a sweep, `journal.jsonl`, from which `squall sweep --resume DIR` continues.
 //!
 //! The first line describes the sweep, and each later line is a [`Record`]. Each line is written in one piece, and a
-//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. Any build reads a
-//! journal, but only the one that wrote it resumes it, because its counts would be added to unrelated runs.
+//! failure is synced to disk before it is printed. A last line torn by a kill or a full disk is dropped. Any build
+//! reads a journal, but only the one that wrote it resumes it, because its counts would be added to unrelated runs.
 
 use crate::store::files;
 use crate::store::header::Header;

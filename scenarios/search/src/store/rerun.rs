@@ -1,5 +1,5 @@
-//! From a run to its files and back: the capsule of a seed, the trace of a capsule, and the trace header that says how to
-//! repeat its run.
+//! From a run to its files and back: the capsule of a seed, the trace of a capsule, and the trace header that says how
+//! to repeat its run.
 
 use crate::error::LoadError;
 use crate::store::draft::Draft;

@@ -1,29 +1,25 @@
 //! The queue commands. Sweeps wait in a database, and workers on any number of hosts claim their shards.
 //!
-//! The `squall_queue` crate owns the database. This module holds the arguments and the commands that only modify a
-//! sweep.
+//! The `squall_queue` crate owns the database. This module holds the commands that only modify a sweep.
 
+mod database;
 mod report;
 mod status;
 mod stored;
 mod submit;
 mod work;
 
-use crate::error::{CliError, Done};
+use crate::error::Done;
+use crate::fleet::queue::database::SweepSelection;
 use crate::fleet::queue::report::ReportArgs;
 use crate::fleet::queue::status::StatusArgs;
 use crate::fleet::queue::submit::SubmitArgs;
 use crate::fleet::queue::work::WorkArgs;
 use crate::terminal::options::Global;
 use crate::terminal::output;
-use clap::{Args, Subcommand};
-use squall_base::program;
-use squall_base::shell::quote;
+use clap::Subcommand;
 use squall_base::text::counted;
-use squall_queue::{Address, Queue, Sweep};
-
-/// The default queue, for a single machine.
-const DATABASE_DEFAULT: &str = "target/squall/queue.db";
+use squall_queue::Queue;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
@@ -57,8 +53,8 @@ impl QueueCommand {
             Self::Work(args) => work::work(args, global),
             Self::Status(args) => status::status(args, global),
             Self::Report(args) => report::report(args, global),
-            Self::Pause(selection) => selection.change(global, Queue::pause),
-            Self::Resume(selection) => selection.change(global, |queue, id| {
+            Self::Pause(selection) => change_sweep(selection, global, Queue::pause),
+            Self::Resume(selection) => change_sweep(selection, global, |queue, id| {
                 let revived = queue.revive(id)?;
                 if revived > 0 {
                     output::notice(global, &format_args!("queued {} again", counted(revived, "shard")));
@@ -66,118 +62,19 @@ impl QueueCommand {
                 queue.resume(id)
             }),
             Self::Priority { priority, selection } => {
-                selection.change(global, |queue, id| queue.prioritize(id, *priority))
+                change_sweep(selection, global, |queue, id| queue.prioritize(id, *priority))
             }
         }
     }
 }
 
-#[derive(Args, Debug)]
-struct DatabaseArgs {
-    /// The queue: `postgres://USER@HOST/NAME`, or the path of an SQLite file on a local disk
-    // Parsed later: clap would repeat a wrong value, password included.
-    #[arg(long, value_name = "URL", env = "SQUALL_DATABASE", hide_env_values = true, default_value = DATABASE_DEFAULT)]
-    database: String,
-}
-
-impl DatabaseArgs {
-    /// Connects with [`Queue::open`] or [`Queue::create`].
-    fn connect(&self, how: fn(&Address) -> Result<Queue, squall_queue::Error>) -> Result<Database, CliError> {
-        let address = self
-            .database
-            .parse()
-            .map_err(|error| CliError::Usage(format!("--database: {error}")))?;
-        let queue = how(&address).map_err(|error| failed(&address, &error))?;
-        let usual = std::env::var_os("SQUALL_DATABASE").unwrap_or_else(|| DATABASE_DEFAULT.into());
-        Ok(Database {
-            queue,
-            address,
-            is_usual: usual == *self.database,
-        })
-    }
-}
-
-/// An open queue that adds its address to errors.
-struct Database {
-    queue: Queue,
-    address: Address,
-    /// Whether commands find it without `--database`.
-    is_usual: bool,
-}
-
-impl Database {
-    fn call<T>(&self, call: impl FnOnce(&Queue) -> Result<T, squall_queue::Error>) -> Result<T, CliError> {
-        call(&self.queue).map_err(|error| failed(&self.address, &error))
-    }
-
-    /// Finds the sweep whose id begins with `prefix`, or the last one submitted.
-    fn sweep(&self, prefix: Option<&str>) -> Result<Sweep, CliError> {
-        let mut sweeps = self.call(Queue::sweeps)?;
-        let Some(prefix) = prefix else {
-            return sweeps
-                .pop()
-                .ok_or_else(|| CliError::Nothing(format!("{}: the queue has no sweep", self.address)));
-        };
-        sweeps.retain(|sweep| sweep.id.starts_with(prefix));
-        let problem = match sweeps.len() {
-            1 => return Ok(sweeps.remove(0)),
-            0 => "no sweep has",
-            _ => "more than one sweep has",
-        };
-        let list = self.line("status");
-        Err(CliError::Usage(format!(
-            "{problem} an id that begins with `{prefix}`; `{list}` lists them"
-        )))
-    }
-
-    /// Formats a command line for this queue. A URL may hold secrets, so it is not echoed.
-    fn line(&self, command: &str) -> String {
-        let option = match self.address.file().map(|path| path.display().to_string()) {
-            _ if self.is_usual => String::new(),
-            Some(path) => format!(" --database {}", quote(&path)),
-            None => " --database URL".to_owned(),
-        };
-        format!("{} fleet {command}{option}", program::name())
-    }
-}
-
-fn failed(address: &Address, error: &squall_queue::Error) -> CliError {
-    use squall_queue::Error::{NoQueue, OtherVersion, Unreachable};
-    let mut message = format!("{address}: {error}");
-    // The driver appends a line number of PostgreSQL's own source.
-    if let Some((said, rest)) = message.rsplit_once(" at line ") {
-        message = said.to_owned() + rest.trim_start_matches(|c: char| c.is_ascii_digit());
-    }
-    if message.contains("permission denied") {
-        message += "; connect as the owner of the database, or as a member of that role";
-    }
-    match error {
-        Unreachable(_) | NoQueue | OtherVersion(_) => CliError::BadDatabase(message),
-        _ => CliError::Database(message),
-    }
-}
-
-/// Arguments that select one sweep in a queue.
-#[derive(Args, Debug)]
-pub(crate) struct SweepSelection {
-    /// The sweep's ID, or a prefix of it (default: the last sweep submitted)
-    #[arg(value_name = "SWEEP")]
-    sweep: Option<String>,
-    #[command(flatten)]
-    database: DatabaseArgs,
-}
-
-impl SweepSelection {
-    fn open(&self) -> Result<(Database, Sweep), CliError> {
-        let database = self.database.connect(Queue::open)?;
-        let sweep = database.sweep(self.sweep.as_deref())?;
-        Ok((database, sweep))
-    }
-
-    /// Modifies the sweep and prints its new status.
-    fn change(&self, global: &Global, change: impl FnOnce(&Queue, &str) -> Result<(), squall_queue::Error>) -> Done {
-        let (database, sweep) = self.open()?;
-        database.call(|queue| change(queue, &sweep.id))?;
-        status::show(&database, vec![database.sweep(Some(&sweep.id))?], global)
-    }
+/// Modifies the sweep and prints its new status.
+fn change_sweep(
+    selection: &SweepSelection,
+    global: &Global,
+    change: impl FnOnce(&Queue, &str) -> Result<(), squall_queue::Error>,
+) -> Done {
+    let (database, sweep) = selection.open()?;
+    database.call(|queue| change(queue, &sweep.id))?;
+    status::show(&database, vec![database.sweep(Some(&sweep.id))?], global)
 }

@@ -4,7 +4,8 @@
 //! the seed again. A sweep of another build is reported without them.
 
 use crate::error::{CliError, Done};
-use crate::fleet::queue::{Database, SweepSelection, stored};
+use crate::fleet::queue::database::{Database, SweepSelection};
+use crate::fleet::queue::stored;
 use crate::shared::args::{AutoShrinkArgs, processors};
 use crate::shared::publish::{self, Reports, publish_sweep};
 use crate::shared::saving::Saver;

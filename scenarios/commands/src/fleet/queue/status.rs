@@ -1,7 +1,7 @@
 //! `squall fleet status`: shows the status of the sweeps in a queue. Works from any build.
 
 use crate::error::{CliError, Done};
-use crate::fleet::queue::{Database, DatabaseArgs};
+use crate::fleet::queue::database::{Database, DatabaseArgs};
 use crate::terminal::options::Global;
 use crate::terminal::output::{self, layout};
 use clap::Args;
@@ -54,7 +54,7 @@ pub(crate) fn status(args: &StatusArgs, global: &Global) -> Done {
 }
 
 /// Prints the status of these sweeps.
-pub(crate) fn show(database: &Database, sweeps: Vec<Sweep>, global: &Global) -> Done {
+pub(super) fn show(database: &Database, sweeps: Vec<Sweep>, global: &Global) -> Done {
     let read = sweeps.into_iter().map(|sweep| Status::read(database, sweep));
     let all = read.collect::<Result<Vec<_>, _>>()?;
     output::result(global, &json!({ "schema": "squall-queue/1", "sweeps": all }), || {

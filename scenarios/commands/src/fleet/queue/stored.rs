@@ -1,7 +1,7 @@
 //! The engine's data in the queue. A sweep's plan is its journal header, and a shard's result is its journal records.
 
 use crate::error::CliError;
-use crate::fleet::queue::Database;
+use crate::fleet::queue::database::Database;
 use squall_search::store::header::Header;
 use squall_search::store::zstd::{self, Decompressor};
 use squall_search::sweep::SweepState;
@@ -13,12 +13,12 @@ use std::io::{self, Read as _};
 const UNPACKED_MAX: u64 = 1 << 30;
 
 /// Reads the plan of the sweep `id` in order to run it, which only the build that submitted it may do.
-pub(crate) fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+pub(super) fn header(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
     Header::parse(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
 }
 
 /// Reads the plan of the sweep `id` in order to report on it.
-pub(crate) fn header_of_any_build(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
+pub(super) fn header_of_any_build(database: &Database, id: &str, plan: &str) -> Result<Header, CliError> {
     Header::parse_any_build(plan.as_bytes()).map_err(|what| refuse_plan(database, id, &what))
 }
 
@@ -27,12 +27,12 @@ fn refuse_plan(database: &Database, id: &str, what: &str) -> CliError {
 }
 
 /// Writes records as a JSON array, compressed and checksummed.
-pub(crate) fn pack(records: &[Record]) -> Vec<u8> {
+pub(super) fn pack(records: &[Record]) -> Vec<u8> {
     zstd::compress(&serde_json::to_vec(records).expect("records are valid JSON"))
 }
 
 /// Decodes and sums the records that [`pack`] wrote for a sweep with this many scenarios.
-pub(crate) fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
+pub(super) fn unpack(packed: &[u8], scenarios: usize) -> io::Result<SweepPart> {
     let mut json = Vec::new();
     Decompressor::new(packed).take(UNPACKED_MAX).read_to_end(&mut json)?;
     let mut part = SweepPart {

@@ -1,8 +1,8 @@
 //! `squall fleet submit`: puts a sweep into the queue.
 
 use crate::error::Done;
-use crate::fleet::queue::DatabaseArgs;
-use crate::fleet::{ShardingArgs, short_hash};
+use crate::fleet::queue::database::DatabaseArgs;
+use crate::fleet::sharding::{ShardingArgs, short_hash};
 use crate::terminal::options::Global;
 use crate::terminal::output;
 use clap::Args;

@@ -4,7 +4,8 @@
 //! result is stored. So a worker may be killed at any moment: that costs the time of one shard, and nothing else.
 
 use crate::error::{CliError, Done};
-use crate::fleet::queue::{Database, DatabaseArgs, stored};
+use crate::fleet::queue::database::{Database, DatabaseArgs};
+use crate::fleet::queue::stored;
 use crate::shared::args::processors;
 use crate::shared::parse;
 use crate::terminal::options::{Global, ProgressMode};
@@ -101,7 +102,7 @@ pub(crate) fn work(args: &WorkArgs, global: &Global) -> Done {
         interrupted: interruption(),
     };
     shift.check_build()?;
-    let name = format!("{}-{:016x}", shift.host, squall_search::host::fresh_seed());
+    let name = format!("{}-{:016x}", shift.host, host::fresh_seed());
     let mut worked = WorkResult {
         schema: "squall-worked/1",
         ..WorkResult::default()
@@ -405,6 +406,8 @@ impl SweepObserver for Recorder<'_> {
             queue.store(sweep, &result)?;
             queue.add_finding(sweep, &self.loaded.finding(group))
         });
-        stored.err().iter().for_each(output::warn);
+        if let Err(error) = stored {
+            output::warn(&error);
+        }
     }
 }
