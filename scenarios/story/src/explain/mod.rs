@@ -396,16 +396,18 @@ impl<'t, 'a> Scene<'t, 'a> {
     fn nodes(&self, row: Row) -> Vec<NodeSummary> {
         let then = |node: usize| {
             let state = self.state(node, row);
+            // What a node held before its crash may be the very thing that it failed to recover.
+            let is_known = !crate::timeline::first_schema::is_unknown(self.timeline, node, row);
             NodeSummary {
                 node: self.timeline.lanes[node].to_string(),
                 stand: state.name().to_owned(),
                 paused: state.paused,
                 epoch: state.own.filter(|_| self.tells.epochs).map(|own| own.epoch),
-                elected: self.tells.roles.then_some(ElectionSummary {
+                elected: (self.tells.roles && is_known).then_some(ElectionSummary {
                     term: state.term,
                     vote: state.vote,
                 }),
-                log: self.tells.log.then(|| LogSummary {
+                log: (self.tells.log && is_known).then(|| LogSummary {
                     commit: state.commit,
                     applied: state.applied,
                     last: state.last,

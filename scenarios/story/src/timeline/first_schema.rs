@@ -14,7 +14,7 @@ use simulator::trace::format::NO_VOTE;
 /// What such a trace lacks, for the user.
 pub const CAVEAT: &str = "this trace has the schema squall-trace/1, which records no members, leases, compactions, \
     recovered state or check of the history: the terms in a log are worked out from the entries delivered, and a \
-    restarted node is shown as it last reported; replay it with --trace for a full one";
+    restarted node may be shown as it last reported; replay it with --trace for a full one";
 
 /// Returns [`CAVEAT`], and a sentence for each node whose term and vote at `focus` date from before its restart.
 pub(crate) fn caveats(timeline: &Timeline<'_>, focus: Row) -> Vec<String> {
@@ -32,6 +32,16 @@ pub(crate) fn caveats(timeline: &Timeline<'_>, focus: Row) -> Vec<String> {
     let mut caveats = vec![CAVEAT.to_owned()];
     caveats.extend((0..timeline.nodes()).filter_map(stale));
     caveats
+}
+
+/// Returns whether the trace has the first schema and a node has reported nothing between its restart and `focus`.
+pub(crate) fn is_unknown(timeline: &Timeline<'_>, lane: usize, focus: Row) -> bool {
+    const REPORTS: [&str; 8] = [
+        "restart", "role", "vote", "append", "truncate", "install", "commit", "apply",
+    ];
+    let is_report = |event: &&&TraceEvent| REPORTS.contains(&&*event.kind) && timeline.lane_of(event) == Some(lane);
+    let last = || timeline.events[..=focus].iter().rev().find(is_report);
+    timeline.trace.header.is_first_schema() && last().is_some_and(|event| event.kind == "restart")
 }
 
 /// Returns the first event of the step that a violation judged. It was noted right after that step, without a cause.

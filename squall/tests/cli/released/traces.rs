@@ -97,12 +97,13 @@ fn the_nodes_of_a_migrated_trace_are_those_of_its_replay() {
 fn a_story_says_when_the_trace_does_not_have_what_a_node_recovered() {
     let stored = Stored::copy(FIRST);
     let events = read_trace(&stored, "traces/pass.jsonl.zst").events;
-    let restart = events.iter().find(|event| event.kind == "restart").unwrap().seq;
-    let doubts = |seq: u64| {
-        let explained = stored.ask(&format!("explain traces/pass.jsonl.zst --at {seq}"), 0);
-        explained["remarks"]
-            .to_string()
-            .contains(&format!("since it restarted (#{restart})"))
-    };
-    assert!(doubts(restart) && !doubts(events[events.len() - 1].seq));
+    let restart = events.iter().find(|event| event.kind == "restart").unwrap();
+    let explain = |seq: u64| stored.ask(&format!("explain traces/pass.jsonl.zst --at {seq}"), 0);
+    let doubt = format!("since it restarted (#{})", restart.seq);
+    let node = usize::from(restart.node.unwrap());
+    for (seq, is_known) in [(restart.seq, false), (events[events.len() - 1].seq, true)] {
+        let explained = explain(seq);
+        assert_eq!(explained["remarks"].to_string().contains(&doubt), !is_known);
+        assert_eq!(explained["nodes"][node].get("term").is_some(), is_known);
+    }
 }
