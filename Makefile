@@ -14,9 +14,8 @@ demo: ## from a fresh clone: check five seeds of every built-in scenario, then f
 test: ## all tests of all crates
 	cargo test --workspace
 
-outside: ## test a crate outside the workspace, the digests of a build without planted bugs, and the mutation tool
+outside: ## test a crate outside the workspace, and the mutation tool
 	cargo test --manifest-path examples/outside/Cargo.toml --target-dir target/apart
-	cargo test --manifest-path tools/without-bugs/Cargo.toml --target-dir target/apart
 	cargo test --manifest-path tools/mutants/Cargo.toml --target-dir target/apart
 
 foreign: ## run the tests and a short sweep of the third-party consensus crates (needs protoc: Debian's protobuf-compiler)
@@ -111,7 +110,7 @@ MUTANTS = cargo run --manifest-path tools/mutants/Cargo.toml --target-dir target
 mutants: ## test all automatic mutants of the core and the service, and rewrite docs/measurements/mutants.md (ARGS=--help for options)
 	$(MUTANTS) $(ARGS)
 
-mutants-slice: ## check that a twentieth of the killed mutants still die
+mutants-slice: ## check the digests of a build without planted bugs, and that a twentieth of the killed mutants still die
 	$(MUTANTS) --verify --part 1/20 --out target/mutants-slice
 
 package: ## write the .crate files and an archive of the binary to target/package (needs jq)

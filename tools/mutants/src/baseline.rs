@@ -49,6 +49,7 @@ impl Baseline {
             run,
             view: View::Harness,
             mutant: None,
+            is_probed: true,
         })?;
         if let Some(Finding { signature, message, .. }) = response.finding {
             let (scenario, seed) = (&worker.scenarios[run.scenario].name, run.seed);

@@ -6,11 +6,11 @@
 
 mod baseline;
 mod edits;
-mod engine;
 mod journal;
 mod kills;
 mod pass;
 mod places;
+mod profile;
 mod protocol;
 mod report;
 mod survivors;
@@ -33,6 +33,7 @@ use trials::SEEDS;
 
 const KILLS: &str = "tools/mutants/kills.tsv";
 const SURVIVORS: &str = "tools/mutants/survivors.toml";
+const DIGESTS: &str = "squall/tests/digests.txt";
 const DOCUMENT: &str = "docs/measurements/mutants.md";
 const RESULTS: &str = "tools/mutants/RESULTS.md";
 /// What stands in [`RESULTS`] above the table by file and the survivors.
@@ -68,7 +69,7 @@ struct Arguments {
     /// The seed that divides the mutants into parts
     #[arg(long, default_value_t = 0, requires = "part")]
     part_seed: u64,
-    /// Only check, with an unoptimised build, that the mutants in kills.tsv still die
+    /// Only check, with an unoptimised build, the digests and that the mutants in kills.tsv still die
     #[arg(long)]
     verify: bool,
 }
@@ -119,6 +120,11 @@ fn main() -> Result<()> {
         remembered: &kills::Kills::read(&root.join(KILLS), &scenarios)?,
     };
     if arguments.verify {
+        pass.compare_digests(&fs::read_to_string(root.join(DIGESTS)).context(DIGESTS)?)?;
+        println!(
+            "{} scenarios keep their digests without the planted bugs",
+            scenarios.len()
+        );
         println!("{} mutants still die", pass.verify()?);
         return Ok(());
     }

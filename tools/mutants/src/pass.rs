@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 
 use crate::kills::Kills;
-use crate::protocol::{Run, Scenario, View};
+use crate::protocol::{Request, Run, Scenario, View};
 use crate::survivors::{Class, Survivors};
 use crate::tree::Mutant;
 use crate::trials::{SEEDS, Trials};
@@ -23,6 +23,33 @@ pub struct Pass<'a> {
 }
 
 impl Pass<'_> {
+    /// Checks that seed 0 of every scenario, without a mutant, has the digest that `kept` lists. Those come from a
+    /// build with the planted bugs. So neither compiling the bugs out nor compiling the mutants in changes a run.
+    ///
+    /// # Errors
+    /// Fails if a run has another digest.
+    pub fn compare_digests(&self, kept: &str) -> Result<()> {
+        let runs: Vec<Run> = (0..self.scenarios.len())
+            .map(|scenario| Run { seed: 0, scenario })
+            .collect();
+        self.pool.for_each(&runs, |worker, run| {
+            let response = worker.execute(Request {
+                run: *run,
+                view: View::Harness,
+                mutant: None,
+                is_probed: false,
+            })?;
+            let name = &self.scenarios[run.scenario].name;
+            let line = format!("{name} {:#018x} {}", run.seed, response.digest);
+            ensure!(
+                kept.lines().any(|kept| kept == line),
+                "squall/tests/digests.txt lacks `{line}`; if its own test passes, the feature `bugs` or the \
+                 mutants' switches change this run"
+            );
+            Ok(())
+        })
+    }
+
     /// Runs the first `seeds` seeds of every scenario without a mutant.
     ///
     /// # Errors

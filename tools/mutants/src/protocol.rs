@@ -38,8 +38,10 @@ pub enum View {
 pub struct Request {
     pub run: Run,
     pub view: View,
-    /// The mutant's site and number, or `None` for the original program with every site probed.
+    /// The mutant's site and number, or `None` for the original program.
     pub mutant: Option<(usize, usize)>,
+    /// Whether to find the mutants that the original program infects, which makes its run slower by half.
+    pub is_probed: bool,
 }
 
 /// What noticed a mutant.

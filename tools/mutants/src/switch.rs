@@ -56,9 +56,9 @@ fn probe(first: usize, count: usize, differs: &dyn Fn(usize) -> bool) {
     IN_PROBE.store(false, Relaxed);
 }
 
-/// Activates a mutant, given as its site and its number. Without one, every site is probed.
-pub fn select(mutant: Option<(usize, usize)>) {
-    let state = if mutant.is_some() { 0 } else { PROBED };
+/// Activates a mutant, given as its site and its number. With `is_probed`, the other sites are probed.
+pub fn select(mutant: Option<(usize, usize)>, is_probed: bool) {
+    let state = if is_probed { PROBED } else { 0 };
     SITES.iter().for_each(|site| site.store(state, Relaxed));
     INFECTED.iter().for_each(|infected| infected.store(false, Relaxed));
     if let Some((first, number)) = mutant {

@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::edits::Edits;
 use crate::places::{self, Form, Place};
-use crate::{engine, journal};
+use crate::{journal, profile};
 
 /// The files to mutate: the core without its wire format, and the service's storage.
 const MUTATED: [&str; 7] = [
@@ -37,25 +37,10 @@ const LEFT_OUT: [&str; 6] = [
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];
 /// Where the switch is declared.
 const LIB: &str = "raft-core/src/lib.rs";
-/// Where the worker's sources go.
+/// The workspace's manifest, whose profiles are replaced.
+const MANIFEST: &str = "Cargo.toml";
+/// Where the worker's sources go. There it has the service's dependencies, with `squall-engine` as `squall`.
 const WORKER: &str = "systems/raft-kv/src/bin/worker";
-/// The packages in a run's inner loop. No others are optimised.
-const HOT: [&str; 14] = [
-    "raft-core",
-    "raft-kv",
-    "simulator",
-    "checker",
-    "squall",
-    "blake3",
-    "bytes",
-    "crc32c",
-    "lz4_flex",
-    "postcard",
-    "ppv-lite86",
-    "prost",
-    "rand_chacha",
-    "xxhash-rust",
-];
 /// The maximum number of rounds for removing mutants that do not compile.
 const ROUNDS_MAX: usize = 40;
 
@@ -143,7 +128,7 @@ impl Tree {
     /// # Errors
     /// Fails if the copy cannot be written, or has a compile error that no mutant caused.
     pub fn build(&mut self, is_optimised: bool) -> Result<PathBuf> {
-        self.copy_workspace()?;
+        self.copy_workspace(is_optimised)?;
         let cache = self.folder.with_file_name("refused.jsonl");
         let mut refused: BTreeSet<(Key, Refused)> = journal::read(&cache)?.into_iter().collect();
         let mut learnt = Vec::new();
@@ -157,7 +142,7 @@ impl Tree {
             }
             self.write()?;
             eprintln!("building with {} mutation sites", self.places.len());
-            refused = self.compile(is_optimised)?;
+            refused = self.compile()?;
             if refused.is_empty() {
                 // Only now is it certain that the errors were not in the original.
                 learnt.iter().try_for_each(|one| journal::append(&cache, one))?;
@@ -168,20 +153,19 @@ impl Tree {
         bail!("the compiler still refuses mutants after {ROUNDS_MAX} rounds")
     }
 
-    /// Copies everything but the mutated files, trims the engine and adds the worker.
-    fn copy_workspace(&self) -> Result<()> {
+    /// Copies everything but the mutated files, sets the profile and adds the worker.
+    fn copy_workspace(&self, is_optimised: bool) -> Result<()> {
         let is_written = |path: &Path| {
             let name = path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy();
-            self.sources.contains_key(&*name) || [LIB, engine::LIB, engine::MANIFEST].contains(&&*name)
+            self.sources.contains_key(&*name) || [LIB, MANIFEST].contains(&&*name)
         };
         copy(&self.root, &self.folder, &is_written)?;
-        let (worker, main) = (self.folder.join(WORKER), include_str!("worker_main.rs"));
+        let worker = self.folder.join(WORKER);
         fs::create_dir_all(&worker)?;
-        write_new(&worker.join("main.rs"), main)?;
+        write_new(&worker.join("main.rs"), include_str!("worker_main.rs"))?;
         write_new(&worker.join("protocol.rs"), include_str!("protocol.rs"))?;
-        let (lib, manifest) = engine::trimmed(&self.root, main)?;
-        write_new(&self.folder.join(engine::LIB), &lib)?;
-        write_new(&self.folder.join(engine::MANIFEST), &manifest)
+        let manifest = fs::read_to_string(self.root.join(MANIFEST)).context(MANIFEST)?;
+        write_new(&self.folder.join(MANIFEST), &profile::replace(&manifest, is_optimised)?)
     }
 
     /// Returns the mutants that compiled.
@@ -210,7 +194,7 @@ impl Tree {
     }
 
     /// Returns the command that builds the worker. It has no planted bugs, which would interfere.
-    fn cargo(&self, is_optimised: bool) -> Command {
+    fn cargo(&self) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo
             .args("build --release -p raft-kv --bin worker --message-format json".split(' '))
@@ -219,14 +203,6 @@ impl Tree {
             // An incremental build does not inline across crates, and the runs take longer than the build.
             .env("CARGO_INCREMENTAL", "0")
             .env("RUSTFLAGS", "--cap-lints allow");
-        let common = ["opt-level=0", "debug=false", "lto=false", "codegen-units=8"].map(str::to_owned);
-        let hot = HOT
-            .iter()
-            .filter(|_| is_optimised)
-            .map(|name| format!("package.{name}.opt-level=2"));
-        for setting in common.into_iter().chain(hot) {
-            cargo.args(["--config", &format!("profile.release.{setting}")]);
-        }
         cargo
     }
 
@@ -249,8 +225,8 @@ impl Tree {
     }
 
     /// Builds the worker, and returns the sites that the compiler rejects.
-    fn compile(&self, is_optimised: bool) -> Result<BTreeSet<(Key, Refused)>> {
-        let output = self.cargo(is_optimised).output()?;
+    fn compile(&self) -> Result<BTreeSet<(Key, Refused)>> {
+        let output = self.cargo().output()?;
         let (mut refused, mut others) = (BTreeSet::new(), String::new());
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             let Ok(Line { message: Some(message) }) = serde_json::from_str(line) else {

@@ -154,7 +154,12 @@ impl Search<'_, '_> {
     fn execute(&mut self, run: Run) -> Result<Response> {
         let original = self.baseline.of(self.worker, run)?;
         let (view, mutant) = (self.trial.view, Some((self.mutant.place, self.mutant.number)));
-        let response = self.worker.execute(Request { run, view, mutant })?;
+        let response = self.worker.execute(Request {
+            run,
+            view,
+            mutant,
+            is_probed: false,
+        })?;
         self.trial.micros += response.micros;
         self.trial.differing += usize::from(self.trial.tried.insert(run) && response.digest != original.digest);
         self.trial.kill = response.finding.clone().map(|finding| (run, finding));

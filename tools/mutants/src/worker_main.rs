@@ -1,6 +1,9 @@
 //! Executes runs for the tool, in one process and without artifacts. This file is compiled into the mutated workspace,
 //! not into the tool.
 
+#[cfg(feature = "bugs")]
+compile_error!("the worker stands for a build without the planted bugs: let no dependency of raft-kv switch them on");
+
 mod protocol;
 
 use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
@@ -71,7 +74,7 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
         probe: Some(Probe::new::<raft_kv::RaftKv>(move |_, _| count())),
         ..Steering::default()
     };
-    raft_core::mutants::select(request.mutant);
+    raft_core::mutants::select(request.mutant, request.is_probed);
     count();
     let report = panics::caught(|| run_steered(&scenario, request.run.seed, RunOptions::default(), steering));
     let mut response = Response::default();
@@ -79,7 +82,7 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
         Ok(report) => {
             let thin = expectation::coverage(&scenario, &Tally::of(&report)).thin;
             response.missed = thin.into_iter().map(|goal| (goal.what, goal.enough)).collect();
-            response.digest = report.digest.short().to_string();
+            response.digest = report.digest.to_string();
             expectation::judged(&scenario, report.failure)
         }
         Err(failure) => Some(*failure),

@@ -1,1 +1,0 @@
-//! This crate is empty and exists only for its test.
