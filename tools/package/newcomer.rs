@@ -1,7 +1,7 @@
 //! The binary of the new crate that `test-install` builds: the store of `examples/outside`, and a system that panics.
 
+use outside::{CopyingStore, Request, Response};
 use squall::prelude::*;
-use store::{CopyingStore, Request, Response};
 
 /// Panics when it boots: inside Squall if `PANIC_IN` is `squall`, and otherwise in this file.
 struct Panicking;
