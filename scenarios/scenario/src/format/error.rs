@@ -225,13 +225,13 @@ impl Problem {
 
 /// A problem and its location, without the file name and text needed to render it.
 #[derive(Debug)]
-pub struct ReadError {
+pub(crate) struct ReadError {
     pub mark: SourceMark,
     pub problem: Box<Problem>,
 }
 
 impl ReadError {
-    pub fn new(mark: SourceMark, problem: Problem) -> Self {
+    pub(crate) fn new(mark: SourceMark, problem: Problem) -> Self {
         Self {
             mark,
             problem: Box::new(problem),
@@ -239,7 +239,7 @@ impl ReadError {
     }
 
     /// Creates an error for values that are invalid alone or in combination; see [`Problem::Unfit`].
-    pub fn unfit(mark: SourceMark, what: impl Into<String>, remedy: impl Into<String>) -> Self {
+    pub(crate) fn unfit(mark: SourceMark, what: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self::new(
             mark,
             Problem::Unfit {
@@ -356,7 +356,7 @@ fn floor_boundary(text: &str, mut index: usize) -> usize {
 }
 
 /// Sanitizes user input for a message: replaces control characters and truncates it to fit a line.
-pub fn shown(word: &str) -> String {
+pub(crate) fn shown(word: &str) -> String {
     const LONGEST: usize = 60;
     let mut shown: String = word
         .chars()

@@ -16,7 +16,7 @@ use super::read::{HOUR, MILLISECOND, MINUTE, PERMANENT_LOSSES, SECOND, duration}
 use super::spec::{Cluster, Operator, Order, PermanentLoss, Recovery, ScriptedOrder, Timing, Verdict};
 
 /// Rejects a cluster whose elections cannot complete.
-pub fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
+pub(crate) fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
     if pace.votes_ns < cluster.election.max_ns {
         return timeout_spread(top, cluster, pace);
     }
@@ -60,7 +60,7 @@ fn timeout_spread(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<(
 /// Rejects member removal unless pre-vote or check-quorum is always on. Without either, a server that misses its own
 /// removal stops hearing from the leader, campaigns repeatedly and deposes every leader (Raft thesis, section 4.2.3). A
 /// scenario that expects this failure is allowed.
-pub fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
+pub(crate) fn removals(top: &Section<'_>, read: &Removals<'_>) -> Result<()> {
     let Some(removes) = read.removal_source() else {
         return Ok(());
     };
@@ -103,7 +103,7 @@ fn mark_of_flips(top: &Section<'_>, index: usize) -> Result<SourceMark> {
 }
 
 /// Rejects upgrades that disable check-quorum on some voters while leases depend on it.
-pub fn leases(top: &Section<'_>, rules: LogRules, faults: &[Fault]) -> Result<()> {
+pub(crate) fn leases(top: &Section<'_>, rules: LogRules, faults: &[Fault]) -> Result<()> {
     let flips = |fault: &Fault| matches!(fault.kind, FaultKind::Upgrade { flips, .. } if flips.has(Flip::CheckQuorum));
     let Some(index) = faults.iter().position(flips).filter(|_| rules.lease) else {
         return Ok(());
@@ -116,7 +116,7 @@ pub fn leases(top: &Section<'_>, rules: LogRules, faults: &[Fault]) -> Result<()
 }
 
 /// The parts of a scenario that [`removals`] inspects.
-pub struct Removals<'a> {
+pub(crate) struct Removals<'a> {
     pub cluster: &'a Cluster,
     pub rules: LogRules,
     pub faults: &'a [Fault],
@@ -168,7 +168,7 @@ impl Removals<'_> {
 }
 
 /// Reads `[time]`.
-pub fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
+pub(crate) fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
     section.only(&["chaos", "settle", "max_events", "max_time"])?;
     const LONGEST: u64 = 10 * MINUTE;
     let least = pace.first_service_ns().min(LONGEST);
@@ -194,7 +194,7 @@ pub fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
 }
 
 /// Reads `[recovery]`.
-pub fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<Recovery> {
+pub(crate) fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<Recovery> {
     section.only(&["lasting", "elect", "converge", "serve", "durable"])?;
     let bound = |key: &'static str, default: u32, least_ns: u64| {
         let least = u32::try_from(least_ns.div_ceil(cluster.election.max_ns)).unwrap_or(u32::MAX);
@@ -223,12 +223,12 @@ pub fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result
 }
 
 /// Formats a range that fits within a fault phase of `chaos_ns`.
-pub fn soon(chaos_ns: u64) -> String {
+pub(crate) fn soon(chaos_ns: u64) -> String {
     format!("{}..{}", duration(chaos_ns / 4), duration(chaos_ns / 2))
 }
 
 /// Suggests fixes for an event scheduled too late: a longer fault phase, or a value that fits within it.
-pub fn in_time(sooner: &str, path: &str, late_ns: u64, fits: &str) -> String {
+pub(crate) fn in_time(sooner: &str, path: &str, late_ns: u64, fits: &str) -> String {
     format!(
         "make `time.chaos` longer than {}, or {sooner} sooner, as with --set {path}={fits}",
         duration(late_ns)

@@ -90,7 +90,7 @@ impl Flips {
 }
 
 /// Reads the `flips` key, which defaults to all flips.
-pub fn read(section: &Section<'_>) -> Result<Flips> {
+pub(crate) fn read(section: &Section<'_>) -> Result<Flips> {
     let Some(words) = section.words("flips", "[\"pre-vote\", \"batches\"]")? else {
         return Ok(Flips::ALL);
     };

@@ -49,7 +49,7 @@ const SHAPES: [(&str, Shape); 4] = [
 ];
 
 /// Reads the keys out of `[network]`.
-pub fn read(section: &Section<'_>) -> Result<Links> {
+pub(crate) fn read(section: &Section<'_>) -> Result<Links> {
     const SIZES: std::ops::RangeInclusive<u64> = 64..=1 << 30;
     Ok(Links {
         shape: section.word("shape", Shape::Uniform, &SHAPES)?,
@@ -65,7 +65,7 @@ pub fn read(section: &Section<'_>) -> Result<Links> {
 }
 
 /// Writes the keys into `[network]`.
-pub fn write(out: &mut Writer<'_>, links: &Links) {
+pub(crate) fn write(out: &mut Writer<'_>, links: &Links) {
     out.text("shape", word(&SHAPES, &links.shape));
     out.ratio("slow_links", links.slow_ppm);
     out.raw("slow_factor", links.slow_factor);

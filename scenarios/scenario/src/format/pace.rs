@@ -28,7 +28,7 @@ pub struct Pace {
 const REDIRECTS: u64 = 4;
 const REDIRECT_NS: u64 = 20_000_000;
 /// The minimum probability of a successful election for a scenario to be accepted, in parts per million.
-pub const CHANCE_MIN: u64 = 1_000;
+pub(crate) const CHANCE_MIN: u64 = 1_000;
 
 impl Pace {
     /// Computes the timings for a scenario.

@@ -7,7 +7,7 @@ use super::nearest::nearest;
 
 /// A kind of quantity, with its units and an example for error messages.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Family {
+pub(crate) struct Family {
     /// The name used in messages: "duration", "ratio" or "size".
     pub noun: &'static str,
     /// Units by name, each as a multiple of the smallest.
@@ -19,7 +19,7 @@ pub struct Family {
 }
 
 /// Nanoseconds: `ns`, `us`, `ms`, `s`, `m` (minutes) and `h`.
-pub static DURATION: Family = Family {
+pub(crate) static DURATION: Family = Family {
     noun: "duration",
     units: &[
         ("ns", 1),
@@ -34,7 +34,7 @@ pub static DURATION: Family = Family {
 };
 
 /// Parts per million: `ppm` and `%`.
-pub static RATIO: Family = Family {
+pub(crate) static RATIO: Family = Family {
     noun: "ratio",
     units: &[("ppm", 1), ("%", 10_000)],
     zero_unit: "%",
@@ -42,7 +42,7 @@ pub static RATIO: Family = Family {
 };
 
 /// Bytes: `B`, `KiB` and `MiB`.
-pub static SIZE: Family = Family {
+pub(crate) static SIZE: Family = Family {
     noun: "size",
     units: &[("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20)],
     zero_unit: "B",
@@ -51,7 +51,7 @@ pub static SIZE: Family = Family {
 
 impl Family {
     /// The names of the units, smallest first.
-    pub fn unit_names(&self) -> Vec<&'static str> {
+    pub(crate) fn unit_names(&self) -> Vec<&'static str> {
         self.units.iter().map(|(name, _)| *name).collect()
     }
 }
@@ -98,7 +98,7 @@ const MAX_DIGITS: usize = 18;
 
 /// Reads one quantity, in the family's smallest unit. A leading minus is accepted here and refused by the caller's
 /// bounds.
-pub fn parse(family: &'static Family, text: &str) -> Result<i128, QuantityError> {
+pub(crate) fn parse(family: &'static Family, text: &str) -> Result<i128, QuantityError> {
     let trimmed = text.trim();
     let unsigned = trimmed.strip_prefix('-').unwrap_or(trimmed);
     let end = unsigned
@@ -137,7 +137,7 @@ pub fn parse(family: &'static Family, text: &str) -> Result<i128, QuantityError>
 }
 
 /// Reads "A..B", or "A" as the range of one value; both in the family's smallest unit, in the order written.
-pub fn parse_range(family: &'static Family, text: &str) -> Result<(i128, i128), QuantityError> {
+pub(crate) fn parse_range(family: &'static Family, text: &str) -> Result<(i128, i128), QuantityError> {
     let Some((first, second)) = text.split_once("..") else {
         let value = parse(family, text)?;
         return Ok((value, value));
@@ -150,7 +150,7 @@ pub fn parse_range(family: &'static Family, text: &str) -> Result<(i128, i128), 
 
 /// Formats a quantity so that it round-trips through [`parse`]. Uses the largest unit that needs at most three
 /// decimals, or no decimals for minutes, hours and sizes.
-pub fn format(family: &'static Family, value: i128) -> String {
+pub(crate) fn format(family: &'static Family, value: i128) -> String {
     if value == 0 {
         return format!("0{}", family.zero_unit);
     }
@@ -181,7 +181,7 @@ pub fn format(family: &'static Family, value: i128) -> String {
 }
 
 /// Formats a range so that it round-trips through [`parse_range`].
-pub fn format_range(family: &'static Family, min: i128, max: i128) -> String {
+pub(crate) fn format_range(family: &'static Family, min: i128, max: i128) -> String {
     if min == max {
         return format(family, min);
     }

@@ -49,7 +49,7 @@ pub struct Line {
 }
 
 /// Builds the columns up to `focus` from each node's last state changes and the node steps in the story.
-pub fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
+pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], last: usize) -> Columns {
     let timeline = scene.timeline;
     let nodes = scene.lives.len();
     let mut chosen: BTreeSet<Row> = told
@@ -196,7 +196,7 @@ fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, Stri
 }
 
 /// Returns the steps that changed a node, and the faults.
-pub fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSet<Row> {
+pub(crate) fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSet<Row> {
     let events = timeline.events.iter().enumerate();
     let changing = events.filter(|(_, event)| {
         mark(&event.kind).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")

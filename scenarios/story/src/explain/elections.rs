@@ -9,7 +9,7 @@ use simulator::TraceEvent;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns one sentence per running voter.
-pub fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
+pub(crate) fn elections(scene: &Scene<'_, '_>, focus: Row) -> Vec<String> {
     if !scene.tells.roles {
         return Vec::new();
     }
@@ -88,7 +88,7 @@ fn of_node(scene: &Scene<'_, '_>, node: usize, (from, focus): (Row, Row), since:
 }
 
 /// Returns the term and index of a node's last entry, which voters use to compare logs.
-pub fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
+pub(crate) fn last(scene: &Scene<'_, '_>, node: usize, focus: Row) -> (u64, u64) {
     let index = scene.state(node, focus).last;
     let term = scene.lives[node].log_at(focus).and_then(|log| term_at(log, index));
     (term.unwrap_or(0), index)

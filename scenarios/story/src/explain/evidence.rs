@@ -17,7 +17,7 @@ const EXCHANGE_MAX: usize = 6;
 
 /// Events that the story must include, and remarks that sum them up.
 #[derive(Debug, Default)]
-pub struct Evidence {
+pub(crate) struct Evidence {
     /// The events, in any order.
     pub events: Vec<Row>,
     /// The remarks, in the order they are shown.
@@ -25,7 +25,7 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    pub fn new(events: impl IntoIterator<Item = Row>, remark: Option<String>) -> Self {
+    pub(crate) fn new(events: impl IntoIterator<Item = Row>, remark: Option<String>) -> Self {
         Self {
             events: events.into_iter().collect(),
             remarks: remark.into_iter().collect(),
@@ -41,7 +41,7 @@ impl Evidence {
 }
 
 /// Collects the evidence for each ingredient of a violation. `named` holds the nodes that the violation names.
-pub fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence {
+pub(crate) fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence {
     let mut found = Evidence::new(decisive(past.scene, past.focus), None);
     let Some(node) = past.node_of(past.focus) else {
         return found;
@@ -79,7 +79,7 @@ pub fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence {
 }
 
 /// Collects the evidence of where a recovery is stuck. `members` holds the nodes that should have recovered.
-pub fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence {
+pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence {
     let mut found = Evidence::new(disk_damage(past), None);
     if !past.scene.tells.roles {
         return found;

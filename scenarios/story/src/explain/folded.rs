@@ -11,7 +11,7 @@ const TIMES_LEAST: usize = 3;
 
 /// A repeating sequence of steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Round {
+pub(crate) struct Round {
     /// The number of steps in one repetition.
     pub steps: usize,
     /// The number of repetitions.
@@ -22,7 +22,7 @@ pub struct Round {
 
 /// Keeps only the first repetition of each round in an ordered list of steps. Also returns the rounds, keyed by their
 /// last retained step.
-pub fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) -> (Vec<Row>, BTreeMap<Row, Round>) {
+pub(crate) fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) -> (Vec<Row>, BTreeMap<Row, Round>) {
     let mut of_places: BTreeMap<Option<usize>, Vec<Row>> = BTreeMap::new();
     for &root in all {
         let place = timeline.lane_of(timeline.events[root]);

@@ -8,7 +8,7 @@ use crate::timeline::state::ReportedState;
 
 /// An aspect of a run that a reader needs in order to understand some failures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ingredient {
+pub(crate) enum Ingredient {
     /// What each member has acknowledged to the leader.
     Acks,
     /// When entries were applied.
@@ -32,7 +32,7 @@ pub enum Ingredient {
 }
 
 /// Returns the ingredients of a trace's failure. There are none if the run passed or its nodes have no Raft roles.
-pub fn of_failure(timeline: &Timeline<'_>) -> &'static [Ingredient] {
+pub(crate) fn of_failure(timeline: &Timeline<'_>) -> &'static [Ingredient] {
     if !timeline.failed() || !ReportedState::of(timeline).roles {
         return &[];
     }
@@ -43,7 +43,7 @@ pub fn of_failure(timeline: &Timeline<'_>) -> &'static [Ingredient] {
 }
 
 /// Returns the ingredients of a property, or none if it is unknown.
-pub fn of_property(name: &str) -> &'static [Ingredient] {
+pub(crate) fn of_property(name: &str) -> &'static [Ingredient] {
     use Ingredient::{Acks, Applies, Disks, Exchange, Leases, Logs, Members, Reads, Silence, Votes};
     match name {
         "election-safety" | "one-durable-vote" => &[Votes, Disks, Members],

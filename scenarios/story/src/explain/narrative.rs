@@ -29,7 +29,7 @@ const ENTRIES_MAX: usize = 3;
 
 /// The steps selected for a story, in order.
 #[derive(Debug, Default)]
-pub struct Narrative {
+pub(crate) struct Narrative {
     /// The first event of each step.
     pub units: Vec<Row>,
     /// The number of earlier steps that did not fit.
@@ -43,7 +43,7 @@ pub struct Narrative {
 }
 
 /// Selects the story of a failed recovery: when the faults ended, and how the nodes changed before and after.
-pub fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
+pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let events = &scene.timeline.events[..=focus];
     let members = latest_members(scene, focus);
     let tells = |event: &TraceEvent| {
@@ -88,7 +88,7 @@ fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
 }
 
 /// Selects the story of an event.
-pub fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
+pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let units = &scene.units;
     let (chain, _) = units.chain(focus, false);
     let mut told: BTreeSet<Row> = chain.iter().copied().collect();
@@ -313,7 +313,7 @@ fn relevant_faults(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet
 }
 
 /// Returns notable facts about the cluster at an event.
-pub fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
+pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
     let timeline = scene.timeline;
     let name = |node: usize| timeline.lanes[node].to_string();
     let mut remarks = Vec::new();

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 /// A trace up to and including one event.
 #[derive(Clone, Copy, Debug)]
-pub struct Past<'s> {
+pub(crate) struct Past<'s> {
     /// The whole trace.
     pub scene: &'s Scene<'s, 's>,
     /// The last event that counts.
@@ -19,49 +19,49 @@ pub struct Past<'s> {
 
 impl<'s> Past<'s> {
     /// Returns the past of another event.
-    pub fn until(self, focus: Row) -> Self {
+    pub(crate) fn until(self, focus: Row) -> Self {
         Self { focus, ..self }
     }
 
     /// Returns whether the failure has this ingredient.
-    pub fn is_about(self, ingredient: Ingredient) -> bool {
+    pub(crate) fn is_about(self, ingredient: Ingredient) -> bool {
         self.scene.units.ingredients.contains(&ingredient)
     }
 
-    pub fn event(self, row: Row) -> &'s TraceEvent {
+    pub(crate) fn event(self, row: Row) -> &'s TraceEvent {
         self.scene.timeline.events[row]
     }
 
-    pub fn nodes(self) -> Range<usize> {
+    pub(crate) fn nodes(self) -> Range<usize> {
         0..self.scene.lives.len()
     }
 
-    pub fn name(self, lane: usize) -> String {
+    pub(crate) fn name(self, lane: usize) -> String {
         self.scene.timeline.lanes[lane].to_string()
     }
 
-    pub fn state(self, node: usize) -> NodeState {
+    pub(crate) fn state(self, node: usize) -> NodeState {
         self.scene.state(node, self.focus)
     }
 
     /// Returns the node where an event happened.
-    pub fn node_of(self, row: Row) -> Option<usize> {
+    pub(crate) fn node_of(self, row: Row) -> Option<usize> {
         let lane = self.scene.timeline.lane_of(self.event(row));
         lane.filter(|lane| self.nodes().contains(lane))
     }
 
     /// Returns the lane at the other end of a message.
-    pub fn peer_of(self, row: Row) -> Option<usize> {
+    pub(crate) fn peer_of(self, row: Row) -> Option<usize> {
         self.scene.timeline.peer_of(self.event(row))
     }
 
     /// Formats the time since an event.
-    pub fn age(self, row: Row) -> String {
+    pub(crate) fn age(self, row: Row) -> String {
         span(self.event(self.focus).t.saturating_sub(self.event(row).t))
     }
 
     /// Says how long ago an event happened.
-    pub fn ago(self, row: Row) -> String {
+    pub(crate) fn ago(self, row: Row) -> String {
         match self.event(row).t == self.event(self.focus).t {
             true => "just now".to_owned(),
             false => format!("{} ago", self.age(row)),
@@ -69,25 +69,25 @@ impl<'s> Past<'s> {
     }
 
     /// Returns a node's events of these kinds, latest first.
-    pub fn latest(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
+    pub(crate) fn latest(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
         let fits = move |row: &Row| kinds.contains(&&*self.event(*row).kind) && self.node_of(*row) == Some(node);
         (0..=self.focus).rev().filter(fits)
     }
 
     /// Like [`latest`](Self::latest), but only since the node last stopped.
-    pub fn since_start(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
+    pub(crate) fn since_start(self, node: usize, kinds: &'static [&'static str]) -> impl Iterator<Item = Row> {
         let stopped = self.latest(node, &["crash", "exit"]).next();
         self.latest(node, kinds).take_while(move |row| Some(*row) > stopped)
     }
 
     /// Returns the arrivals of a peer's messages at a node, latest first.
-    pub fn received(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
+    pub(crate) fn received(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
         let arrivals = self.since_start(node, &["deliver"]);
         arrivals.filter(move |row| self.peer_of(*row) == Some(peer))
     }
 
     /// Returns the arrivals of a peer's acknowledgements in a node's current term, latest first.
-    pub fn acks(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
+    pub(crate) fn acks(self, node: usize, peer: usize) -> impl Iterator<Item = Row> {
         let term = Some(self.state(node).term);
         self.received(node, peer).filter(move |row| {
             is_message(self.event(*row), &["append-accepted"]) && carried(self.event(*row), "/term") == term
@@ -95,14 +95,14 @@ impl<'s> Past<'s> {
     }
 
     /// Returns the highest number at `pointer` in those acknowledgements, and the first arrival that carried it.
-    pub fn highest_ack(self, node: usize, peer: usize, pointer: &str) -> Option<(u64, Row)> {
+    pub(crate) fn highest_ack(self, node: usize, peer: usize, pointer: &str) -> Option<(u64, Row)> {
         let numbered = |row| Some((carried(self.event(row), pointer)?, row));
         let acks = self.acks(node, peer).filter_map(numbered);
         acks.max_by_key(|(number, _)| *number)
     }
 
     /// Returns the arrivals and losses of messages between two nodes, latest first.
-    pub fn exchange(self, one: usize, other: usize) -> impl Iterator<Item = Row> {
+    pub(crate) fn exchange(self, one: usize, other: usize) -> impl Iterator<Item = Row> {
         (0..=self.focus).rev().filter(move |row| {
             matches!(&*self.event(*row).kind, "deliver" | "drop")
                 && [Some((one, other)), Some((other, one))].contains(&self.node_of(*row).zip(self.peer_of(*row)))
@@ -110,7 +110,7 @@ impl<'s> Past<'s> {
     }
 
     /// Returns the arrivals and losses of the messages that a step sent.
-    pub fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
+    pub(crate) fn outcomes(self, root: Row) -> impl Iterator<Item = Row> {
         (root..=self.focus).filter(move |row| {
             matches!(&*self.event(*row).kind, "deliver" | "drop")
                 && self.scene.timeline.causes[*row].is_some_and(|sent| self.scene.units.root(sent) == root)
@@ -118,7 +118,7 @@ impl<'s> Past<'s> {
     }
 
     /// Returns the node of the explained step if it led when the step began, else the leader with the highest term.
-    pub fn leader(self) -> Option<usize> {
+    pub(crate) fn leader(self) -> Option<usize> {
         let before = self.until(self.scene.units.root(self.focus));
         let own = self.node_of(self.focus).filter(|node| before.state(*node).leads());
         let leaders = self.nodes().filter(|node| self.state(*node).leads());
@@ -126,7 +126,7 @@ impl<'s> Past<'s> {
     }
 
     /// Returns the drift of a node's clock in parts per million. Drift ends when all faults end.
-    pub fn drift(self, node: usize) -> i64 {
+    pub(crate) fn drift(self, node: usize) -> i64 {
         let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");
         let mut changes = self.latest(node, &["clock"]).take_while(|row| Some(*row) > healed);
         let ppm = changes.find_map(|row| self.event(row).fields.value("ppm")?.as_i64());
@@ -134,7 +134,7 @@ impl<'s> Past<'s> {
     }
 
     /// Returns whether a node's clock is frozen.
-    pub fn is_frozen(self, node: usize) -> bool {
+    pub(crate) fn is_frozen(self, node: usize) -> bool {
         let healed = (0..=self.focus).rfind(|row| self.event(*row).kind == "heal");
         let changes = self.latest(node, &["clock"]).take_while(|row| Some(*row) > healed);
         let mut actions = changes.filter_map(|row| self.event(row).fields.text("action"));
@@ -144,7 +144,7 @@ impl<'s> Past<'s> {
 
     /// Returns the reading of a node's clock, extrapolated from its last timer, unless a fault may have changed the
     /// clock since.
-    pub fn local_time(self, node: usize) -> Option<u64> {
+    pub(crate) fn local_time(self, node: usize) -> Option<u64> {
         let timer = self.since_start(node, &["timer", "clock"]).next()?;
         let local = self.event(timer).fields.number("local")?;
         let is_healed_since = (timer..=self.focus).any(|row| self.event(row).kind == "heal");

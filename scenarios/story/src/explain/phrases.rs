@@ -13,22 +13,22 @@ use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Tru
 const TEXT_MAX: usize = 160;
 
 /// Where a message carries its heartbeat round.
-pub const ROUND: &str = "/body/stamp/round";
+pub(crate) const ROUND: &str = "/body/stamp/round";
 /// Where an acknowledgement carries the last entry that it covers.
-pub const MATCH_INDEX: &str = "/body/match_index";
+pub(crate) const MATCH_INDEX: &str = "/body/match_index";
 
 /// Returns the number at a JSON pointer in an event's message, without keeping the parsed message in memory.
-pub fn carried(event: &TraceEvent, pointer: &str) -> Option<u64> {
+pub(crate) fn carried(event: &TraceEvent, pointer: &str) -> Option<u64> {
     event.fields.value("message")?.pointer(pointer)?.as_u64()
 }
 
 /// Returns whether an event's message has one of these types.
-pub fn is_message(event: &TraceEvent, types: &[&str]) -> bool {
+pub(crate) fn is_message(event: &TraceEvent, types: &[&str]) -> bool {
     event.fields.text("type").is_some_and(|name| types.contains(&&*name))
 }
 
 /// Makes text a single line of bounded length without control characters.
-pub fn plain(text: &str) -> String {
+pub(crate) fn plain(text: &str) -> String {
     let mut out: String = text
         .chars()
         .take(TEXT_MAX)
@@ -61,7 +61,7 @@ fn number(value: Option<&Value>) -> String {
 }
 
 /// Describes an event's effect, or returns `None` if it adds nothing to the description of its trigger.
-pub fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String> {
+pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String> {
     let field = |name: &str| number(event.fields.get(name));
     let words = match &*event.kind {
         "role" => {
@@ -155,13 +155,13 @@ fn sends(event: &TraceEvent) -> Option<String> {
 }
 
 /// Formats a node's local time in seconds.
-pub fn clock(nanoseconds: u64) -> String {
+pub(crate) fn clock(nanoseconds: u64) -> String {
     let (seconds, millis) = (nanoseconds / 1_000_000_000, nanoseconds / 1_000_000 % 1_000);
     format!("{seconds}.{millis:03} s")
 }
 
 /// Describes the event that starts a step.
-pub fn trigger(timeline: &Timeline<'_>, event: &TraceEvent, about: &[Ingredient]) -> String {
+pub(crate) fn trigger(timeline: &Timeline<'_>, event: &TraceEvent, about: &[Ingredient]) -> String {
     let from = || text(event, "from");
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
@@ -251,7 +251,7 @@ fn skipped(reason: &str) -> &'static str {
 }
 
 /// Describes the rate of a clock that drifts by so many parts per million.
-pub fn rate(ppm: i64) -> String {
+pub(crate) fn rate(ppm: i64) -> String {
     let way = if ppm > 0 { "fast" } else { "slow" };
     match ppm.unsigned_abs() {
         0 => "exact".to_owned(),
@@ -350,7 +350,7 @@ fn acts_under(configured: Configured) -> Option<String> {
 }
 
 /// Lists the members of a configuration.
-pub fn members(members: &ActiveMembers) -> String {
+pub(crate) fn members(members: &ActiveMembers) -> String {
     let names = |nodes: &[u64]| {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable();
@@ -490,7 +490,7 @@ fn said(value: &Value) -> String {
 }
 
 /// Describes a message briefly.
-pub fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
+pub(crate) fn describe_message(event: &TraceEvent, about: &[Ingredient]) -> String {
     let message = event.fields.get("message");
     if let Some(asked) = message.and_then(|message| message.get("operation")) {
         return plain(&operations::asked(asked));
@@ -578,7 +578,7 @@ fn entries(entries: Option<&Value>) -> String {
 }
 
 /// Describes log entries by their indices, with consecutive ones as ranges.
-pub fn indices(marks: &[u64]) -> String {
+pub(crate) fn indices(marks: &[u64]) -> String {
     let runs = marks.chunk_by(|one, next| one.checked_add(1) == Some(*next));
     let runs: Vec<String> = runs
         .map(|run| match run {
@@ -594,7 +594,7 @@ pub fn indices(marks: &[u64]) -> String {
 }
 
 /// Where an event happened: a node, a client, or the world.
-pub fn at(event: &TraceEvent) -> String {
+pub(crate) fn at(event: &TraceEvent) -> String {
     match &*event.kind {
         "cut" | "mend" | "hold-links" | "release" | "impair-links" | "restore" | "heal" | "network" | "skip"
         | "verdict" | "history" => "world".to_owned(),

@@ -13,7 +13,7 @@ use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows a late campaign of the campaigner with the best log: its requests, and the replies to them.
-pub fn campaign(past: Past<'_>) -> Option<Evidence> {
+pub(crate) fn campaign(past: Past<'_>) -> Option<Evidence> {
     let campaign_of = |node: usize| {
         let sends = past.since_start(node, &["send"]);
         let requests = sends.filter(|row| is_message(past.event(*row), &["pre-vote", "request-vote"]));
@@ -34,7 +34,7 @@ fn round_trips(past: Past<'_>, root: Row) -> impl Iterator<Item = Row> {
 }
 
 /// Reports a node that has campaigned, and whose last redirect sent a client to a node that was not the leader.
-pub fn stale_redirect(past: Past<'_>, node: usize) -> Option<Evidence> {
+pub(crate) fn stale_redirect(past: Past<'_>, node: usize) -> Option<Evidence> {
     let mut sends = past.since_start(node, &["send"]);
     let row = sends.find(|row| is_message(past.event(*row), &["not-leader"]))?;
     sends.find(|row| is_message(past.event(*row), &["pre-vote", "request-vote"]))?;
@@ -46,7 +46,7 @@ pub fn stale_redirect(past: Past<'_>, node: usize) -> Option<Evidence> {
 }
 
 /// Describes the traffic between a leader and the running member that is furthest behind it.
-pub fn laggard(past: Past<'_>, leader: usize, members: &BTreeSet<usize>) -> Option<Evidence> {
+pub(crate) fn laggard(past: Past<'_>, leader: usize, members: &BTreeSet<usize>) -> Option<Evidence> {
     let position = |node: usize| (elections::last(past.scene, node, past.focus), past.state(node).commit);
     let behind = |node: &usize| past.state(*node).is_up() && position(*node) < position(leader);
     let node = members
@@ -87,7 +87,7 @@ pub fn laggard(past: Past<'_>, leader: usize, members: &BTreeSet<usize>) -> Opti
 }
 
 /// Follows the oldest request that a running node has not answered since it arrived.
-pub fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Evidence> {
+pub(crate) fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Evidence> {
     let oldest = |&node: &usize| {
         let (mut answered, mut oldest) = (BTreeSet::new(), None);
         for row in past.since_start(node, &["request", "send"]) {
@@ -110,7 +110,7 @@ pub fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Evidence>
 }
 
 /// Describes the circumstances if a leader steps down in this step without entering a later term.
-pub fn step_down(past: Past<'_>, root: Row) -> Option<String> {
+pub(crate) fn step_down(past: Past<'_>, root: Row) -> Option<String> {
     let node = past.node_of(root)?;
     let (before, after) = (past.until(root), past.until(past.scene.units.end(root)));
     let (was, is) = (before.state(node), after.state(node));

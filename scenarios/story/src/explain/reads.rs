@@ -7,7 +7,7 @@ use super::steps::listed;
 use crate::timeline::Row;
 
 /// Returns the event that reported a node's current lease, and the lease's end by the node's own clock.
-pub fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {
+pub(crate) fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {
     let row = past.since_start(node, &["lease"]).next()?;
     Some((row, past.event(row).fields.number("until")?))
 }
@@ -28,7 +28,7 @@ fn is_request(past: Past<'_>, row: Row) -> bool {
 }
 
 /// Finds the reply on which a node got its lease, and the start of the round that the reply echoes.
-pub fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
+pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
     let (row, until) = lease(past, node)?;
     let reply = past.scene.units.root(row);
     let round = carried(past.event(reply), ROUND)?;
@@ -49,7 +49,7 @@ pub fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
 }
 
 /// Describes what a node sent and received between a read's arrival and its answer in the explained step.
-pub fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
+pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     let units = &past.scene.units;
     let is_answer = |row: &Row| past.event(*row).kind == "send" && is_message(past.event(*row), &["value"]);
     let answer = units.members(units.root(past.focus)).find(is_answer)?;
@@ -85,7 +85,7 @@ pub fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
 }
 
 /// Checks whether the highest round that a peer has echoed in this term is one that the node had not sent by then.
-pub fn premature_reply(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
+pub(crate) fn premature_reply(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
     let term = past.state(node).term;
     let replies = past.received(node, peer).filter(|row| {
         let event = past.event(*row);

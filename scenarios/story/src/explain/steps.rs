@@ -27,7 +27,7 @@ pub struct Sentence {
 
 /// The events of a trace, grouped into steps.
 #[derive(Debug)]
-pub struct Steps<'t, 'a> {
+pub(crate) struct Steps<'t, 'a> {
     timeline: &'t Timeline<'a>,
     /// For each event, the first event of its step.
     roots: Vec<Row>,
@@ -39,7 +39,7 @@ pub struct Steps<'t, 'a> {
 
 impl<'t, 'a> Steps<'t, 'a> {
     /// Groups a timeline's events.
-    pub fn new(timeline: &'t Timeline<'a>) -> Self {
+    pub(crate) fn new(timeline: &'t Timeline<'a>) -> Self {
         let count = timeline.events.len();
         let (mut roots, mut next) = (Vec::with_capacity(count), (0..count).collect::<Vec<Row>>());
         // For each root, the latest event of its step so far.
@@ -72,25 +72,25 @@ impl<'t, 'a> Steps<'t, 'a> {
     }
 
     /// Returns the first event of this event's step.
-    pub fn root(&self, row: Row) -> Row {
+    pub(crate) fn root(&self, row: Row) -> Row {
         self.roots[row]
     }
 
     /// Returns the events of a step after its root, in order.
-    pub fn members(&self, root: Row) -> impl Iterator<Item = Row> {
+    pub(crate) fn members(&self, root: Row) -> impl Iterator<Item = Row> {
         let after = |row: Row| Some(self.next[row]).filter(|next| *next != row);
         let first = after(root).filter(|_| self.roots[root] == root);
         std::iter::successors(first, move |row| after(*row))
     }
 
     /// Returns the last event of this event's step.
-    pub fn end(&self, row: Row) -> Row {
+    pub(crate) fn end(&self, row: Row) -> Row {
         self.members(self.roots[row]).last().unwrap_or(row).max(row)
     }
 
     /// Returns the steps that led to an event, first cause first, and whether the chain was truncated. Unless `whole`
     /// is set, the chain stops at a spontaneous event: a client operation or a node's timer.
-    pub fn chain(&self, row: Row, whole: bool) -> (Vec<Row>, bool) {
+    pub(crate) fn chain(&self, row: Row, whole: bool) -> (Vec<Row>, bool) {
         let mut chain = Vec::new();
         let mut at = Some(row);
         while let Some(row) = at {
@@ -153,7 +153,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     }
 
     /// Describes the effects of a step.
-    pub fn effects(&self, root: Row) -> Vec<String> {
+    pub(crate) fn effects(&self, root: Row) -> Vec<String> {
         self.members(root)
             .filter_map(|row| match &*self.timeline.events[row].kind {
                 "apply" => Some((row, self.applied(row)?)),
@@ -164,7 +164,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     }
 
     /// Describes a step in one sentence.
-    pub fn sentence(&self, root: Row) -> Sentence {
+    pub(crate) fn sentence(&self, root: Row) -> Sentence {
         let event = self.timeline.events[root];
         let mut text = phrases::trigger(self.timeline, event, self.ingredients);
         if let Some(more) = self.since(root) {
@@ -240,7 +240,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     }
 
     /// Like [`sentences`](Self::sentences), but also notes writes that are not yet durable at `end`.
-    pub fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
+    pub(crate) fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
         let mut told = self.sentences(roots);
         for &root in roots {
             let seq = self.timeline.events[root].seq;
@@ -302,7 +302,7 @@ impl<'t, 'a> Steps<'t, 'a> {
 
     /// Describes steps as sentences. A completed sync with no immediate effect is merged into the sentence of its
     /// write.
-    pub fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
+    pub(crate) fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
         let (mut told, mut places): (Vec<Sentence>, BTreeMap<Row, usize>) = (Vec::new(), BTreeMap::new());
         for &root in roots {
             let written = self.written(root).and_then(|written| places.get(&written));
@@ -330,7 +330,7 @@ impl<'t, 'a> Steps<'t, 'a> {
     }
 
     /// If this step is only a completed sync, returns the step that made the write.
-    pub fn written(&self, root: Row) -> Option<Row> {
+    pub(crate) fn written(&self, root: Row) -> Option<Row> {
         let is_done = self.timeline.events[root].kind == "sync" && self.effects(root).is_empty();
         let cause = self.timeline.causes[root].filter(|_| is_done)?;
         Some(self.roots[cause])
@@ -428,7 +428,7 @@ impl<'t, 'a> Steps<'t, 'a> {
 }
 
 /// Returns whether the event delivers a message that only leaders send.
-pub fn is_from_leader(event: &simulator::TraceEvent) -> bool {
+pub(crate) fn is_from_leader(event: &simulator::TraceEvent) -> bool {
     event.kind == "deliver"
         && matches!(
             event.fields.text("type").as_deref(),
@@ -437,7 +437,7 @@ pub fn is_from_leader(event: &simulator::TraceEvent) -> bool {
 }
 
 /// Joins words as `a, b and c`.
-pub fn listed(words: &[String]) -> String {
+pub(crate) fn listed(words: &[String]) -> String {
     match words {
         [] => String::new(),
         [only] => only.clone(),

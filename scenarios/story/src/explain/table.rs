@@ -17,7 +17,7 @@ pub struct IngredientColumn {
 }
 
 /// Returns the columns for the failure's ingredients, except those that would be empty.
-pub fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
+pub(crate) fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
     let mut columns = Vec::new();
     let mut add = |ingredient, name: &str, cell: &dyn Fn(usize) -> Option<String>| {
         let cells: Vec<_> = past.nodes().filter(|_| past.is_about(ingredient)).map(cell).collect();
@@ -73,7 +73,7 @@ pub fn columns(past: Past<'_>) -> Vec<IngredientColumn> {
 }
 
 /// Returns what a node is in its own configuration.
-pub fn membership(past: Past<'_>, node: usize) -> &'static str {
+pub(crate) fn membership(past: Past<'_>, node: usize) -> &'static str {
     let id = past.scene.timeline.lanes[node].node().map(|id| u64::from(id.0));
     let has = |nodes: &[u64]| id.is_some_and(|id| nodes.contains(&id));
     let is_reported = past.scene.lives.iter().any(|life| !life.members.is_empty());

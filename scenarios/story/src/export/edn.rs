@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 /// Writes the history of `key`, or of the only key there is.
-pub fn write(timeline: &Timeline<'_>, key: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
+pub(crate) fn write(timeline: &Timeline<'_>, key: Option<&str>, out: &mut dyn Write) -> Result<(), ExportError> {
     let history = operations::history(timeline).ok_or(ExportError::NoHistory)?;
     let key = chosen(&history, key)?;
     let mut lines: Vec<(u64, u8, String)> = Vec::new();

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 const NOTE_MAX: usize = 160;
 
 /// Writes the diagram.
-pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
     let told = explain::explain(timeline, Question { at: None, last: 0 });
     let story = told.map(|told| told.story).unwrap_or_default();
     let steps: Vec<Step<'_>> = story.iter().filter_map(|one| Step::of(timeline, one)).collect();

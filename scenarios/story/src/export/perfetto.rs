@@ -23,7 +23,7 @@ const MESSAGES: u64 = 1;
 const DISK: u64 = 2;
 
 /// Writes one document, event by event.
-pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
     let (header, footer) = (&timeline.trace.header, &timeline.trace.footer);
     let verdict = timeline.cut_short().unwrap_or_else(|| footer.verdict.clone());
     let other = json!({

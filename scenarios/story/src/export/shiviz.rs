@@ -7,12 +7,12 @@ use crate::timeline::Timeline;
 use std::io::{self, Write};
 
 /// The regex that ShiViz applies to each line.
-pub const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
+pub(crate) const PATTERN: &str = r"(?<host>\S+) (?<clock>\{[^}]*\}) (?<event>.*)";
 /// The maximum length of an event's description, in characters.
 const SHOWN: usize = 200;
 
 /// Writes all events with their clocks.
-pub fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{PATTERN}\n")?;
     let mut clocks: Vec<Vec<(usize, u64)>> = vec![Vec::new(); timeline.lanes.len()];
     let mut sent: Vec<Option<Vec<(usize, u64)>>> = vec![None; timeline.events.len()];

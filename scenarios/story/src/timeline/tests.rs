@@ -9,7 +9,7 @@ use squall_engine::scenario;
 use squall_engine::system::PlantedBug;
 
 /// The trace of a run of a built-in scenario with three nodes.
-pub fn traced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> (Trace, RunReport) {
+pub(crate) fn traced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> (Trace, RunReport) {
     let report = run_of(name, seed, bug, true);
     let trace = Trace {
         header: report.trace_header(name),
@@ -20,7 +20,7 @@ pub fn traced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> (Trace
 }
 
 /// Performs the same run without a trace, which is cheaper.
-pub fn untraced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> RunReport {
+pub(crate) fn untraced(name: &str, seed: u64, bug: Option<&'static PlantedBug>) -> RunReport {
     run_of(name, seed, bug, false)
 }
 
@@ -37,7 +37,7 @@ fn run_of(name: &str, seed: u64, bug: Option<&'static PlantedBug>, trace: bool) 
 }
 
 /// Builds a trace from these event lines, with `verdict` in its footer.
-pub fn written(lines: &[&str], verdict: &str) -> Trace {
+pub(crate) fn written(lines: &[&str], verdict: &str) -> Trace {
     let header = r#"{"schema":"squall-trace/2","tool":"t","scenario":"s","seed":"0x1","nodes":2,"clients":2,"clock":"ns","rng":"r"}"#;
     let footer = format!(
         r#"{{"verdict":{},"digest":"00","events":{},"end":100,"counts":{{}}}}"#,
@@ -50,7 +50,7 @@ pub fn written(lines: &[&str], verdict: &str) -> Trace {
 }
 
 /// Two clients; the second reads a value that the first has already overwritten.
-pub const STALE: [&str; 8] = [
+pub(crate) const STALE: [&str; 8] = [
     r#"{"seq":1,"t":10,"client":0,"kind":"invoke","process":0,"operation":{"op":"write","key":1,"value":"a"}}"#,
     r#"{"seq":2,"t":20,"client":0,"kind":"return","process":0,"reply":"done"}"#,
     r#"{"seq":3,"t":30,"client":0,"kind":"invoke","process":0,"operation":{"op":"write","key":1,"value":"b"}}"#,

@@ -35,7 +35,7 @@ const TIMES: [(&str, &str); 5] = [
 
 /// Everything that a page can show about a trace.
 #[derive(Debug)]
-pub struct Contents<'a> {
+pub(crate) struct Contents<'a> {
     pub timeline: &'a Timeline<'a>,
     /// Each node's state changes, indexed by lane.
     pub lives: Vec<NodeLife>,
@@ -49,7 +49,7 @@ pub struct Contents<'a> {
 
 impl<'a> Contents<'a> {
     /// Derives the contents from a timeline.
-    pub fn new(timeline: &'a Timeline<'a>) -> Self {
+    pub(crate) fn new(timeline: &'a Timeline<'a>) -> Self {
         Self {
             timeline,
             lives: state::lives(timeline),
@@ -61,7 +61,7 @@ impl<'a> Contents<'a> {
 
     /// Returns the event that the page opens at: the violation, the operation that cannot be linearized, or else the
     /// end.
-    pub fn focus(&self) -> Option<Row> {
+    pub(crate) fn focus(&self) -> Option<Row> {
         let stuck = || {
             let stuck = self
                 .operations
@@ -85,7 +85,7 @@ impl<'a> Contents<'a> {
     }
 
     /// Returns the page's trace data, limited to the events flagged in `keep`.
-    pub fn data(&self, keep: &[bool]) -> Value {
+    pub(crate) fn data(&self, keep: &[bool]) -> Value {
         let rows = Rows::new(keep);
         json!({
             "lanes": self.timeline.lanes.iter().map(ToString::to_string).collect::<Vec<_>>(),
@@ -188,7 +188,7 @@ impl<'a> Contents<'a> {
 }
 
 /// Truncates text to `limit` bytes and appends the number of bytes omitted.
-pub fn shortened(mut text: String, limit: usize) -> String {
+pub(crate) fn shortened(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         let more = text.len() - limit;
         text.truncate(text.floor_char_boundary(limit));
@@ -199,14 +199,14 @@ pub fn shortened(mut text: String, limit: usize) -> String {
 
 /// Maps timeline rows to their positions among the kept events.
 #[derive(Debug)]
-pub struct Rows {
+pub(crate) struct Rows {
     /// The rows that are kept, ascending.
     pub kept: Vec<Row>,
 }
 
 impl Rows {
     /// Keeps the rows flagged in `keep`.
-    pub fn new(keep: &[bool]) -> Self {
+    pub(crate) fn new(keep: &[bool]) -> Self {
         let kept = keep.iter().enumerate().filter(|(_, keep)| **keep);
         Self {
             kept: kept.map(|(row, _)| row).collect(),
@@ -219,7 +219,7 @@ impl Rows {
     }
 
     /// Returns the position of an event, or of the next kept one.
-    pub fn at(&self, row: Row) -> usize {
+    pub(crate) fn at(&self, row: Row) -> usize {
         self.kept
             .binary_search(&row)
             .unwrap_or_else(|next| next.min(self.kept.len().saturating_sub(1)))

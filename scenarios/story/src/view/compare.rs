@@ -13,7 +13,7 @@ const PRIME: &str = "′";
 
 /// The point at which two traces diverge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct DivergencePoint {
+pub(crate) struct DivergencePoint {
     /// The length of the common prefix, in events.
     pub equal: usize,
     /// The true time of the first differing event, or of the end if there is none, in nanoseconds.
@@ -25,7 +25,7 @@ pub struct DivergencePoint {
 }
 
 /// Finds the point at which two traces diverge.
-pub fn divergence(a: &Trace, b: &Trace) -> DivergencePoint {
+pub(crate) fn divergence(a: &Trace, b: &Trace) -> DivergencePoint {
     let equal = a.events.iter().zip(&b.events).take_while(|(a, b)| a == b).count();
     let next = |trace: &Trace| trace.events.get(equal).map(|event| event.t);
     let t = match (next(a), next(b)) {
@@ -78,7 +78,7 @@ impl Merged {
 }
 
 /// Returns the page data for both traces, limited to the events flagged in `keep`.
-pub fn data(a: &Contents<'_>, b: &Contents<'_>, keep: [&[bool]; 2], divergence: DivergencePoint) -> Value {
+pub(crate) fn data(a: &Contents<'_>, b: &Contents<'_>, keep: [&[bool]; 2], divergence: DivergencePoint) -> Value {
     let [one, other] = [a.data(keep[0]), b.data(keep[1])];
     let sides = [(a, Rows::new(keep[0])), (b, Rows::new(keep[1]))];
     let merged = Merged::new(&sides);
@@ -241,7 +241,7 @@ fn events(
 }
 
 /// Returns the page header's data about the two traces and their divergence.
-pub fn head(a: &Trace, b: &Trace, divergence: DivergencePoint) -> Value {
+pub(crate) fn head(a: &Trace, b: &Trace, divergence: DivergencePoint) -> Value {
     let short = |text: &str| shortened(text.to_owned(), 200);
     let verdict = |trace: &Trace| {
         format!(

@@ -17,7 +17,7 @@ const SAMPLE: usize = 20_000;
 const CHAIN_MAX: usize = 5_000;
 
 /// Encodes the data as base64 in at most `room` bytes. Also returns which events were kept.
-pub fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
+pub(crate) fn fit(contents: &Contents<'_>, room: usize) -> (String, Vec<bool>) {
     let total = contents.timeline.events.len();
     let end = contents.focus().map_or(total, |row| (row + 1 + total / 100).min(total));
     let mut size = guessed(contents, end);
@@ -101,7 +101,7 @@ fn important(contents: &Contents<'_>) -> Vec<bool> {
 }
 
 /// Compresses the data and encodes it as base64.
-pub fn packed(data: &serde_json::Value) -> String {
+pub(crate) fn packed(data: &serde_json::Value) -> String {
     let json = serde_json::to_vec(data).expect("numbers and texts are JSON");
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
     let compressed = encoder.write_all(&json).and_then(|()| encoder.finish());

@@ -43,7 +43,7 @@ const TEXT_MAX: usize = 64 << 10;
 
 /// A page without its event data.
 #[derive(Debug)]
-pub struct Frame {
+pub(crate) struct Frame {
     head: Value,
     title: String,
     summary: String,
@@ -51,7 +51,7 @@ pub struct Frame {
 
 impl Frame {
     /// Builds the frame for one trace.
-    pub fn new(contents: &Contents<'_>) -> Self {
+    pub(crate) fn new(contents: &Contents<'_>) -> Self {
         let (header, footer) = (&contents.timeline.trace.header, &contents.timeline.trace.footer);
         let short = |text: &str| shortened(text.to_owned(), 2_000);
         let cut_short = contents.timeline.cut_short();
@@ -88,19 +88,19 @@ impl Frame {
     }
 
     /// Builds the frame for two traces from the first one's frame and the `compared` summary.
-    pub fn comparing(contents: &Contents<'_>, compared: Value) -> Self {
+    pub(crate) fn comparing(contents: &Contents<'_>, compared: Value) -> Self {
         let mut frame = Self::new(contents);
         frame.head["compared"] = compared;
         frame
     }
 
     /// Returns the size of the page without its data, in bytes.
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.page("", usize::MAX).len()
     }
 
     /// Renders the complete HTML file.
-    pub fn page(&self, data: &str, shown: usize) -> String {
+    pub(crate) fn page(&self, data: &str, shown: usize) -> String {
         let script = format!("(() => {{\n\"use strict\";\n{}}})();\n", SCRIPTS.concat());
         let policy = format!(
             "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; img-src data:; base-uri 'none'; form-action 'none'",

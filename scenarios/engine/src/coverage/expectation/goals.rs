@@ -37,9 +37,9 @@ impl Goal {
 }
 
 /// The rate of a fault that fires on a timer.
-pub const BY_CLOCK: Rate = Rate::one_in(2);
+pub(crate) const BY_CLOCK: Rate = Rate::one_in(2);
 /// The rate of any other fault, such as one that waits for a situation, a disk operation or a kind of message.
-pub const OTHERWISE: Rate = Rate::one_in(10);
+pub(crate) const OTHERWISE: Rate = Rate::one_in(10);
 /// The divisor for the rate of faults on unsynced writes, which need a crash while such writes exist.
 const OF_UNSYNCED: u32 = 20;
 /// Upper bounds on the time between two messages and between two syncs while clients are active.

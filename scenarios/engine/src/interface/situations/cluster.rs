@@ -6,7 +6,7 @@ use super::Situation;
 use super::view::{MemberMasks, NodeView};
 
 /// A set of nodes, one bit each.
-pub type NodeMask = u32;
+pub(crate) type NodeMask = u32;
 
 /// Converts a list of nodes to a mask.
 pub(super) fn mask(nodes: &[u32]) -> NodeMask {
@@ -106,7 +106,7 @@ pub(super) struct States {
 impl States {
     /// Re-evaluates the conditions and calls `reached` for each one that has started to hold, with its node if it has
     /// one.
-    pub fn update(
+    pub(crate) fn update(
         &mut self,
         views: &[NodeView],
         links: &Connectivity,

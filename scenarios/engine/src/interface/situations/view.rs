@@ -13,21 +13,21 @@ pub(super) struct Terms {
 
 impl Terms {
     /// Records an entry appended to the log.
-    pub fn append(&mut self, index: u64, term: u64) {
+    pub(crate) fn append(&mut self, index: u64, term: u64) {
         if self.runs.last().is_none_or(|(_, last)| *last != term) {
             self.runs.push((index, term));
         }
     }
 
     /// Removes the entries at and after `from`.
-    pub fn truncate(&mut self, from: u64) {
+    pub(crate) fn truncate(&mut self, from: u64) {
         while self.runs.last().is_some_and(|(first, _)| *first >= from) {
             self.runs.pop();
         }
     }
 
     /// Replaces the log with a snapshot that ends at this entry.
-    pub fn reset(&mut self, index: u64, term: u64) {
+    pub(crate) fn reset(&mut self, index: u64, term: u64) {
         self.runs.clear();
         if index > 0 {
             self.runs.push((index, term));
@@ -35,7 +35,7 @@ impl Terms {
     }
 
     /// Returns the term at `index`, or `None` if it precedes the log. `index` must not be past the end.
-    pub fn at(&self, index: u64) -> Option<u64> {
+    pub(crate) fn at(&self, index: u64) -> Option<u64> {
         let run = self.runs.iter().rev().find(|(first, _)| *first <= index);
         run.map(|(_, term)| *term)
     }
@@ -53,22 +53,22 @@ pub(super) struct MemberMasks {
 }
 
 impl MemberMasks {
-    pub fn is_joint(&self) -> bool {
+    pub(crate) fn is_joint(&self) -> bool {
         self.outgoing != 0
     }
 
     /// Returns the incoming and outgoing voters.
-    pub fn all_voters(&self) -> NodeMask {
+    pub(crate) fn all_voters(&self) -> NodeMask {
         self.voters | self.outgoing
     }
 
     /// Returns all voters and learners.
-    pub fn all(&self) -> NodeMask {
+    pub(crate) fn all(&self) -> NodeMask {
         self.all_voters() | self.learners
     }
 
     /// Returns whether `nodes` form a quorum.
-    pub fn is_quorum(&self, nodes: NodeMask) -> bool {
+    pub(crate) fn is_quorum(&self, nodes: NodeMask) -> bool {
         let majority = |of: NodeMask| 2 * (of & nodes).count_ones() > of.count_ones();
         majority(self.voters) && (self.outgoing == 0 || majority(self.outgoing))
     }
@@ -117,7 +117,7 @@ pub(super) struct NodeView {
 
 impl NodeView {
     /// Creates the view of a node before its first boot.
-    pub fn new(founders: NodeMask) -> Self {
+    pub(crate) fn new(founders: NodeMask) -> Self {
         let founding = MemberMasks {
             voters: founders,
             ..MemberMasks::default()
@@ -145,14 +145,14 @@ impl NodeView {
     }
 
     /// Returns the active configuration.
-    pub fn members(&self) -> MemberMasks {
+    pub(crate) fn members(&self) -> MemberMasks {
         let known = || self.configurations.iter().rev();
         let active = known().find(|members| members.index <= self.active);
         active.or(self.configurations.first()).copied().unwrap_or_default()
     }
 
     /// Records the configuration at `index`. Returns the previous configuration and the new one.
-    pub fn configuration(
+    pub(crate) fn configuration(
         &mut self,
         index: u64,
         voters: &[u32],
@@ -177,7 +177,7 @@ impl NodeView {
         (before, members)
     }
 
-    pub fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         self.up && self.role == Role::Leader
     }
 }

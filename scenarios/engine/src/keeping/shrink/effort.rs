@@ -12,7 +12,7 @@ pub(super) enum Effort {
 impl Effort {
     /// Returns the effort for the round after one that took the cost from `before` to `after`, or `None` if the search
     /// is over.
-    pub fn next(self, before: u64, after: u64) -> Option<Self> {
+    pub(crate) fn next(self, before: u64, after: u64) -> Option<Self> {
         match self {
             _ if after * 10 < before * 9 => Some(Self::Coarse),
             Self::Coarse => Some(Self::Medium),
@@ -22,22 +22,22 @@ impl Effort {
     }
 
     /// Returns whether a single pass has gained so much that the rest of this round should wait for a coarse one.
-    pub fn is_overtaken(self, before: u64, after: u64) -> bool {
+    pub(crate) fn is_overtaken(self, before: u64, after: u64) -> bool {
         self > Self::Coarse && after * 4 < before * 3
     }
 
     /// The number of fresh decision sets that a candidate gets in addition to its own.
-    pub fn fresh(self) -> u64 {
+    pub(crate) fn fresh(self) -> u64 {
         self.pick([1, 2, 6])
     }
 
     /// The maximum number of chunks into which the operations are divided.
-    pub fn pieces(self) -> usize {
+    pub(crate) fn pieces(self) -> usize {
         self.pick([4, 16, 64])
     }
 
     /// Returns how many candidates in a row a pass may try in vain, on a capsule of `events`.
-    pub fn patience(self, events: u64) -> usize {
+    pub(crate) fn patience(self, events: u64) -> usize {
         match self {
             Self::Coarse => (60_000 / events.max(1)).max(6) as usize,
             Self::Medium | Self::Fine => usize::MAX,
@@ -45,7 +45,7 @@ impl Effort {
     }
 
     /// Returns the number of fresh decision sets for an excerpt of about `events`.
-    pub fn excerpt_seeds(self, events: u64) -> u64 {
+    pub(crate) fn excerpt_seeds(self, events: u64) -> u64 {
         let times = self.pick([1, 1, 3]);
         (20_000 * times / events.max(1)).clamp(2, 32 * times)
     }

@@ -26,7 +26,7 @@ pub(super) struct Variant<'a> {
 
 impl<'a> Variant<'a> {
     /// Runs the capsule exactly as a replay does.
-    pub fn unchanged(capsule: &'a Capsule) -> Self {
+    pub(crate) fn unchanged(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Given(Arc::clone(&capsule.run_plan.decisions));
         Self {
             chance,
@@ -35,7 +35,7 @@ impl<'a> Variant<'a> {
     }
 
     /// Uses the capsule's own decisions, except for faults that an edit has moved into the recovery.
-    pub fn own(capsule: &'a Capsule) -> Self {
+    pub(crate) fn own(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Proposed(Arc::clone(&capsule.run_plan.decisions));
         Self {
             capsule,
@@ -45,7 +45,7 @@ impl<'a> Variant<'a> {
     }
 
     /// Uses the neutral default for every decision.
-    pub fn neutral(capsule: &'a Capsule) -> Self {
+    pub(crate) fn neutral(capsule: &'a Capsule) -> Self {
         let chance = DecisionSource::Given(Arc::new(Decisions::default()));
         Self {
             capsule,
@@ -55,7 +55,7 @@ impl<'a> Variant<'a> {
     }
 
     /// Draws new decisions from `seed`.
-    pub fn fresh(capsule: &'a Capsule, seed: u64) -> Self {
+    pub(crate) fn fresh(capsule: &'a Capsule, seed: u64) -> Self {
         let chance = DecisionSource::Recorded;
         Self { capsule, chance, seed }
     }
@@ -125,13 +125,13 @@ pub(super) struct BatchResult {
 }
 
 impl Pool<'_> {
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         let out_of_time = || self.options.time.is_some_and(|limit| self.watch.elapsed() >= limit);
         self.interrupted.load(Ordering::Relaxed) || out_of_time()
     }
 
     /// Finds the first candidate that fails with the signature and costs less than `than`.
-    pub fn first(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
+    pub(crate) fn first(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
         let mut counting = self.all(variants, than, most, true);
         counting.sort_by_key(|(index, _)| *index);
         let taken = counting.into_iter().next();
@@ -143,7 +143,7 @@ impl Pool<'_> {
     }
 
     /// Finds the cheapest acceptable candidate. Ties go to the first.
-    pub fn best(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
+    pub(crate) fn best(&self, variants: &[Variant<'_>], than: u64, most: u64) -> BatchResult {
         let counting = self.all(variants, than, most, false);
         let taken = counting
             .into_iter()

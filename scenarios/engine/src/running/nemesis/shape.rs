@@ -6,7 +6,7 @@ use crate::scenario::Split;
 
 /// The connectivity of the nodes during a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Topology {
+pub(crate) struct Topology {
     /// Pairs of groups with no link between them. Each pair of nodes appears in at most one entry.
     pub apart: Vec<(Vec<u16>, Vec<u16>)>,
     /// The groups that a client can be assigned to. A client reaches only the nodes of its group.
@@ -16,7 +16,7 @@ pub struct Topology {
 impl Topology {
     /// Partitions the nodes in `order` according to `split`. `size` is the size of the first of two groups, for splits
     /// that draw it at random.
-    pub fn new(split: Split, order: &[u16], size: usize) -> Self {
+    pub(crate) fn new(split: Split, order: &[u16], size: usize) -> Self {
         let half = order.len() / 2;
         match split {
             Split::Random | Split::Minority => Self::of_groups(vec![&order[..size], &order[size..]]),

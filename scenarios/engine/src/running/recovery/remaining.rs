@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// The best value of each measure so far.
 #[derive(Clone, Debug)]
-pub struct RemainingWork {
+pub(crate) struct RemainingWork {
     /// The longest log when the faults ended.
     entries: u64,
     nodes: Vec<NodeSample>,
@@ -34,7 +34,7 @@ struct NodeSample {
 
 impl RemainingWork {
     /// Takes the initial sample.
-    pub fn new<S: System>(system: &S, world: &WorldOf<S>) -> Self {
+    pub(crate) fn new<S: System>(system: &S, world: &WorldOf<S>) -> Self {
         let ends = |id: NodeId| world.process(id).map_or(0, |node| system.progress(node).has);
         let mut left = Self {
             entries: world.nodes().map(ends).max().unwrap_or(0),
@@ -47,7 +47,7 @@ impl RemainingWork {
     }
 
     /// Takes a new sample. Returns whether any measure has improved.
-    pub fn has_moved<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
+    pub(crate) fn has_moved<S: System>(&mut self, system: &S, world: &WorldOf<S>, lost: &BTreeSet<NodeId>) -> bool {
         let mut has_moved = false;
         let mut ends: Vec<(u64, u64)> = Vec::new();
         for id in world.nodes().filter(|id| !lost.contains(id)) {

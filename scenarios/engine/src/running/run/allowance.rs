@@ -21,12 +21,12 @@ pub(super) struct Allowance {
 }
 
 impl Allowance {
-    pub fn new(left: SizeLimit) -> Self {
+    pub(crate) fn new(left: SizeLimit) -> Self {
         Self { left, charged: 0 }
     }
 
     /// Charges the new faults among all that were `applied` so far.
-    pub fn charge(&mut self, applied: &[Applied]) {
+    pub(crate) fn charge(&mut self, applied: &[Applied]) {
         let new = &applied[std::mem::replace(&mut self.charged, applied.len())..];
         let faults = new.iter().filter(|new| !ends_a_fault(&new.fault.action)).count() as u64;
         self.left.events = self
@@ -35,7 +35,7 @@ impl Allowance {
             .saturating_sub(faults.saturating_mul(self.left.per_fault));
     }
 
-    pub fn is_spent(&self, events: u64) -> bool {
+    pub(crate) fn is_spent(&self, events: u64) -> bool {
         events > self.left.events
     }
 }

@@ -24,7 +24,7 @@ pub(super) struct Judgement<'s> {
 
 impl<'s> Judgement<'s> {
     /// Checks the client history against `model`.
-    pub fn of(model: Model, seen: &'s ClientHistory) -> Self {
+    pub(crate) fn of(model: Model, seen: &'s ClientHistory) -> Self {
         let options = Options {
             steps_max: STEPS_MAX,
             ..Options::default()
@@ -34,7 +34,7 @@ impl<'s> Judgement<'s> {
     }
 
     /// Returns the failure, unless the history is linearizable.
-    pub fn failure(&self) -> Option<Failure> {
+    pub(crate) fn failure(&self) -> Option<Failure> {
         match &self.report.verdict {
             Verdict::Linearizable(_) => None,
             Verdict::NotLinearizable(refusal) => Some(self.refused(refusal)),
@@ -61,7 +61,7 @@ impl<'s> Judgement<'s> {
     }
 
     /// Records the result in the trace.
-    pub fn tell<P: Process, C: ClientOf<P>>(&self, world: &mut World<P, C>) {
+    pub(crate) fn tell<P: Process, C: ClientOf<P>>(&self, world: &mut World<P, C>) {
         world.tell(None, None, || self.told());
     }
 

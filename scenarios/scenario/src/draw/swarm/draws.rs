@@ -14,7 +14,7 @@ pub(super) struct Draws {
 }
 
 impl Draws {
-    pub fn new(seed: u64, name: &str, index: u64) -> Self {
+    pub(crate) fn new(seed: u64, name: &str, index: u64) -> Self {
         Self {
             stream: Stream::new(seed, name, index),
             mask: SwarmMask::default(),
@@ -22,32 +22,32 @@ impl Draws {
     }
 
     /// Picks one of `items` uniformly.
-    pub fn of<T: Copy>(&mut self, items: &[T]) -> T {
+    pub(crate) fn of<T: Copy>(&mut self, items: &[T]) -> T {
         *self.stream.pick(items).expect("a draw is among something")
     }
 
-    pub fn chance(&mut self, ppm: u32) -> bool {
+    pub(crate) fn chance(&mut self, ppm: u32) -> bool {
         self.stream.chance(Ratio::from_ppm(ppm))
     }
 
-    pub fn flag(&mut self) -> bool {
+    pub(crate) fn flag(&mut self) -> bool {
         self.of(&[false, true])
     }
 
     /// Draws from `min..=max`, with roughly equal probability per doubling. Both bounds must be positive.
-    pub fn log_uniform(&mut self, min: u64, max: u64) -> u64 {
+    pub(crate) fn log_uniform(&mut self, min: u64, max: u64) -> u64 {
         let octaves = (max / min.max(1)).ilog2();
         let low = min.max(1) << self.stream.range(0, octaves.into());
         self.stream.range(low, low.saturating_mul(2).min(max))
     }
 
     /// Draws a log-uniform ratio, in parts per million.
-    pub fn ppm(&mut self, min: u32, max: u32) -> u32 {
+    pub(crate) fn ppm(&mut self, min: u32, max: u32) -> u32 {
         u32::try_from(self.log_uniform(min.into(), max.into())).expect("it lies between two that fit")
     }
 
     /// Returns a range from zero to a log-uniform upper bound.
-    pub fn up_to(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
+    pub(crate) fn up_to(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
         DurationRange {
             min_ns: 0,
             max_ns: self.log_uniform(min_ms, max_ms) * MILLISECOND,
@@ -55,7 +55,7 @@ impl Draws {
     }
 
     /// Draws the interval between injections. Faults are either frequent and short, or rare and long.
-    pub fn every(&mut self) -> DurationRange {
+    pub(crate) fn every(&mut self) -> DurationRange {
         if let Some(scales) = self.mask.scales {
             return scales.interval(self);
         }
@@ -64,7 +64,7 @@ impl Draws {
     }
 
     /// Draws the duration of a fault.
-    pub fn lasts(&mut self) -> DurationRange {
+    pub(crate) fn lasts(&mut self) -> DurationRange {
         if let Some(scales) = self.mask.scales {
             return scales.any(self);
         }
@@ -73,7 +73,7 @@ impl Draws {
     }
 
     /// Returns a range from a log-uniform draw to three times that value.
-    pub fn around(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
+    pub(crate) fn around(&mut self, min_ms: u64, max_ms: u64) -> DurationRange {
         let shortest = self.log_uniform(min_ms, max_ms) * MILLISECOND;
         DurationRange {
             min_ns: shortest,

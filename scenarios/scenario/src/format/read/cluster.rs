@@ -13,7 +13,7 @@ pub const MAX_NODES: u32 = 10;
 pub const CLUSTER_KEYS: [&str; 5] = ["nodes", "spares", "election", "heartbeat", "apply"];
 
 /// Reads the `[cluster]` keys common to all systems.
-pub fn cluster(section: &Section<'_>) -> Result<Cluster> {
+pub(crate) fn cluster(section: &Section<'_>) -> Result<Cluster> {
     let cluster = Cluster {
         nodes: section.counts("nodes", 3, 1..=7)?,
         spares: section.counts("spares", 0, 0..=4)?,
@@ -26,7 +26,7 @@ pub fn cluster(section: &Section<'_>) -> Result<Cluster> {
 }
 
 /// Rejects leases without check-quorum, because voters would not honour them.
-pub fn lease(section: &Section<'_>, rules: LogRules) -> Result<()> {
+pub(crate) fn lease(section: &Section<'_>, rules: LogRules) -> Result<()> {
     if !rules.lease || rules.check_quorum {
         return Ok(());
     }

@@ -9,7 +9,7 @@ use toml::de::{DeTable, DeValue};
 
 /// The source location of a key or value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SourceMark {
+pub(crate) enum SourceMark {
     /// Bytes `start..end` of the text.
     Text { start: usize, end: usize },
     /// The override at this index.
@@ -20,14 +20,14 @@ pub enum SourceMark {
 
 /// A value and its source location.
 #[derive(Debug, Clone)]
-pub struct TomlNode {
+pub(crate) struct TomlNode {
     pub mark: SourceMark,
     pub value: TomlValue,
 }
 
 /// A TOML value. Non-integer numbers are kept as text, because the format does not use them.
 #[derive(Debug, Clone)]
-pub enum TomlValue {
+pub(crate) enum TomlValue {
     Text(String),
     Integer(i64),
     Flag(bool),
@@ -39,7 +39,7 @@ pub enum TomlValue {
 
 /// The entries of a table in source order, followed by the entries that overrides added.
 #[derive(Debug, Clone, Default)]
-pub struct TomlTable {
+pub(crate) struct TomlTable {
     pub entries: Vec<TomlEntry>,
     /// If set, records the keys that the reader asks for.
     pub record: Option<crate::format::schema::KeyRecorder>,
@@ -49,7 +49,7 @@ pub struct TomlTable {
 
 /// A key with its value.
 #[derive(Debug, Clone)]
-pub struct TomlEntry {
+pub(crate) struct TomlEntry {
     pub key: String,
     pub key_mark: SourceMark,
     pub node: TomlNode,
@@ -57,7 +57,7 @@ pub struct TomlEntry {
 
 impl TomlTable {
     /// The value of `key`.
-    pub fn get(&self, key: &str) -> Option<&TomlNode> {
+    pub(crate) fn get(&self, key: &str) -> Option<&TomlNode> {
         self.entries
             .iter()
             .find(|entry| entry.key == key)
@@ -71,7 +71,7 @@ impl TomlTable {
 
 impl TomlNode {
     /// Describes the value for an error message, such as "the integer 5".
-    pub fn described(&self) -> String {
+    pub(crate) fn described(&self) -> String {
         match &self.value {
             TomlValue::Text(text) => format!("the string \"{}\"", shown(text)),
             TomlValue::Integer(number) => format!("the integer {number}"),
@@ -84,7 +84,7 @@ impl TomlNode {
 }
 
 /// Parses the text of a document.
-pub fn read(text: &str) -> Result<TomlTable, ReadError> {
+pub(crate) fn read(text: &str) -> Result<TomlTable, ReadError> {
     let document = DeTable::parse(text).map_err(|error| syntax(text, &error))?;
     Ok(table(document.get_ref(), None))
 }
@@ -129,7 +129,7 @@ const DEEPEST: usize = 8;
 
 /// Sets the value at a dotted path, such as `cluster.nodes` or `fault.0.every`, creating any missing tables. The value
 /// is parsed as TOML if possible and treated as a string otherwise.
-pub fn set(document: &mut TomlTable, index: usize, path: &str, value: &str) -> Result<(), ReadError> {
+pub(crate) fn set(document: &mut TomlTable, index: usize, path: &str, value: &str) -> Result<(), ReadError> {
     let mark = SourceMark::Override(index);
     let unfit = |what: String, remedy: &str| Err(ReadError::unfit(mark, what, remedy));
     let segments: Vec<&str> = path.split('.').map(str::trim).collect();
@@ -185,7 +185,7 @@ pub fn set(document: &mut TomlTable, index: usize, path: &str, value: &str) -> R
 }
 
 /// The value at a dotted path such as `cluster.nodes` or `fault.0.every`, if there is one.
-pub fn find<'t>(document: &'t mut TomlTable, path: &str) -> Option<&'t mut TomlNode> {
+pub(crate) fn find<'t>(document: &'t mut TomlTable, path: &str) -> Option<&'t mut TomlNode> {
     let mut segments = path.split('.');
     let first = segments.next()?;
     let mut node = entry(document, first)?;
@@ -280,7 +280,7 @@ pub fn line_of(text: &str, path: &str) -> Option<usize> {
 }
 
 /// Returns the source location of the value at a dotted path, or of its nearest ancestor if the value is absent.
-pub fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> SourceMark {
+pub(crate) fn mark_of(text: &str, overrides: &[(String, String)], path: &str) -> SourceMark {
     let Ok(mut document) = read(text) else {
         return SourceMark::Whole;
     };

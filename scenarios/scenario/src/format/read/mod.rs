@@ -52,7 +52,7 @@ pub(super) const CLIENT_LINKS: [(&str, bool); 2] = [("connections", true), ("dat
 pub(super) const MODELS: [(&str, Model); 13] = Model::ALL;
 
 /// Reads and checks the whole document.
-pub fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scenario> {
+pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scenario> {
     let top = Section::top(document);
     // Check the schema first: anything else may differ in a file for another version.
     schema(&top)?;
@@ -110,7 +110,7 @@ pub fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scenario> {
 }
 
 /// Reads only `about`, for scenario listings. Returns an empty string if the key is absent.
-pub fn about(top: &Section<'_>) -> Result<String> {
+pub(crate) fn about(top: &Section<'_>) -> Result<String> {
     const LONGEST: usize = 2_000;
     let Some((text, mark)) = top.text("about", "\"What the scenario is for\"")? else {
         return Ok(String::new());
@@ -367,7 +367,7 @@ fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &KnownName
 }
 
 /// Reads `[swarm]`, if it is there.
-pub fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swarm>> {
+pub(crate) fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swarm>> {
     if top.get("swarm").is_none() {
         return Ok(None);
     }

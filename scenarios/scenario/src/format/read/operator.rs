@@ -13,7 +13,7 @@ use crate::format::{MAX_ORDERS, Result, feasible};
 type Operators = (Option<Operator>, Vec<ScriptedOrder>);
 
 /// Reads `[operator]` or the `[[operator]]` sections, if there are any.
-pub fn operators(top: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<Operators> {
+pub(crate) fn operators(top: &Section<'_>, cluster: &Cluster, time: &Timing) -> Result<Operators> {
     let Some(node) = top.get("operator") else {
         return Ok((None, Vec::new()));
     };

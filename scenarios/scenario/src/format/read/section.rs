@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 
 /// One table with its name and its keys.
 #[derive(Debug, Clone, Copy)]
-pub struct Section<'d> {
+pub(crate) struct Section<'d> {
     /// The prefix of keys in error messages: "network.", "fault.0.", or empty at the top level.
     prefix: &'d str,
     /// The section's name in error messages: "[network]", "the 1st [[fault]]" or "the top of the file".
@@ -29,7 +29,7 @@ pub struct Section<'d> {
 
 impl<'d> Section<'d> {
     /// The table at the top of the document.
-    pub fn top(table: &'d TomlTable) -> Self {
+    pub(crate) fn top(table: &'d TomlTable) -> Self {
         Self {
             prefix: "",
             title: "the top of the file",
@@ -39,7 +39,7 @@ impl<'d> Section<'d> {
     }
 
     /// Wraps `node`, which must be a table. Otherwise the error suggests `example`.
-    pub fn of(node: &'d TomlNode, prefix: &'d str, title: &'d str, example: &str) -> Result<Self> {
+    pub(crate) fn of(node: &'d TomlNode, prefix: &'d str, title: &'d str, example: &str) -> Result<Self> {
         let TomlValue::Table(table) = &node.value else {
             return Err(wrong_type(node, prefix.trim_end_matches('.'), "a section", example));
         };
@@ -52,7 +52,7 @@ impl<'d> Section<'d> {
     }
 
     /// The section called `name`; an empty one if the document leaves it out.
-    pub fn child(&self, name: &str, prefix: &'d str, title: &'d str) -> Result<Self> {
+    pub(crate) fn child(&self, name: &str, prefix: &'d str, title: &'d str) -> Result<Self> {
         match self.get(name) {
             Some(node) => Self::of(
                 node,
@@ -70,12 +70,12 @@ impl<'d> Section<'d> {
     }
 
     /// Rejects keys that are not in `known`.
-    pub fn only(&self, known: &'static [&'static str]) -> Result<()> {
+    pub(crate) fn only(&self, known: &'static [&'static str]) -> Result<()> {
         self.only_and(known, &[])
     }
 
     /// Rejects keys that are in neither `known` nor `more`. The error lists only `known`.
-    pub fn only_and(&self, known: &'static [&'static str], more: &[&str]) -> Result<()> {
+    pub(crate) fn only_and(&self, known: &'static [&'static str], more: &[&str]) -> Result<()> {
         let entries = self.table.map_or(&[][..], |table| &table.entries);
         let is_stray = |key: &str| !known.contains(&key) && !more.contains(&key);
         let Some(stray) = entries.iter().find(|entry| is_stray(&entry.key)) else {
@@ -91,12 +91,12 @@ impl<'d> Section<'d> {
     }
 
     /// Returns the raw value of `key`.
-    pub fn get(&self, key: &str) -> Option<&'d TomlNode> {
+    pub(crate) fn get(&self, key: &str) -> Option<&'d TomlNode> {
         self.table.and_then(|table| table.get(key))
     }
 
     /// Returns the source location of `key` itself, if present.
-    pub fn key_mark(&self, key: &str) -> Option<SourceMark> {
+    pub(crate) fn key_mark(&self, key: &str) -> Option<SourceMark> {
         self.table?
             .entries
             .iter()
@@ -106,7 +106,7 @@ impl<'d> Section<'d> {
 
     /// Returns the location to blame for a conflict between `keys`, some of which may be defaulted. Prefers the first
     /// overridden key, then the first key present, then the section itself.
-    pub fn mark_of(&self, keys: &[&str]) -> SourceMark {
+    pub(crate) fn mark_of(&self, keys: &[&str]) -> SourceMark {
         let marks = || keys.iter().filter_map(|key| self.get(key)).map(|node| node.mark);
         marks()
             .find(|mark| matches!(mark, SourceMark::Override(_)))
@@ -115,12 +115,12 @@ impl<'d> Section<'d> {
     }
 
     /// Returns the dotted path of `key`.
-    pub fn path(&self, key: &str) -> String {
+    pub(crate) fn path(&self, key: &str) -> String {
         format!("{}{key}", self.prefix)
     }
 
     /// Creates the error for a missing required key. `example` is a valid line.
-    pub fn missing(&self, key: &'static str, example: &'static str) -> ReadError {
+    pub(crate) fn missing(&self, key: &'static str, example: &'static str) -> ReadError {
         ReadError::new(
             self.mark,
             Problem::Missing {
@@ -132,7 +132,7 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a string.
-    pub fn text(&self, key: &str, example: &str) -> Result<Option<(&'d str, SourceMark)>> {
+    pub(crate) fn text(&self, key: &str, example: &str) -> Result<Option<(&'d str, SourceMark)>> {
         self.note_fixed(key, || (Form::Text, String::new()));
         self.get(key)
             .map(|node| Ok((text(node, &self.path(key), example)?, node.mark)))
@@ -140,7 +140,7 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a list of distinct strings.
-    pub fn words(&self, key: &str, example: &str) -> Result<Option<Vec<(&'d str, SourceMark)>>> {
+    pub(crate) fn words(&self, key: &str, example: &str) -> Result<Option<Vec<(&'d str, SourceMark)>>> {
         self.note_fixed(key, || (Form::Names, String::new()));
         let Some(node) = self.get(key) else { return Ok(None) };
         let path = self.path(key);
@@ -160,7 +160,7 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a list of distinct names from `known`, each with an optional rate.
-    pub fn expected(&self, key: &str, known: &[&str], example: &str) -> Result<Option<Vec<Expected>>> {
+    pub(crate) fn expected(&self, key: &str, known: &[&str], example: &str) -> Result<Option<Vec<Expected>>> {
         self.note(key, || (Form::Expected, String::new()));
         let Some(node) = self.get(key) else { return Ok(None) };
         let path = self.path(key);
@@ -186,20 +186,20 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a rate. Returns `Some(None)` for "off" and `None` if the key is absent.
-    pub fn rate_or_off(&self, key: &str) -> Result<Option<Option<Rate>>> {
+    pub(crate) fn rate_or_off(&self, key: &str) -> Result<Option<Option<Rate>>> {
         self.note(key, || (Form::Rate, String::new()));
         let read = |node| rate::rate_or_off(node, &self.path(key));
         self.get(key).map(read).transpose()
     }
 
     /// Reads one of the `known` words and returns the associated value.
-    pub fn word<T: Copy + PartialEq>(&self, key: &str, default: T, known: &[(&'static str, T)]) -> Result<T> {
+    pub(crate) fn word<T: Copy + PartialEq>(&self, key: &str, default: T, known: &[(&'static str, T)]) -> Result<T> {
         self.word_or(key, default, known, "", |_, _, _| None)
     }
 
     /// Reads one of the `known` words, or else a string that `other` parses. `other` returns `None` for strings it does
     /// not recognize. `example`, if not empty, is a string that it accepts.
-    pub fn word_or<T: Copy + PartialEq>(
+    pub(crate) fn word_or<T: Copy + PartialEq>(
         &self,
         key: &str,
         default: T,
@@ -235,73 +235,78 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a boolean.
-    pub fn flag(&self, key: &str, default: bool) -> Result<bool> {
+    pub(crate) fn flag(&self, key: &str, default: bool) -> Result<bool> {
         self.note(key, || (Form::Flag, default.to_string()));
         self.one(key, default, flag)
     }
 
     /// Reads a boolean or a list of booleans.
-    pub fn flags(&self, key: &str, default: bool) -> Result<Choice<bool>> {
+    pub(crate) fn flags(&self, key: &str, default: bool) -> Result<Choice<bool>> {
         self.note_choice(key, || (Form::Flag, default.to_string()));
         self.choice(key, default, flag)
     }
 
     /// Reads an integer.
-    pub fn count(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
+    pub(crate) fn count(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
         self.note(key, || (of_count(&bounds), default.to_string()));
         self.one(key, default, |node, path| count(node, path, default, &bounds))
     }
 
     /// Reads an integer or a list of integers.
-    pub fn counts(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<Choice<u32>> {
+    pub(crate) fn counts(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<Choice<u32>> {
         self.note_choice(key, || (of_count(&bounds), default.to_string()));
         self.choice(key, default, |node, path| count(node, path, default, &bounds))
     }
 
     /// Reads a size or a list of sizes, in bytes.
-    pub fn sizes(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<Choice<u64>> {
+    pub(crate) fn sizes(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<Choice<u64>> {
         self.note_choice(key, || (of_quantity(&SIZE, &bounds), written(&SIZE, default)));
         self.choice(key, default, |node, path| single(&SIZE, node, path, &bounds))
     }
 
     /// Reads a ratio, in parts per million.
-    pub fn ratio(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
+    pub(crate) fn ratio(&self, key: &str, default: u32, bounds: RangeInclusive<u32>) -> Result<u32> {
         self.note(key, || (of_quantity(&RATIO, &bounds), written(&RATIO, default)));
         self.one(key, default, |node, path| single(&RATIO, node, path, &bounds))
     }
 
     /// Reads a duration, in nanoseconds.
-    pub fn duration(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
+    pub(crate) fn duration(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
         self.note(key, || (of_quantity(&DURATION, &bounds), written(&DURATION, default)));
         self.one(key, default, |node, path| single(&DURATION, node, path, &bounds))
     }
 
     /// Reads a ratio, in parts per million. Returns `None` if the key is "off" or absent.
-    pub fn ratio_or_off(&self, key: &str, bounds: RangeInclusive<u32>) -> Result<Option<u32>> {
+    pub(crate) fn ratio_or_off(&self, key: &str, bounds: RangeInclusive<u32>) -> Result<Option<u32>> {
         self.note(key, || (or_off(of_quantity(&RATIO, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&RATIO, node, path, &bounds))
     }
 
     /// Reads a size, in bytes.
-    pub fn size(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
+    pub(crate) fn size(&self, key: &str, default: u64, bounds: RangeInclusive<u64>) -> Result<u64> {
         self.note(key, || (of_quantity(&SIZE, &bounds), written(&SIZE, default)));
         self.one(key, default, |node, path| single(&SIZE, node, path, &bounds))
     }
 
     /// Reads a size, in bytes. Returns `None` if the key is "off" or absent.
-    pub fn size_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
+    pub(crate) fn size_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
         self.note(key, || (or_off(of_quantity(&SIZE, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&SIZE, node, path, &bounds))
     }
 
     /// Reads a duration, in nanoseconds. Returns `None` if the key is "off" or absent.
-    pub fn duration_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
+    pub(crate) fn duration_or_off(&self, key: &str, bounds: RangeInclusive<u64>) -> Result<Option<u64>> {
         self.note(key, || (or_off(of_quantity(&DURATION, &bounds)), OFF.to_owned()));
         self.one(key, None, |node, path| single_or_off(&DURATION, node, path, &bounds))
     }
 
     /// Reads a range of durations.
-    pub fn durations(&self, key: &str, default: DurationRange, bounds: RangeInclusive<u64>) -> Result<DurationRange> {
+    pub(crate) fn durations(
+        &self,
+        key: &str,
+        default: DurationRange,
+        bounds: RangeInclusive<u64>,
+    ) -> Result<DurationRange> {
         let usual = || quantity::format_range(&DURATION, default.min_ns.into(), default.max_ns.into());
         self.note(key, || (ranged(of_quantity(&DURATION, &bounds)), usual()));
         self.one(key, default, |node, path| {
@@ -311,7 +316,7 @@ impl<'d> Section<'d> {
     }
 
     /// Reads a range of signed durations. Returns `None` if the key is absent.
-    pub fn offsets(&self, key: &str, bounds: RangeInclusive<i64>) -> Result<Option<OffsetRange>> {
+    pub(crate) fn offsets(&self, key: &str, bounds: RangeInclusive<i64>) -> Result<Option<OffsetRange>> {
         self.note(key, || (ranged(of_quantity(&DURATION, &bounds)), String::new()));
         self.one(key, None, |node, path| {
             let (min_ns, max_ns) = range(node, path, &bounds, "-500ms..500ms")?;
@@ -320,7 +325,7 @@ impl<'d> Section<'d> {
     }
 
     /// Returns whether keys are being recorded for the schema, in which case the caller must ask for every key.
-    pub fn is_observed(&self) -> bool {
+    pub(crate) fn is_observed(&self) -> bool {
         self.table.is_some_and(|table| table.record.is_some())
     }
 
@@ -444,7 +449,7 @@ fn or_off(mut form: Form) -> Form {
 }
 
 /// Creates the error for a `word` that is not in `known`.
-pub fn unknown_word(mark: SourceMark, path: &str, word: &str, known: &[&str]) -> ReadError {
+pub(crate) fn unknown_word(mark: SourceMark, path: &str, word: &str, known: &[&str]) -> ReadError {
     let problem = Problem::UnknownWord {
         path: path.to_owned(),
         word: shown(word),
@@ -455,7 +460,7 @@ pub fn unknown_word(mark: SourceMark, path: &str, word: &str, known: &[&str]) ->
 }
 
 /// Creates the error for a `node` that does not have the `expected` type.
-pub fn wrong_type(node: &TomlNode, path: &str, expected: impl Into<String>, example: &str) -> ReadError {
+pub(crate) fn wrong_type(node: &TomlNode, path: &str, expected: impl Into<String>, example: &str) -> ReadError {
     let problem = Problem::WrongType {
         path: shown(path),
         expected: expected.into(),
@@ -630,7 +635,7 @@ pub fn numbered(section: &str, index: usize) -> String {
 
 /// Returns whether `name` is kebab-case: groups of lower-case letters and digits joined by single hyphens, starting
 /// with a letter.
-pub fn is_kebab_case(name: &str) -> bool {
+pub(crate) fn is_kebab_case(name: &str) -> bool {
     let plain = |group: &str| !group.is_empty() && group.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(plain)
 }

@@ -8,16 +8,16 @@ use crate::format::read::HOUR;
 use crate::format::read::section::Section;
 use crate::format::spec::Cluster;
 
-pub const KINDS: [Kind; 3] = [
+pub(crate) const KINDS: [Kind; 3] = [
     ("clock-step", &["kind", "at", "every", "target", "by"]),
     ("clock-drift", &["kind", "at", "every", "for", "target", "drift"]),
     ("clock-freeze", &["kind", "at", "every", "for", "target", "then"]),
 ];
 
-pub const THAWS: [(&str, Thaw); 3] = [("any", Thaw::Any), ("leap", Thaw::Leap), ("on", Thaw::On)];
+pub(crate) const THAWS: [(&str, Thaw); 3] = [("any", Thaw::Any), ("leap", Thaw::Leap), ("on", Thaw::On)];
 
 /// Reads the settings of `kind`, or returns `None` if it is not a clock fault.
-pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
+pub(crate) fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);
     Ok(Some(match kind {

@@ -7,7 +7,7 @@ use crate::format::fault::FaultKind;
 use crate::format::read::section::Section;
 use crate::format::spec::Cluster;
 
-pub const KINDS: [Kind; 6] = [
+pub(crate) const KINDS: [Kind; 6] = [
     ("disk-error", &["kind", "at", "every", "for", "target"]),
     ("disk-full", &["kind", "at", "every", "for", "target"]),
     ("disk-stall", &["kind", "at", "every", "for", "target"]),
@@ -16,7 +16,7 @@ pub const KINDS: [Kind; 6] = [
     ("disk-misdirect", &["kind", "at", "every"]),
 ];
 
-pub const ROT_FORMS: [(&str, RotForm); 4] = [
+pub(crate) const ROT_FORMS: [(&str, RotForm); 4] = [
     ("any", RotForm::Any),
     ("bits", RotForm::Bits),
     ("sector", RotForm::Sector),
@@ -24,7 +24,7 @@ pub const ROT_FORMS: [(&str, RotForm); 4] = [
 ];
 
 /// Reads the settings of `kind`, or returns `None` if it is not a disk fault.
-pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
+pub(crate) fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);
     Ok(Some(FaultKind::Disk(match kind {

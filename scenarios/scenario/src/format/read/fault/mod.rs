@@ -47,7 +47,13 @@ const OF_ALL: [&str; 6] = {
 };
 
 /// Reads the fault at the 0-based `index`.
-pub fn fault(node: &TomlNode, index: usize, cluster: &Cluster, time: &Timing, known: &KnownNames) -> Result<Fault> {
+pub(crate) fn fault(
+    node: &TomlNode,
+    index: usize,
+    cluster: &Cluster,
+    time: &Timing,
+    known: &KnownNames,
+) -> Result<Fault> {
     let (prefix, title) = (format!("fault.{index}."), crate::format::numbered("fault", index));
     let section = Section::of(node, &prefix, &title, "[[fault]] above the keys of each")?;
     let Some((word, mark)) = section.text("kind", "\"crash\"")? else {

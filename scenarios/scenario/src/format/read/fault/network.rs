@@ -9,7 +9,7 @@ use crate::format::read::{HOUR, millis};
 use crate::format::spec::Cluster;
 use crate::format::{impair, named};
 
-pub const KINDS: [Kind; 11] = [
+pub(crate) const KINDS: [Kind; 11] = [
     ("partition", &["kind", "at", "every", "for", "split", "clients"]),
     ("cut-clients", &["kind", "at", "every", "for"]),
     ("cut-links", &["kind", "at", "every", "for", "links"]),
@@ -47,7 +47,7 @@ pub const KINDS: [Kind; 11] = [
     ("replay-old", &["kind", "at", "every", "messages"]),
 ];
 
-pub const SPLITS: [(&str, Split); 6] = [
+pub(crate) const SPLITS: [(&str, Split); 6] = [
     ("random", Split::Random),
     ("even", Split::Even),
     ("minority", Split::Minority),
@@ -55,12 +55,12 @@ pub const SPLITS: [(&str, Split); 6] = [
     ("ring", Split::Ring),
     ("bridge", Split::Bridge),
 ];
-pub const DIRECTIONS: [(&str, Direction); 3] =
+pub(crate) const DIRECTIONS: [(&str, Direction); 3] =
     [("any", Direction::Any), ("in", Direction::In), ("out", Direction::Out)];
-pub const SIDES: [(&str, Side); 3] = [("both", Side::Both), ("in", Side::In), ("out", Side::Out)];
+pub(crate) const SIDES: [(&str, Side); 3] = [("both", Side::Both), ("in", Side::In), ("out", Side::Out)];
 
 /// Reads the settings of `kind`, or returns `None` if it is not a network fault.
-pub fn settings(
+pub(crate) fn settings(
     section: &Section<'_>,
     kind: &str,
     cluster: &Cluster,

@@ -9,7 +9,7 @@ use crate::format::read::section::Section;
 use crate::format::read::{HOUR, WHOLE, millis};
 use crate::format::spec::Cluster;
 
-pub const KINDS: [Kind; 8] = [
+pub(crate) const KINDS: [Kind; 8] = [
     ("crash", &["kind", "at", "every", "for", "target", "max_down"]),
     ("pause", &["kind", "at", "every", "for", "target"]),
     ("rolling-restart", &["kind", "at", "every", "for", "gap"]),
@@ -23,10 +23,10 @@ pub const KINDS: [Kind; 8] = [
     ("upgrade", &["kind", "at", "every", "for", "gap", "flips"]),
 ];
 
-pub const IDENTITIES: [(&str, Identity); 2] = [("new", Identity::New), ("old", Identity::Old)];
+pub(crate) const IDENTITIES: [(&str, Identity); 2] = [("new", Identity::New), ("old", Identity::Old)];
 
 /// Reads the settings of `kind`, or returns `None` if it is not a process fault.
-pub fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
+pub(crate) fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> Result<Option<FaultKind>> {
     let target = || target(section, cluster);
     let lasts = || lasts(section);
     Ok(Some(match kind {

@@ -9,10 +9,10 @@ use crate::format::spec::Timing;
 use crate::format::{KnownNames, Result};
 
 /// The keys of a fault that waits for a situation; every kind has them.
-pub const OF_TRIGGERS: [&str; 4] = ["when", "probability", "after", "limit"];
+pub(crate) const OF_TRIGGERS: [&str; 4] = ["when", "probability", "after", "limit"];
 
 /// Reads a fault's schedule.
-pub fn when(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<When> {
+pub(crate) fn when(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<When> {
     if section.get("when").is_some() {
         return reached(section, time, known).map(When::Reached);
     }
@@ -104,7 +104,7 @@ fn reached(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<T
 }
 
 /// Reads the situation that ends a fault, if any.
-pub fn until(section: &Section<'_>, kind: &FaultKind, known: &KnownNames) -> Result<Option<&'static str>> {
+pub(crate) fn until(section: &Section<'_>, kind: &FaultKind, known: &KnownNames) -> Result<Option<&'static str>> {
     if !kind.may_end_early() {
         return match section.get("until") {
             None => Ok(None),
