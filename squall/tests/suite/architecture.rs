@@ -150,6 +150,27 @@ fn a_property_test_compiles_no_importer_page_schema_generator_compressor_or_argu
 }
 
 #[test]
+fn adding_proptest_changes_no_feature_of_a_crate_under_squall() {
+    let with_features = |arguments: &str| -> BTreeSet<String> {
+        let tree = cargo(&format!(
+            "tree --prefix none --no-dedupe --format {{p}}|{{f}} {arguments}"
+        ));
+        tree.lines()
+            .filter(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect()
+    };
+    // Both packages have `proptest` for their tests.
+    for package in ["squall", "squall-engine"] {
+        let alone = with_features(&format!("-p {package} -e normal"));
+        let tested = with_features(&format!("-p {package} -e normal,dev"));
+        assert!(tested.iter().any(|line| line.starts_with("proptest ")), "{package}");
+        let changed: Vec<_> = alone.difference(&tested).collect();
+        assert!(changed.is_empty(), "{package}: the tests add features to {changed:?}");
+    }
+}
+
+#[test]
 fn the_tests_build_no_database() {
     let crates = compiled_for("--workspace --exclude squall-queue -e normal,dev");
     assert!(crates.contains("proptest"), "{crates:?}");
