@@ -1,18 +1,33 @@
 # `make` lists the targets; each is one line that you can also type yourself.
 .DEFAULT_GOAL := help
 .PHONY: help demo test outside foreign truth test-page test-fleet picture lint no-std sweep drills bench bench-checker bench-shrink fuzz-checker feasible bugs-table mutants mutants-slice ci
-.PHONY: package test-install pairs instructions pgo foreign-history foreign-campaign
+.PHONY: test-queue test-public test-guide released lint-tools package test-install pairs instructions pgo foreign-history foreign-campaign
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-16s %s\n", $$1, $$2}'
 
 demo: ## from a fresh clone: check five seeds of every built-in scenario, then find, shrink and explain a planted bug
 	cargo run --profile demo -- sweep --seeds 0..5 --verify-determinism off
 	cargo run --profile demo --quiet -- sweep leader-isolation --bug L2; test $$? -eq 100
 	cat target/squall/failures/read-freshness--stale-read/explained.txt
 
-test: ## all tests of all crates
-	cargo test --workspace
+TEST = cargo test --workspace --exclude squall-queue
+
+test: ## the tests of all crates but the queue (ARGS are passed to cargo)
+	$(TEST) $(ARGS)
+
+test-queue: ## the tests of the queue and its commands, which compile SQLite and a client of PostgreSQL
+	cargo test --workspace --features squall-cli/queue --test queue
+	cargo test --workspace --features squall-cli/queue --test cli --test guide -- queue fleets
+
+test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
+	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
+
+test-guide: ## test the pages of the guide that need python3, or the program that `make outside` builds
+	$(TEST) --test guide -- --ignored --skip fleets
+
+released: ## check that programs written against a release still compile (needs the git history)
+	tools/released/check
 
 outside: ## test a crate outside the workspace, and the mutation tool
 	cargo test --manifest-path examples/outside/Cargo.toml --target-dir target/apart
@@ -57,11 +72,17 @@ picture: ## regenerate docs/page.png, the README's screenshot of a planted bug (
 
 lint: ## formatting, clippy with warnings denied, documentation
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets -- -D warnings
+	cargo clippy --workspace --all-targets --features squall-cli/queue -- -D warnings
 	cargo clippy -p raft-core -- -D warnings
-	cargo clippy -p raft-core --all-targets --features serde,wire-lz4,wire-zstd -- -D warnings
-	cargo clippy -p squall-cli --no-default-features -- -D warnings
+	cargo clippy -p squall-cli -p same-features --no-default-features -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
+
+lint-tools: ## lint the tools outside the workspace, and their scripts (needs shellcheck)
+	for tool in tools/mutants tools/released/generator; do \
+	    cargo fmt --manifest-path $$tool/Cargo.toml --check && \
+	    cargo clippy --manifest-path $$tool/Cargo.toml --target-dir target/apart --all-targets -- -D warnings || exit; \
+	done
+	shellcheck .ci/run tools/package/archive tools/package/crates tools/package/test-install tools/released/add tools/released/check
 
 no-std: ## proof that raft-core needs no standard library
 	cargo check --manifest-path raft-core/no-std/Cargo.toml --target-dir target/no-std
@@ -91,7 +112,7 @@ bench-shrink: ## measure how far planted-bug failures shrink, for the table in d
 	cargo run --release -p squall-generators -- shrink 60
 
 fuzz-checker: ## check 200,000 tiny random histories per model against brute force, longer ones with every method, 20,000 refusals per model, 100,000 histories per isolation level (hours)
-	cargo test --release -p checker --test brute_force --test methods --test laws --test isolation -- --ignored --nocapture
+	cargo test --release -p checker --test suite -- --ignored --skip public_ --nocapture
 
 feasible: ## check for false alarms on 200 random settings and 500 random fault scenarios, ten seeds each (an hour or more)
 	cargo run --release -p squall-generators -- feasible 200 500

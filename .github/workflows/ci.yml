@@ -21,12 +21,14 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          # The check of released programs takes them from the history.
+          fetch-depth: 0
       - name: Rust and protoc
         run: |
           rustup toolchain install stable --profile minimal --component clippy,rustfmt
           rustup default stable
           sudo apt-get update
-          sudo apt-get install --yes protobuf-compiler
+          sudo apt-get install --yes protobuf-compiler jq shellcheck
       - name: Everything
         run: bash .ci/run
       - name: Keep what the sweep found
@@ -34,7 +36,9 @@ jobs:
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: sweep
-          path: target/ci-sweep
+          path: |
+            target/ci-sweep
+            target/ci/*.log
           if-no-files-found: ignore
 
   # A job of its own, because it needs a release build.
