@@ -8,6 +8,7 @@
 //! A follower that accepts one entry from its leader, and later learns that it is committed:
 //!
 //! ```
+//! # extern crate squall_engine as squall;
 //! use squall::logbook::{LogWrite, Logbook, RecoveredState, Role, digest};
 //! use squall::prelude::*;
 //!

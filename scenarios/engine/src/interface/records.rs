@@ -5,6 +5,7 @@
 //! end early. A process that needs to detect this must track it separately.
 //!
 //! ```
+//! # extern crate squall_engine as squall;
 //! use simulator::DiskImage;
 //! use squall::records::Records;
 //!

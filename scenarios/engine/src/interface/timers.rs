@@ -1,6 +1,7 @@
 //! Multiplexes several timers, such as election, heartbeat and retry, onto a node's single timer.
 //!
 //! ```
+//! # extern crate squall_engine as squall;
 //! # use simulator::LocalTime;
 //! use squall::timers::Timers;
 //!

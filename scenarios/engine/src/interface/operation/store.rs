@@ -87,6 +87,7 @@ mod compact {
 /// The replicated state machine. It supports every [model](crate::scenario::Model).
 ///
 /// ```
+/// # extern crate squall_engine as squall;
 /// use squall::operation::{Command, Operation, Reply, Store};
 ///
 /// let ask = |session, operation| Command { session, sequence: 1, operation };

@@ -73,6 +73,7 @@ impl PlantedBug {
 /// and a matching list of [`PlantedBug`]s.
 ///
 /// ```
+/// # extern crate squall_engine as squall;
 /// use squall::prelude::*;
 ///
 /// squall::planted_bugs! {

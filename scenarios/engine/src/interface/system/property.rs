@@ -9,6 +9,7 @@ use simulator::{NodeId, Process, Step, Time};
 /// An invariant over a system's nodes.
 ///
 /// ```
+/// # extern crate squall_engine as squall;
 /// use simulator::{NodeId, Process};
 /// use squall::system::{Broken, Moment, Property};
 /// use std::collections::BTreeMap;
