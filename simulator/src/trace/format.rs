@@ -1,7 +1,7 @@
 //! The trace file format: JSON Lines, with a header, one line per event, and a footer.
 //!
-//! Read errors give a position and a remedy. A file of `squall-trace/1` is read through a migration. One with an unknown
-//! schema version is rejected, naming that version, before anything else is parsed.
+//! Read errors give a position and a remedy. A file of `squall-trace/1` is read through a migration. One with an
+//! unknown schema version is rejected, naming that version, before anything else is parsed.
 
 use super::migration::Migration;
 use super::{Outline, TraceEvent};

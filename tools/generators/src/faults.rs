@@ -1,5 +1,5 @@
-//! Generates `docs/reference/faults.md`: what each fault class counts, what triggers it, which tests cover it when on and off,
-//! and which scenarios fail if it never fires.
+//! Generates `docs/reference/faults.md`: what each fault class counts, what triggers it, which tests cover it when on
+//! and off, and which scenarios fail if it never fires.
 //!
 //! ```sh
 //! cargo run -p squall-generators -- faults > docs/reference/faults.md

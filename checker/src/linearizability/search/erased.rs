@@ -66,7 +66,8 @@ pub(crate) trait AnyCompiled {
     /// See [`search_directed`].
     fn search_directed(&self, items: &[Item], budget: &mut Budget<'_>) -> Option<Vec<u32>>;
 
-    /// Like [`search`](Self::search), but with [interference](crate::linearizability::core::interference) if `has_interference`.
+    /// Like [`search`](Self::search), but with [interference](crate::linearizability::core::interference) if
+    /// `has_interference`.
     fn search_among_others(
         self: Box<Self>,
         items: Vec<Item>,

@@ -4,7 +4,7 @@
 //! declaration drives parsing and serialization, `--set system.NAME=VALUE`, lists of values (each seed draws one, from
 //! a stream named after the setting), swarm draws, shrinking, the schema and `squall list settings`.
 //!
-//! The system looks the value up by name, with [`Cluster::flag`](squall_engine::system::Cluster::flag) and similar methods.
+//! The system looks the value up by name, with `Cluster::flag` and similar methods.
 //! [`log`](super::log) declares the settings common to replicated logs.
 
 use super::error::ReadError;

@@ -315,7 +315,8 @@ impl<'a> SetSweep<'a> {
         differs
     }
 
-    /// Advances every configuration until `due` owes nothing, as in [`just_in_time`](crate::linearizability::methods::register::just_in_time).
+    /// Advances every configuration until `due` owes nothing, as in
+    /// [`just_in_time`](crate::linearizability::methods::register::just_in_time).
     fn settle(&mut self, due: u32, event: u32, budget: &mut Budget<'_>) -> Option<bool> {
         let place = self.at.iter().position(|&at| at == due);
         let slot: Slots = 1 << place.expect("an operation that returns is in flight");
