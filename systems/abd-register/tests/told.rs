@@ -186,3 +186,27 @@ fn help_and_lists_have_the_programs_own_name() {
         "{systems}"
     );
 }
+
+#[test]
+fn remedies_have_the_programs_own_name() {
+    let folder = tempfile::tempdir().unwrap();
+    let head = "schema = \"squall-scenario/1\"\nname = \"bad\"\n";
+    let files = [
+        ("run", "system.toml", format!("{head}system = \"other\"\n")),
+        (
+            "check",
+            "history.edn",
+            "{:process 0, :type :invoke, :f :frobnicate, :value 1}\n".to_owned(),
+        ),
+    ];
+    for (command, name, text) in files {
+        let file = folder.path().join(name);
+        std::fs::write(&file, text).unwrap();
+        let output = Command::new(env!("CARGO_BIN_EXE_abd-register"))
+            .arg(command)
+            .arg(file)
+            .output();
+        let error = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(error.contains("`abd-register") && !error.contains("`squall"), "{error}");
+    }
+}

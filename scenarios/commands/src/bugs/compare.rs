@@ -128,7 +128,7 @@ fn measure_variants(
 fn measure_column(plan: &Plan<'_>, interrupted: &AtomicBool, global: &Global) -> Vec<BugReport> {
     let bar = measuring::create_bar(global);
     let reports = measure(plan, interrupted, |progress| {
-        measuring::show_progress(bar.as_ref(), progress)
+        measuring::show_progress(bar.as_ref(), progress);
     });
     if let Some(bar) = bar {
         bar.finish_and_clear();

@@ -161,7 +161,12 @@ pub(crate) fn notice(global: &Global, text: &dyn Display) {
 
 /// Writes an error to standard error.
 pub(crate) fn print_error(error: &CliError) {
-    let text = format!("{BAD}error{BAD:#}: {}", plain::output(&error.to_string()));
+    // `checker` does not know the program's name, and suggests commands in this form. The rest may quote the user's
+    // text.
+    let error = error
+        .to_string()
+        .replace("(`squall ", &format!("(`{} ", squall_base::program::name()));
+    let text = format!("{BAD}error{BAD:#}: {}", plain::output(&error));
     let _ = writeln!(anstream::stderr(), "{}", layout().fit(&text, 5));
 }
 

@@ -9,6 +9,7 @@ use super::impair::{Impaired, Impairment};
 use super::setting::{Setting, SettingValue};
 use super::spec::{Damage, Scenario};
 use super::{DiskKind, error::ReadError, error::ScenarioError, log, read::document};
+use squall_base::program;
 use std::fmt;
 
 /// A fault, setting or expectation that is enabled but cannot have an effect.
@@ -276,7 +277,7 @@ fn expected(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
         subject: expected.name.clone(),
         path: "expect.fired".to_owned(),
         why: format!("nothing in the scenario triggers `{}`", expected.name),
-        remedy: "switch it on (`squall list faults` says how), or remove it from the list".to_owned(),
+        remedy: program::named("switch it on (`squall list faults` says how), or remove it from the list").into_owned(),
     });
     let reached = scenario.expect.reach.iter().filter_map(|expected| {
         let why = unreachable_because(&expected.name, prerequisites)?;

@@ -12,6 +12,7 @@ use super::quantity::{self, DURATION, Family, RATIO, SIZE};
 use super::read::section::Section;
 use super::{KnownNames, OFF, Result, Scenario};
 use simulator::Stream;
+use squall_base::program;
 
 /// A setting of a system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -328,7 +329,7 @@ fn named(section: &Section<'_>, known: &KnownNames) -> Result<KnownNames> {
     (known.systems)(name).ok_or_else(|| {
         let what = format!("this program has no system \"{}\"", super::error::shown(name));
         let remedy = "see `squall list systems`, or run it with the program that was built for that system";
-        ReadError::unfit(mark, what, remedy)
+        ReadError::unfit(mark, what, program::named(remedy))
     })
 }
 

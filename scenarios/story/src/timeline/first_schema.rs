@@ -2,7 +2,7 @@
 //!
 //! The reader has migrated what it can event by event. This module owns what takes the whole trace: the violation,
 //! whose rule is in the footer; the terms of a log, which follow from the entries delivered; and the length of a
-//! recovered log, which its next change tells. [`caveats`] tells the user where the trace is silent.
+//! recovered log, which its next change tells. `caveats` tells the user where the trace is silent.
 
 use super::state::{self, DisplayStatus, Node, NodeLife, NodeState, ReportedState, term_at};
 use super::{Row, Timeline, place};

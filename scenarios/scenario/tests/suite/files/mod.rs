@@ -363,7 +363,7 @@ fn every_builtin_scenario_is_valid_and_named_after_its_file() {
 
 #[test]
 fn every_file_of_the_catalogue_is_built_in() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../systems/raft-kv/scenarios");
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../systems/raft-kv/scenarios");
     let mut files: Vec<String> = std::fs::read_dir(folder)
         .expect("the catalogue can be read")
         .map(|entry| {

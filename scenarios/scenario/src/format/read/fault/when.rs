@@ -7,6 +7,7 @@ use crate::format::read::section::{Section, unknown_word};
 use crate::format::read::{HOUR, MILLISECOND, WHOLE, duration, millis};
 use crate::format::spec::Timing;
 use crate::format::{KnownNames, Result};
+use squall_base::program;
 
 /// The keys of a fault that waits for a situation; every kind has them.
 pub(crate) const OF_TRIGGERS: [&str; 4] = ["when", "probability", "after", "limit"];
@@ -20,7 +21,7 @@ pub(crate) fn when(section: &Section<'_>, time: &Timing, known: &KnownNames) -> 
         return Err(ReadError::unfit(
             section.mark_of(&[*stray]),
             format!("`{}` belongs to `when`, which is not given", section.path(stray)),
-            "write `when` with a situation (`squall list situations`), or leave it out",
+            program::named("write `when` with a situation (`squall list situations`), or leave it out"),
         ));
     }
     match (section.get("at"), section.get("every")) {
