@@ -142,5 +142,5 @@ package: ## write the .crate files and an archive of the binary to target/packag
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install
 
-ci: ## what CI runs
-	bash .ci/run
+ci: ## what CI runs; ARGS=--all adds mutants-slice and foreign
+	bash .ci/run $(ARGS)

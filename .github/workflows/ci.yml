@@ -30,7 +30,7 @@ jobs:
           sudo apt-get update
           sudo apt-get install --yes protobuf-compiler jq shellcheck
       - name: Everything
-        run: bash .ci/run
+        run: bash .ci/run --all
       - name: Keep what the sweep found
         if: failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

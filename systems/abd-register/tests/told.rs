@@ -192,7 +192,7 @@ fn remedies_have_the_programs_own_name() {
     let folder = tempfile::tempdir().unwrap();
     let head = "schema = \"squall-scenario/1\"\nname = \"bad\"\n";
     let files = [
-        ("run", "system.toml", format!("{head}system = \"other\"\n")),
+        ("run", "system.toml", format!("{head}[system]\nname = \"other\"\n")),
         (
             "check",
             "history.edn",

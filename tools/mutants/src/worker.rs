@@ -65,6 +65,7 @@ impl Pool {
             }
             Ok(())
         };
+        #[expect(clippy::disallowed_methods, reason = "each thread only waits for a worker process")]
         std::thread::scope(|scope| {
             let threads: Vec<_> = (0..self.jobs).map(|_| scope.spawn(thread)).collect();
             threads
