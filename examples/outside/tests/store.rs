@@ -16,5 +16,7 @@ fn two_writers_are_found_out() {
         failure.contains("linearizable/register") && failure.contains("shrunk:"),
         "{failure}"
     );
-    assert!(check.kept().unwrap_err().contains("kept from before"));
+    let kept = check.kept().unwrap_err();
+    assert!(kept.contains("kept from before"), "{kept}");
+    assert!(kept.contains("read"), "the contradicting operations are shown: {kept}");
 }

@@ -24,6 +24,7 @@ use crate::run::{RunOptions, guarded};
 use crate::scenario::{self, Scenario};
 use crate::shrink::{Options, shrink};
 use crate::system::{self, PlantedBug};
+use crate::verdict::Failure;
 use squall_base::atomic_file;
 use squall_base::program;
 use std::fs;
@@ -107,9 +108,9 @@ impl Check {
             let is_ours = capsule.origin.scenario == self.name;
             if let Some(failure) = capsule.run(RunOptions::default()).failure.filter(|_| is_ours) {
                 return Err(format!(
-                    "{failure}\n{}\nkept from before; replay: {} replay {shown}",
-                    failure.message,
-                    program::name()
+                    "{}\nkept from before; {}",
+                    describe(&failure),
+                    advise_replay(&path)
                 ));
             }
         }
@@ -124,7 +125,7 @@ impl Check {
         let report = guarded(&self.scenario, seed, self.options());
         match expectation::judged(&self.scenario, report.failure) {
             None => Ok(()),
-            Some(failure) => Err(format!("{failure}\n{}", failure.message)),
+            Some(failure) => Err(describe(&failure)),
         }
     }
 
@@ -146,15 +147,14 @@ impl Check {
             atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
             let (before, after) = (shrunk.before, shrunk.after);
             Ok(format!(
-                "shrunk: {} → {} events, {} → {} faults, {} → {} operations\nreplay: {} replay {}",
+                "shrunk: {} → {} events, {} → {} faults, {} → {} operations\n{}",
                 before.events,
                 after.events,
                 before.faults,
                 after.faults,
                 before.operations,
                 after.operations,
-                program::name(),
-                path.display()
+                advise_replay(&path)
             ))
         };
         keep().unwrap_or_else(|error| format!("not kept: {error}"))
@@ -166,6 +166,22 @@ impl Check {
             ..RunOptions::default()
         }
     }
+}
+
+/// Returns all that a failure says of itself: a crate that has only tests has no other way to see it.
+fn describe(failure: &Failure) -> String {
+    let text = format!("{failure}\n{}\n{}", failure.message, failure.details);
+    text.trim_end().to_owned()
+}
+
+/// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has one.
+fn advise_replay(capsule: &Path) -> String {
+    let name = program::name();
+    format!(
+        "replay: {name} replay {}\n(for `{name}`, use a binary of yours that passes this system to `squall::main`; the \
+         next `cargo test` also replays it)",
+        capsule.display()
+    )
 }
 
 /// Defines a test that runs random seeds of a scenario. See [`mod@crate::check`].

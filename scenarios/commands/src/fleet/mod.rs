@@ -60,10 +60,15 @@ pub(crate) fn fleet(args: &FleetArgs, global: &Global) -> Done {
         #[cfg(feature = "queue")]
         FleetCommand::Queue(command) => command.run(global),
         #[cfg(not(feature = "queue"))]
-        FleetCommand::Submit { .. } => Err(CliError::Usage(
-            "this program was built without the queue: enable the feature `queue` of squall, as in `cargo install \
-             --path squall --features queue`"
-                .to_owned(),
-        )),
+        FleetCommand::Submit { .. } => {
+            // Installing our binary would not help somebody whose own has their system.
+            let how = match squall_base::program::told() {
+                None => "as in `cargo install --path squall --features queue`",
+                Some(_) => "in your Cargo.toml",
+            };
+            Err(CliError::Usage(format!(
+                "this program was built without the queue: enable the feature `queue` of squall, {how}"
+            )))
+        }
     }
 }
