@@ -97,7 +97,7 @@ pub use squall_base::TOOL;
 pub use squall_commands::command;
 #[doc(inline)]
 pub use squall_engine::{
-    Registered, check, check_seeds, decided, logbook, operation, planted_bugs, prelude, records, register, run,
+    Registered, check, check_seeds, decided, logbook, logs, operation, planted_bugs, prelude, records, register, run,
     scenario, situations, system, timers,
 };
 

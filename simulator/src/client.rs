@@ -10,6 +10,7 @@ use crate::process::{Never, Payload, Process};
 use crate::random::Stream;
 use crate::time::Time;
 use crate::trace::events::TypedEvent;
+use crate::trace::own;
 use serde_json::Value;
 use std::marker::PhantomData;
 
@@ -150,11 +151,16 @@ impl<'a, C: Client> ClientContext<'a, C> {
         self.host.tracing()
     }
 
-    /// Adds a trace event caused by the current event, and returns its number.
+    /// Adds an event of your own to the trace, as [`Context::trace`](crate::Context::trace) does, and returns its number.
     ///
     /// `fields` returns an object and is called only when tracing is on. Call this method even when tracing is off,
     /// because each call consumes an event number.
     pub fn trace(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) -> u64 {
+        let kind = if self.tracing() { own::choose_kind(kind) } else { kind };
+        self.note(kind, fields)
+    }
+
+    fn note(&mut self, kind: &'static str, fields: impl FnOnce() -> Value) -> u64 {
         let mut fields = Some(fields);
         self.host.note(self.client, kind, &mut || {
             fields.take().map_or(Value::Null, |fields| fields())
@@ -163,7 +169,7 @@ impl<'a, C: Client> ClientContext<'a, C> {
 
     /// Like [`ClientContext::trace`], for an event of the standard [vocabulary](crate::trace::events).
     pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) -> u64 {
-        self.trace(M::KIND, || event().fields())
+        self.note(M::KIND, || event().fields())
     }
 }
 

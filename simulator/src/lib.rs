@@ -28,6 +28,7 @@
 //! | [`fault`], [`exposure`] | faults as data, and how often each class had an effect |
 //! | [`config`], [`world`], [`step`] | the configuration, the world itself, and the result of each step |
 //! | [`digest`], [`trace`] | a hash that identifies a run; a record of every event and its cause |
+//! | [`logs`] | records of the `log` and `tracing` crates in a trace |
 //!
 //! # Determinism
 //!
@@ -48,6 +49,7 @@ mod file;
 pub mod id;
 mod kernel;
 pub mod latency;
+pub mod logs;
 pub mod network;
 pub mod process;
 #[doc(hidden)]

@@ -13,6 +13,7 @@ use crate::random::Stream;
 use crate::serialized;
 use crate::time::{Duration, LocalTime};
 use crate::trace::events::TypedEvent;
+use crate::trace::own;
 use serde::Serialize;
 
 /// The content of a message between nodes, a request or a response.
@@ -297,21 +298,30 @@ impl<'a, P: Process> Context<'a, P> {
         self.kernel.trace.on
     }
 
-    /// Adds a trace event caused by the current event.
+    /// Adds an event of your own to the trace, caused by the current event. Stories and the page show it, and never
+    /// take it for one of Squall's: if Squall uses the name too, as with `install` or `crash`, its kind in the trace is
+    /// `own:install`.
     ///
-    /// `fields` returns a value that serializes as an object, and is called only when tracing is on. Call this method
-    /// even when tracing is off, because each call consumes an event number.
+    /// `fields` returns any value, best a struct or a map, and is called only when tracing is on. Call this method even
+    /// when tracing is off, because each call consumes an event number.
     #[inline]
     pub fn trace<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
-        if self.kernel.fired_crash.is_some() {
-            return;
-        }
-        self.kernel.note(Some(Endpoint::Node(self.node)), kind, fields);
+        let kind = if self.tracing() { own::choose_kind(kind) } else { kind };
+        self.note(kind, fields);
     }
 
-    /// Like [`Context::trace`], for an event of the standard [vocabulary](crate::trace::events).
+    /// Like [`Context::trace`], for an event of the standard [vocabulary](crate::trace::events), which the tools
+    /// interpret.
     #[inline]
     pub fn tell<M: TypedEvent>(&mut self, event: impl FnOnce() -> M) {
-        self.trace(M::KIND, event);
+        self.note(M::KIND, event);
+    }
+
+    #[inline]
+    fn note<F: Serialize>(&mut self, kind: &'static str, fields: impl FnOnce() -> F) {
+        // Nothing happens after the power has failed.
+        if self.kernel.fired_crash.is_none() {
+            self.kernel.note(Some(Endpoint::Node(self.node)), kind, fields);
+        }
     }
 }

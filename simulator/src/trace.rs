@@ -1,8 +1,8 @@
 //! The trace: what happened, event by event, each with the number of the event that caused it.
 //!
-//! This module defines the event type and the recorder, which turns each event into a line of JSON and either buffers
-//! it or passes it to a [`TraceSink`]. See [`mod@format`] for the header, the footer and the reader. Tracing costs
-//! nothing when it is off, and never affects the digest.
+//! This module defines the event type. Each event becomes a line of JSON, which is either buffered or passed to a
+//! [`TraceSink`]. See [`mod@format`] for the header, the footer and the reader. Tracing costs nothing when it is off,
+//! and never affects the digest.
 //!
 //! Event numbers (`seq`) are assigned even when tracing is off, so a [`crate::Step`] of an untraced run has the same
 //! number as its event in a traced rerun.
@@ -26,24 +26,35 @@
 //! [`json_schema`] is the machine-readable form of this table.
 //!
 //! `from` and `to` are endpoints such as `"n0"` and `"c0"`. [`mod@events`] declares the events that processes, clients
-//! and the harness emit about logs, terms, votes, operations and verdicts. The tools do not interpret any other kind.
+//! and the harness emit about logs, terms, votes, operations and verdicts. Any other kind is a system's [`OwnEvent`].
+//!
+//! An event that a node or a client handles may carry *remarks*: a [`StateUpdate`] and [`LogRecord`]s.
 
 pub mod events;
 mod fields;
 mod form;
 pub mod format;
+mod held;
 mod line;
 mod lines;
 mod migration;
+pub(crate) mod own;
+mod recorder;
+mod remarks;
 mod scan;
 mod schema;
+mod states;
+mod words;
 
 pub use fields::Fields;
+#[doc(hidden)]
+pub use held::HeldLines;
+pub use own::OwnEvent;
+pub(crate) use recorder::Recorder;
+pub use remarks::{LogLevel, LogRecord, StateChange, StateUpdate};
 pub use schema::json_schema;
+pub use words::format_value;
 
-use crate::id::Endpoint;
-use crate::time::Time;
-use line::{Head, LineWriter};
 use serde::de::Error as _;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -54,7 +65,27 @@ use std::borrow::Cow;
 const WHOLE_MAX: usize = 4 << 10;
 
 /// The keys common to all events, which fields may not use.
-const RESERVED: [&str; 6] = ["seq", "t", "node", "client", "kind", "cause"];
+const RESERVED: [&str; 8] = [
+    "seq",
+    "t",
+    "node",
+    "client",
+    "kind",
+    "cause",
+    remarks::STATE,
+    remarks::LOG,
+];
+
+/// The keys of an event's remarks.
+const REMARKS: [&str; 2] = [remarks::STATE, remarks::LOG];
+
+/// Returns whether the world calls a handler of a node or a client for events of this kind.
+fn is_handled(kind: &str) -> bool {
+    matches!(
+        kind,
+        "boot" | "restart" | "deliver" | "request" | "response" | "timer" | "sync" | "sync-failed" | "worked"
+    )
+}
 
 /// One trace event. Its JSON form is a flat object, in which a field with a reserved name gets a trailing underscore.
 ///
@@ -105,6 +136,12 @@ impl Serialize for TraceEvent {
                 map.serialize_entry(name, value)?;
             }
         }
+        for key in REMARKS {
+            let remark = self.fields.find_remark(key);
+            if let Some(Ok(value)) = remark.map(serde_json::from_str::<Value>) {
+                map.serialize_entry(key, &value)?;
+            }
+        }
         map.end()
     }
 }
@@ -123,6 +160,10 @@ impl<'de> Deserialize<'de> for TraceEvent {
                 .map_err(|error| E::custom(format!("key `{name}`: {error}")))
         }
         let mut fields = Map::deserialize(deserializer)?;
+        // Remarks are kept only in a line.
+        if REMARKS.iter().any(|key| fields.contains_key(*key)) {
+            return Self::of_line(&Value::Object(fields).to_string()).map_err(D::Error::custom);
+        }
         Ok(Self {
             seq: typed(&mut fields, "seq")?.ok_or_else(|| D::Error::missing_field("seq"))?,
             t: typed(&mut fields, "t")?.ok_or_else(|| D::Error::missing_field("t"))?,
@@ -159,7 +200,10 @@ impl TraceEvent {
     /// Shortens its message if its line is long.
     fn abbreviate_long(&mut self) {
         let has_message = matches!(&*self.kind, "send" | "deliver" | "request" | "response" | "drop");
+        let remarks = || REMARKS.iter().filter_map(|key| self.fields.find_remark(key));
+        let is_long = |line: &&str| line.len() > WHOLE_MAX + remarks().map(str::len).sum::<usize>();
         let line = self.fields.line().filter(|line| has_message && line.len() > WHOLE_MAX);
+        let line = line.filter(is_long);
         if let Some(Ok(short)) = line.map(scan::abbreviated) {
             self.fields = Fields::of_line(&short);
         }
@@ -222,6 +266,19 @@ fn known(kind: Cow<'_, str>) -> Cow<'static, str> {
 pub trait TraceSink: Send {
     /// Records one event.
     fn record(&mut self, event: EventLine<'_>);
+
+    /// Returns whether events are to carry their remarks: [`StateUpdate`]s and [`LogRecord`]s. The sink then gets the
+    /// events of a step only once the next begins, the trace is taken or the world is dropped. Defaults to `false`,
+    /// which suits a sink that compares runs.
+    fn wants_remarks(&self) -> bool {
+        false
+    }
+
+    /// Gives a sink that wants remarks access to the lines that are held back, in case the step never ends.
+    #[doc(hidden)]
+    fn share_held(&mut self, held: HeldLines) {
+        let _ = held;
+    }
 }
 
 /// An event as it is handed to a [`TraceSink`].
@@ -249,122 +306,11 @@ impl EventLine<'_> {
     }
 }
 
-/// Serializes events, and either buffers them up to a limit or passes them to a sink.
-pub(crate) struct Recorder {
-    pub on: bool,
-    bound: usize,
-    pub left_out: u64,
-    pub recorded: u64,
-    writer: LineWriter,
-    sink: Option<Box<dyn TraceSink>>,
-    events: Vec<TraceEvent>,
-}
-
-impl Clone for Recorder {
-    /// A forked world starts with an empty trace. It records only if the original records to memory, because a sink
-    /// belongs to a single run.
-    fn clone(&self) -> Self {
-        Self::new(self.on && self.sink.is_none(), self.bound)
-    }
-}
-
-impl Recorder {
-    pub fn new(on: bool, bound: usize) -> Self {
-        Self {
-            on,
-            bound,
-            left_out: 0,
-            recorded: 0,
-            writer: LineWriter::default(),
-            sink: None,
-            events: Vec::new(),
-        }
-    }
-
-    /// Creates a recorder that passes all events to `sink`.
-    pub fn to(sink: Box<dyn TraceSink>) -> Self {
-        Self {
-            sink: Some(sink),
-            ..Self::new(true, 0)
-        }
-    }
-
-    /// Records an event, if the recorder is on; `fields` is called only then.
-    #[inline]
-    pub fn record<F: Serialize>(
-        &mut self,
-        seq: u64,
-        now: Time,
-        at: Option<Endpoint>,
-        kind: &'static str,
-        cause: Option<u64>,
-        fields: impl FnOnce() -> F,
-    ) {
-        if self.on {
-            self.push(seq, now, at, kind, cause, fields);
-        }
-    }
-
-    #[cold]
-    #[inline(never)]
-    fn push<F: Serialize>(
-        &mut self,
-        seq: u64,
-        now: Time,
-        at: Option<Endpoint>,
-        kind: &'static str,
-        cause: Option<u64>,
-        fields: impl FnOnce() -> F,
-    ) {
-        self.write(seq, now, at, kind, cause, &fields());
-    }
-
-    fn write(
-        &mut self,
-        seq: u64,
-        now: Time,
-        at: Option<Endpoint>,
-        kind: &'static str,
-        cause: Option<u64>,
-        fields: &impl Serialize,
-    ) {
-        if self.sink.is_none() && self.events.len() >= self.bound {
-            self.left_out += 1;
-            return;
-        }
-        self.recorded += 1;
-        let head = Head {
-            seq,
-            t: now.0,
-            node: at.and_then(Endpoint::node).map(|node| node.0),
-            client: at.and_then(Endpoint::client).map(|client| client.0),
-            kind,
-            cause,
-        };
-        let json = self.writer.line(&head, fields);
-        match &mut self.sink {
-            Some(sink) => sink.record(EventLine { seq, kind, json }),
-            None => self.events.push(TraceEvent {
-                seq,
-                t: head.t,
-                node: head.node,
-                client: head.client,
-                kind: kind.into(),
-                cause,
-                fields: Fields::of_line(json),
-            }),
-        }
-    }
-
-    pub fn take(&mut self) -> Vec<TraceEvent> {
-        std::mem::take(&mut self.events)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::id::ClientId;
+    use crate::time::Time;
     use serde_json::json;
 
     #[test]
@@ -389,12 +335,24 @@ mod tests {
     fn a_recorder_that_is_off_calls_nobody_and_one_that_is_full_counts() {
         let mut recorder = Recorder::new(false, 1);
         recorder.record(1, Time(0), None, "a", None, || -> Value { panic!("called while off") });
-        recorder.on = true;
+        recorder.switch(true);
         recorder.record(2, Time(0), None, "b", None, || json!(7));
         recorder.record(3, Time(0), None, "c", None, || Value::Null);
         assert_eq!(recorder.left_out, 1);
         let events = recorder.take();
         assert_eq!((events.len(), &events[0].fields["value"]), (1, &json!(7)));
+    }
+
+    #[test]
+    fn remarks_are_written_again_but_are_no_fields() {
+        let bare = r#"{"seq":1,"t":5,"node":0,"kind":"timer","local":5"#;
+        let line = format!(r#"{bare},"squall:state":{{"whole":null}},"squall:log":[]}}"#);
+        for event in [TraceEvent::of_line(&line), serde_json::from_str(&line)].map(Result::unwrap) {
+            assert_eq!(serde_json::to_string(&event).unwrap(), line);
+            assert_eq!(event.state_update().unwrap().whole, Some(Value::Null));
+            assert_eq!(event, TraceEvent::of_line(&format!("{bare}}}")).unwrap());
+            assert_eq!(event.fields.texts().len(), 1);
+        }
     }
 
     #[test]

@@ -179,6 +179,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 }
             };
             self.kernel.current = 0;
+            self.kernel.trace.end_event();
             if step.is_some() {
                 self.steps += 1;
                 return step;
@@ -515,6 +516,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.nodes[node.index()].disk.put_image(image);
         host.process = Some(process);
         self.kernel.current = 0;
+        self.kernel.trace.end_event();
         seq
     }
 }

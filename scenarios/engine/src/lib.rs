@@ -26,6 +26,8 @@ pub use run::register;
 pub use running::run;
 pub use simulator;
 #[doc(inline)]
+pub use simulator::logs;
+#[doc(inline)]
 pub use squall_base::TOOL;
 #[doc(inline)]
 pub use squall_scenario::scenario;

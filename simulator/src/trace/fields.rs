@@ -96,6 +96,12 @@ impl Fields {
         }
     }
 
+    /// Returns the JSON text of the remark under `key`.
+    pub(super) fn find_remark(&self, key: &str) -> Option<&str> {
+        let line = self.line.as_deref().filter(|line| line.contains(key))?;
+        scan::field(line, key).ok()?.filter(|raw| scan::is_tree_small(raw))
+    }
+
     /// Returns the event's original line, unless the fields were modified.
     pub fn line(&self) -> Option<&str> {
         self.line.as_deref()

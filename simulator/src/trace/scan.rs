@@ -58,6 +58,27 @@ pub(super) fn each_field<'a>(object: &'a str, mut take: impl FnMut(&'a str, &'a 
     Ok(())
 }
 
+/// Returns the items of a list, or the raw names and values of an object, in text without white space.
+pub(super) fn split(text: &str) -> Result<Vec<(Option<&str>, &str)>, Unclear> {
+    let bytes = text.as_bytes();
+    let is_object = expect(bytes, 0, b'[').is_err();
+    if is_object {
+        expect(bytes, 0, b'{')?;
+    }
+    let (mut items, mut at) = (Vec::new(), 1);
+    while at + 1 < bytes.len() {
+        let mut key = None;
+        if is_object {
+            let end = string_end(bytes, at)?;
+            (key, at) = (Some(&text[at + 1..end - 1]), end + 1);
+        }
+        let end = value_end(bytes, at)?;
+        items.push((key, &text[at..end]));
+        at = end + 1;
+    }
+    Ok(items)
+}
+
 /// Returns whether `text` can be parsed into values within [`TREE_BYTES_MAX`]. Small objects take a hundred times as
 /// much memory as text.
 pub(super) fn is_tree_small(text: &str) -> bool {

@@ -5,6 +5,7 @@
 
 use super::events::{self, VOCABULARY};
 use super::format::SCHEMA;
+use super::remarks::{LOG, STATE};
 use serde_json::{Map, Value, json};
 
 /// Describes a group of world events that share the same fields.
@@ -337,7 +338,8 @@ pub fn json_schema() -> Value {
             },
             "event": {
                 "type": "object",
-                "description": "Something that happened. A kind that is not named here is a system's own.",
+                "description": "Something that happened. A kind that is not named here is a system's own, unless it \
+                                begins with `squall:`. The prefix `own:` is put before a name that is taken.",
                 "required": ["seq", "t", "kind"],
                 "properties": {
                     "seq": described(number(), "Its number, ascending."),
@@ -346,9 +348,47 @@ pub fn json_schema() -> Value {
                     "client": described(number(), "The client at which it occurred, if any."),
                     "kind": text(),
                     "cause": described(number(), "The event that caused it, if any."),
+                    STATE: state_form(),
+                    LOG: log_form(),
                 },
                 "allOf": kinds,
             },
+        },
+    })
+}
+
+fn state_form() -> Value {
+    let change = json!({
+        "type": "object",
+        "required": ["path"],
+        "properties": {
+            "path": { "type": "array", "items": Text.form() },
+            "before": described(json!({}), "The old value; omitted for an insertion."),
+            "after": described(json!({}), "The new value; omitted for a removal."),
+        },
+    });
+    json!({
+        "type": "object",
+        "description": "What handling the event did to the state that its node shows.",
+        "properties": {
+            "changes": { "type": "array", "items": change },
+            "more": described(Number.form(), "How many further changes are left out."),
+            "fresh": described(Flag.form(), "Whether it is the first state since the node started."),
+            "whole": described(json!({}), "The state after the event."),
+            "gap": described(Flag.form(), "Whether the state is unknown until the next `whole`."),
+        },
+    })
+}
+
+fn log_form() -> Value {
+    let level = json!({ "enum": ["error", "warn", "info", "debug", "trace"] });
+    json!({
+        "type": "array",
+        "description": "What was logged while the event was handled.",
+        "items": {
+            "type": "object",
+            "required": ["level", "target", "text"],
+            "properties": { "level": level, "target": Text.form(), "text": Text.form() },
         },
     })
 }

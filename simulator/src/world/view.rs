@@ -234,7 +234,25 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
 
     /// Starts or stops tracing. To include the first boots, use [`crate::WorldConfig::trace`].
     pub fn record_trace(&mut self, on: bool) {
-        self.kernel.trace.on = on;
+        if on != self.kernel.trace.on {
+            self.kernel.trace.switch(on);
+        }
+    }
+
+    /// Returns whether a trace is being recorded that keeps remarks, so that [`World::show_state`] has an effect.
+    #[inline]
+    pub fn keeps_remarks(&self) -> bool {
+        self.kernel.trace.wants_remarks()
+    }
+
+    /// Attaches what has changed in a node's state to the event that the node has just handled, as a
+    /// [`StateUpdate`](crate::trace::StateUpdate). Call this after a step and before the trace is taken; `state` is
+    /// called only if there is such an event. It takes no event number and does not change the digest.
+    pub fn show_state<'a, S: Serialize>(&'a mut self, node: NodeId, state: impl FnOnce(&'a P) -> S) {
+        if let Some(process) = &self.hosts[node.index()].process {
+            let boots = self.kernel.nodes[node.index()].boots;
+            self.kernel.trace.show_state(node, boots, || state(process));
+        }
     }
 
     /// Takes the events recorded since the last call. Empty if tracing is off or goes to a sink.

@@ -89,6 +89,10 @@ impl System for AbdRegister {
         &["query", "found", "store", "stored"]
     }
 
+    fn inspect(&self, replica: &Replica) -> impl serde::Serialize {
+        replica
+    }
+
     fn copy(&self, replica: &Replica) -> Option<Replica> {
         Some(replica.clone())
     }

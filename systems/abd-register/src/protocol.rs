@@ -88,23 +88,27 @@ pub struct ReplicaConfig {
 }
 
 /// A node that stores the registers and coordinates operations.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Replica {
+    #[serde(skip)]
     config: ReplicaConfig,
     boot: u32,
     registers: BTreeMap<u16, Versioned>,
     /// The durable log of register updates.
+    #[serde(skip)]
     disk: Records<(u16, Versioned)>,
     /// The acknowledgements waiting for a sync.
+    #[serde(skip)]
     waiting: Vec<(SyncToken, NodeId, u64)>,
     operations: BTreeMap<u64, Operation>,
     next_operation: u64,
     /// The number of reads that found replicas in disagreement.
+    #[serde(skip)]
     repairs: u32,
 }
 
 /// An operation that this node coordinates for a client.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 struct Operation {
     client: ClientId,
     request: Request,

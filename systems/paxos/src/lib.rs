@@ -95,6 +95,10 @@ impl System for Paxos {
         &MESSAGE_KINDS
     }
 
+    fn inspect(&self, node: &Node) -> impl serde::Serialize {
+        node
+    }
+
     fn copy(&self, node: &Node) -> Option<Node> {
         Some(node.clone())
     }

@@ -113,7 +113,7 @@ pub const SILENCE_MS: (u64, u64) = (250, 500);
 const CHOSEN_MAX: usize = 64;
 
 /// The state of a node's proposer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 enum Proposer {
     Idle,
     /// Phase 1 of `ballot`.
@@ -128,19 +128,24 @@ enum Proposer {
     },
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 struct Proposal {
     value: Value,
     accepted_by: Vec<NodeId>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Node {
+    #[serde(skip)]
     config: NodeConfig,
+    #[serde(skip)]
     id: NodeId,
+    #[serde(skip)]
     disk: Records<Record>,
     /// Messages that may be sent only once the preceding writes are durable.
+    #[serde(skip)]
     outbox: Vec<(SyncToken, NodeId, Message)>,
+    #[serde(skip)]
     timers: Timers<Timer>,
 
     /// Acceptor state: the highest promised ballot, and the last vote in each slot.
@@ -159,7 +164,9 @@ pub struct Node {
     store: Store,
     /// The pending sequence number and waiting client of each session.
     waiting: BTreeMap<u32, (u64, ClientId)>,
+    #[serde(skip)]
     events: Vec<Event>,
+    #[serde(skip)]
     applied: Vec<(Slot, u32, u64)>,
 }
 

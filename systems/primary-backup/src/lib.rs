@@ -112,6 +112,10 @@ impl System for PrimaryBackup {
         &MESSAGE_KINDS
     }
 
+    fn inspect(&self, node: &Node) -> impl serde::Serialize {
+        node
+    }
+
     fn copy(&self, node: &Node) -> Option<Node> {
         Some(node.clone())
     }

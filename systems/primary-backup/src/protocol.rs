@@ -130,7 +130,7 @@ const RETRIES_MAX: u32 = 6;
 const GATHER: u32 = 2;
 
 /// A node's progress in leading its own view.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 enum Role {
     None,
     /// Collecting joins.
@@ -142,7 +142,7 @@ enum Role {
     Primary(Primary),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 struct Primary {
     view: View,
     /// Each member's durable position, once it has the initial state, and its count of unanswered sends.
@@ -155,13 +155,18 @@ struct Primary {
     unanswered: VecDeque<(Position, ClientId, Response)>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub struct Node {
+    #[serde(skip)]
     config: NodeConfig,
+    #[serde(skip)]
     id: NodeId,
+    #[serde(skip)]
     disk: Records<Record>,
     /// Messages that may be sent only once the preceding writes are durable.
+    #[serde(skip)]
     outbox: Vec<(SyncToken, NodeId, Message)>,
+    #[serde(skip)]
     timers: Timers<Timer>,
     /// The latest view that it has joined, and the latest one that it has agreed to.
     joined: ViewNumber,
@@ -171,6 +176,7 @@ pub struct Node {
     /// The highest view seen, and the presumed primary.
     highest: ViewNumber,
     primary: Option<NodeId>,
+    #[serde(skip)]
     events: Vec<Event>,
 }
 

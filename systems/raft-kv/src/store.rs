@@ -349,6 +349,20 @@ impl Store {
         values.chain(objects).chain(sessions).collect()
     }
 
+    /// Returns what a trace shows of the store. Unlike [`describe`](Self::describe), it copies nothing, and leaves out
+    /// the sessions, which change with every command.
+    pub(crate) fn inspect(&self) -> impl Serialize {
+        #[derive(Serialize)]
+        struct Shown<V, O> {
+            values: V,
+            objects: O,
+        }
+        Shown {
+            values: &self.values,
+            objects: &self.objects,
+        }
+    }
+
     /// Returns the hash of all values, objects and sessions.
     pub fn hash(&self) -> u64 {
         self.hash

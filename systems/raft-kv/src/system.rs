@@ -205,6 +205,10 @@ impl System for RaftKv {
         process.store().describe()
     }
 
+    fn inspect(&self, process: &KvNode) -> impl serde::Serialize {
+        process.store().inspect()
+    }
+
     fn observe<T: Reporter>(&self, process: &mut KvNode, tell: &mut T) -> Result<(), T::Stop> {
         process.observer().tell(tell)
     }

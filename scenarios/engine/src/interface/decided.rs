@@ -22,6 +22,13 @@ pub struct Decided {
     chain: Vec<u64>,
 }
 
+/// For [`System::inspect`](crate::system::System::inspect): the number of decided entries.
+impl serde::Serialize for Decided {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_u64(self.len())
+    }
+}
+
 impl Decided {
     /// Returns the number of decided entries.
     pub fn len(&self) -> u64 {

@@ -39,6 +39,13 @@ pub struct Records<T> {
     of: PhantomData<fn(&T)>,
 }
 
+/// For [`System::inspect`](crate::system::System::inspect): the number of records.
+impl<T> Serialize for Records<T> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map([("records", self.len)])
+    }
+}
+
 impl<T: Serialize + DeserializeOwned> Records<T> {
     /// Reads all intact records, oldest first, and returns them with a writer positioned after them.
     ///

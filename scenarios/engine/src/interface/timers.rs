@@ -24,7 +24,8 @@ use simulator::{Context, LocalTime, Process};
 use std::collections::BTreeMap;
 
 /// A set of timers and their deadlines, in the node's local time.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(transparent)]
 pub struct Timers<K> {
     due: BTreeMap<K, LocalTime>,
 }

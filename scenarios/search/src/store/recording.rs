@@ -2,6 +2,7 @@
 
 use crate::store::draft::{Draft, DraftWriter};
 use crate::store::trace::Length;
+use simulator::trace::HeldLines;
 use simulator::trace::format::{self, TraceFooter, TraceHeader};
 use simulator::{EventLine, TraceSink};
 use squall_base::file_error::FileError;
@@ -21,6 +22,8 @@ struct Shared {
     events: u64,
     /// The total size of the event lines.
     bytes: u64,
+    /// The lines of the step under way. Only a run that is stuck leaves any.
+    held: HeldLines,
 }
 
 enum State {
@@ -38,6 +41,7 @@ impl Recording {
             state,
             events: 0,
             bytes: 0,
+            held: HeldLines::default(),
         })))
     }
 
@@ -56,6 +60,7 @@ impl Recording {
     /// Writes the footer and returns the file's path.
     pub fn finish(self, footer: &TraceFooter) -> Result<PathBuf, FileError> {
         let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        shared.held.clone().release(|event| shared.write_event(event));
         let footer = TraceFooter {
             events: shared.events,
             ..footer.clone()
@@ -83,16 +88,29 @@ impl State {
     }
 }
 
+impl Shared {
+    fn write_event(&mut self, event: EventLine<'_>) {
+        self.events += 1;
+        self.bytes += event.json.len() as u64;
+        self.state.write(|out| {
+            out.write_all(event.json.as_bytes())?;
+            out.write_all(b"\n")
+        });
+    }
+}
+
 struct Sink(Arc<Mutex<Shared>>);
 
 impl TraceSink for Sink {
     fn record(&mut self, event: EventLine<'_>) {
-        let mut shared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        shared.events += 1;
-        shared.bytes += event.json.len() as u64;
-        shared.state.write(|out| {
-            out.write_all(event.json.as_bytes())?;
-            out.write_all(b"\n")
-        });
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).write_event(event);
+    }
+
+    fn wants_remarks(&self) -> bool {
+        true
+    }
+
+    fn share_held(&mut self, held: HeldLines) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).held = held;
     }
 }

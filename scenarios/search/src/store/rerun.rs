@@ -116,6 +116,10 @@ impl TraceSink for BufferSink {
         let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         held.take(event.abbreviated());
     }
+
+    fn wants_remarks(&self) -> bool {
+        true
+    }
 }
 
 /// Returns the trace header for a capsule's run, embedding the capsule and its path `file`.

@@ -1,7 +1,6 @@
 //! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
 
-use serde_json::Value;
-use simulator::{EventLine, TraceSink};
+use simulator::{EventLine, TraceEvent, TraceSink};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -86,9 +85,9 @@ impl TraceComparison {
     }
 }
 
-/// Returns whether two lines are the same JSON, ignoring key order and whitespace.
+/// Returns whether two lines are the same JSON, ignoring key order, whitespace and remarks.
 fn is_same(one: Option<&str>, other: Option<&str>) -> bool {
-    let value = |line: &str| serde_json::from_str::<Value>(line).ok();
+    let value = |line: &str| TraceEvent::of_line(line).ok();
     match (one.and_then(value), other.and_then(value)) {
         (Some(one), Some(other)) => one == other,
         _ => false,

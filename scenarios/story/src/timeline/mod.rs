@@ -8,6 +8,7 @@ pub mod faults;
 #[doc(hidden)]
 pub mod first_schema;
 pub mod operations;
+mod shown;
 pub mod state;
 
 use simulator::trace::events::{TypedEvent, Violated};

@@ -6,7 +6,7 @@
 //! | tier | you provide | you get |
 //! |---|---|---|
 //! | 0 | a [`Process`], a mapping from [`Operation`] to requests, and one from responses to replies | scenarios, faults, sweeps, capsules, shrinking, linearizability checking; stories and a viewer that show messages, disks and faults, but no roles or terms |
-//! | 1 | each node's [`NodeStatus`]; `Process::is_primary` | a check for a leader during recovery; faults that target the primary; node roles in stories and the viewer |
+//! | 1 | each node's [`NodeStatus`]; `Process::is_primary`; its [state](System::inspect) | a check for a leader during recovery; faults that target the primary; node roles and changes of state in stories and the viewer |
 //! | 2 | [observations](System::observe) of a replicated log | the properties in [`checker::properties`], situation counts, triggers, logs in the viewer |
 //! | 3 | custom properties and settings | your own names in `[expect]` and `[system]` |
 //! | 4 | [planted bugs](System::bugs) | `squall bugs` for your system |
@@ -14,21 +14,23 @@
 //! This module defines the trait and the registry of systems ([`Info`]). See [`mod@crate::run`] to run one.
 
 mod bug;
+mod cluster;
 mod info;
 mod property;
 
 pub use crate::scenario::{Assumptions, DataLoss};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
+pub use cluster::Cluster;
 pub use info::{Info, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 
 use crate::operation::{Operation, Reply, Value};
-use crate::parameters::Parameters;
 use crate::recovery::Quorums;
-use crate::scenario::{FaultKind, Flips, Model, Scenario, Setting, SettingValue};
+use crate::scenario::{FaultKind, Model, Scenario, Setting};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
 use checker::properties::Observation;
+use serde::Serialize;
 use simulator::{ClientOf, Duration, LocalTime, NodeId, Process, World};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -179,6 +181,21 @@ pub trait System: Sized + Send + Sync + 'static {
         BTreeMap::new()
     }
 
+    /// Returns what you want to see of a node while debugging: the node itself, a part of it, or any other value.
+    /// Traces, stories and the page show what each event changes in it. Defaults to [`state`](Self::state).
+    ///
+    /// ```ignore
+    /// fn inspect(&self, node: &Node) -> impl Serialize {
+    ///     node
+    /// }
+    /// ```
+    ///
+    /// It is called only in traced runs, after each event that the node handles. Of a long list or map, only the last
+    /// 128 items or fewer are looked at. Return `()` to show nothing.
+    fn inspect(&self, process: &Self::Process) -> impl Serialize {
+        self.state(process)
+    }
+
     /// Reports what a node has done since the previous call, as observations of a replicated log.
     ///
     /// # Errors
@@ -280,131 +297,6 @@ pub trait System: Sized + Send + Sync + 'static {
             Some(quorums) => quorums.can_lose(lost, &commands),
             None => 2 * lost.len() < all.count(),
         }
-    }
-}
-
-/// The cluster that a run is about to boot.
-///
-/// When a specific node boots, the getters return that node's settings, including any
-/// [overrides](crate::scenario::NodeOverrides).
-#[derive(Clone, Copy, Debug)]
-pub struct Cluster<'a> {
-    /// The scenario being run.
-    pub scenario: &'a Scenario,
-    /// The scenario parameters drawn from the seed.
-    pub draw: &'a Parameters,
-    /// The settings that upgrades flip, if there are any.
-    pub flips: Option<Flips>,
-    /// The enabled planted bug, if any.
-    pub bug: Option<&'static PlantedBug>,
-    /// The node whose settings the getters return, or `None` for the cluster-wide settings.
-    pub node: Option<NodeId>,
-}
-
-impl<'a> Cluster<'a> {
-    /// Describes the cluster for a scenario and the parameters drawn from it.
-    pub fn new(scenario: &'a Scenario, draw: &'a Parameters) -> Self {
-        Self {
-            scenario,
-            draw,
-            flips: None,
-            bug: None,
-            node: None,
-        }
-    }
-
-    /// Returns a view that uses the settings of `node`.
-    #[must_use]
-    pub fn at(self, node: NodeId) -> Self {
-        Self {
-            node: Some(node),
-            ..self
-        }
-    }
-}
-
-impl Cluster<'_> {
-    /// Returns the number of founding members. Nodes with higher IDs are spares.
-    pub fn founders(&self) -> u16 {
-        self.draw.nodes
-    }
-
-    /// Returns the number of nodes, including spares.
-    pub fn nodes(&self) -> u16 {
-        self.draw.all_nodes()
-    }
-
-    /// Returns the maximum number of clients.
-    pub fn clients(&self) -> u16 {
-        self.draw.clients
-    }
-
-    /// Returns the value of a boolean setting.
-    ///
-    /// # Panics
-    /// Panics if the system declares no setting with this name and type.
-    #[track_caller]
-    pub fn flag(&self, name: &str) -> bool {
-        match self.value(name) {
-            SettingValue::Flag(flag) => flag,
-            value => panic!("the setting `{name}` is not a flag: it is {value:?}"),
-        }
-    }
-
-    /// Returns the value of a numeric setting: a count, bytes, nanoseconds or parts per million.
-    ///
-    /// # Panics
-    /// Panics if the system declares no setting with this name and type.
-    #[track_caller]
-    pub fn number(&self, name: &str) -> u64 {
-        match self.value(name) {
-            SettingValue::Number(number) => number,
-            value => panic!("the setting `{name}` is not a number: it is {value:?}"),
-        }
-    }
-
-    /// Returns the value of a numeric setting, or `None` if it is `"off"`.
-    ///
-    /// # Panics
-    /// Panics if the system declares no setting with this name and type.
-    #[track_caller]
-    pub fn number_or_off(&self, name: &str) -> Option<u64> {
-        match self.value(name) {
-            SettingValue::Off => None,
-            _ => Some(self.number(name)),
-        }
-    }
-
-    /// Returns the value of a keyword setting.
-    ///
-    /// # Panics
-    /// Panics if the system declares no setting with this name and type.
-    #[track_caller]
-    pub fn word(&self, name: &str) -> &'static str {
-        match self.value(name) {
-            SettingValue::Word(word) => word,
-            value => panic!("the setting `{name}` is not a word: it is {value:?}"),
-        }
-    }
-
-    #[track_caller]
-    fn value(&self, name: &str) -> SettingValue {
-        let value = match self.node {
-            Some(node) => self.scenario.setting_of(node.0, name),
-            None => self.scenario.settings.get(&self.scenario.known, name),
-        };
-        let Some(value) = value else {
-            panic!(
-                "the system `{}` declares no setting `{name}`",
-                self.scenario.known.system
-            )
-        };
-        value
-    }
-
-    /// Returns whether the planted bug with this ID or name is enabled.
-    pub fn has_bug(&self, name: &str) -> bool {
-        self.bug.is_some_and(|bug| bug.is_called(name))
     }
 }
 

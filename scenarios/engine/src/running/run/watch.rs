@@ -4,6 +4,7 @@ use super::allowance::Allowance;
 use super::judgement::Judgement;
 use super::node_report::NodeReport;
 use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
+use crate::panics;
 use crate::situations::Connectivity;
 use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
 use crate::verdict::{Failure, FailureKind};
@@ -241,9 +242,22 @@ impl<S: System> Run<'_, S> {
         let status = self.system.status(process);
         // Trace the status first, so that it precedes any verdict.
         self.trace_status(at, node, status);
+        if self.world.keeps_remarks() {
+            self.show_state(node);
+        }
         let properties = &mut self.properties;
         let verdict = verdict.and_then(|()| properties.event_over());
         verdict.or_else(|violation| self.violated(&violation))
+    }
+
+    /// Adds the changes of a node's state to the trace.
+    #[cold]
+    fn show_state(&mut self, node: NodeId) {
+        let (system, world) = (self.system, &mut self.world);
+        // An untraced run does not call `inspect`, so a panic in it must not end a traced one.
+        if let Err(failure) = panics::caught(|| world.show_state(node, |process| system.inspect(process))) {
+            world.show_state(node, |_| format!("(not shown: {})", failure.message));
+        }
     }
 
     /// Traces a node's status if it has changed.

@@ -6,6 +6,7 @@ use crate::operation::{Operation, Reply};
 use crate::scenario::{Order, ScriptedOrder};
 use crate::system::{Answer, Attempt, System};
 use serde_json::json;
+use simulator::trace::events;
 use simulator::{Duration, NodeId, Ratio, Time, Topic};
 
 /// The delay between a refusal and the next attempt.
@@ -162,7 +163,9 @@ impl Scripted {
         }
         self.progress.timeouts += u32::from(self.progress.is_waiting);
         if self.sequence == 0 {
-            ctx.trace("order", || json!({ "operation": self.operation }));
+            ctx.tell(|| events::Order {
+                operation: json!(self.operation),
+            });
         } else if self.only.is_none() {
             self.node = NodeId((self.node.0 + 1) % ctx.nodes().len() as u16);
         }
@@ -209,7 +212,7 @@ impl Scripted {
     }
 
     fn finish<S: System>(&mut self, reply: &Reply, ctx: &mut ActorContext<'_, '_, S>) {
-        ctx.trace("ordered", || json!({ "reply": reply }));
+        ctx.tell(|| events::Ordered { reply: json!(reply) });
         self.is_done = true;
         ctx.set_timer(None);
     }

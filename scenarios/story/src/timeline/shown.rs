@@ -1,0 +1,30 @@
+//! Follows the state that a system shows of its nodes, in its own terms. See `state` for the state that Squall
+//! understands: roles, terms and logs.
+
+use super::{Row, Timeline};
+use serde_json::Value;
+
+impl Timeline<'_> {
+    /// Returns the whole state that the node in `lane` shows after the step that `row` belongs to. Returns `None` if
+    /// the node is down or shows none, or if the trace does not tell.
+    pub fn state_at(&self, lane: usize, row: Row) -> Option<Value> {
+        let node = self.lanes.get(lane)?.node()?.0;
+        let mut updates = Vec::new();
+        for event in self.events.get(..=row)?.iter().rev() {
+            if event.node != Some(node) {
+                continue;
+            }
+            if matches!(&*event.kind, "crash" | "exit") {
+                return None;
+            }
+            updates.extend(event.state_update());
+            if updates
+                .last()
+                .is_some_and(|update| update.whole.is_some() || update.is_gap)
+            {
+                break;
+            }
+        }
+        updates.iter().rev().fold(None, |state, update| update.apply(state))
+    }
+}

@@ -1,0 +1,53 @@
+//! Attaches records of the `log` and `tracing` crates to the event during which they were written.
+//!
+//! Turn on the feature `log` or `tracing`; there is nothing to call. Records are taken only while a node or a client
+//! handles an event of a run whose trace keeps remarks, and only from that run's thread. They are no part of the digest.
+//!
+//! | | without such a run | with your own logger or subscriber |
+//! |---|---|---|
+//! | `log` | the maximum level is off, so a macro does not evaluate its arguments | pass it to `forward_to`; one that is installed directly gets all records, and the trace says so |
+//! | `tracing` | no subscriber of Squall's is interested | it gets everything but the records that go into a trace |
+//!
+//! While another thread of the process is traced, the macros of `log` evaluate their arguments on all threads, but
+//! nothing is formatted.
+
+#[cfg(any(test, feature = "log"))]
+mod log;
+#[cfg(test)]
+mod tests;
+#[cfg(any(test, feature = "tracing"))]
+mod tracing;
+
+#[cfg(any(test, feature = "log"))]
+pub use self::log::{LoggerTaken, forward_to};
+
+use crate::trace::HeldLines;
+
+/// Takes the records that are written during the events of one world. It does nothing until its first event.
+#[derive(Default)]
+pub(crate) struct Listener {
+    #[cfg(any(test, feature = "log"))]
+    log: Option<log::Listener>,
+    #[cfg(any(test, feature = "tracing"))]
+    tracing: Option<tracing::Listener>,
+}
+
+impl Listener {
+    /// Attaches this thread's records to the last event in `_held` that is handled, until [`stop`](Self::stop).
+    pub fn start(&mut self, _held: &HeldLines) {
+        #[cfg(any(test, feature = "log"))]
+        self.log.get_or_insert_with(|| log::Listener::new(_held)).start();
+        #[cfg(any(test, feature = "tracing"))]
+        self.tracing
+            .get_or_insert_with(|| tracing::Listener::new(_held))
+            .start();
+    }
+
+    #[cold]
+    pub fn stop(&mut self) {
+        #[cfg(any(test, feature = "log"))]
+        self.log.iter_mut().for_each(log::Listener::stop);
+        #[cfg(any(test, feature = "tracing"))]
+        self.tracing.iter_mut().for_each(tracing::Listener::stop);
+    }
+}

@@ -1,0 +1,295 @@
+//! Writes the arrays and objects of a line: sorts fields, names keys, and skips the items that a bound hides.
+
+use super::{FieldSpan, HIDDEN, LineWriter, Unwritable, Written};
+use crate::trace::RESERVED;
+use crate::trace::words::format_value;
+use serde::ser::{self, Serialize};
+
+impl LineWriter {
+    pub(super) fn begin_object(&mut self, is_variant: bool) -> Object<'_> {
+        let start = self.out.len();
+        self.out.push(b'{');
+        Object {
+            names: self.names.len(),
+            entries: self.entries.len(),
+            start,
+            is_variant,
+            is_partial: false,
+            hidden_left: 0,
+            writer: self,
+        }
+    }
+
+    pub(super) fn begin_array(&mut self, is_variant: bool) -> Array<'_> {
+        self.out.push(b'[');
+        Array {
+            place: 0,
+            hidden: 0,
+            is_variant,
+            writer: self,
+        }
+    }
+
+    /// Returns how many of a collection's first items are not shown. The number grows in large steps, because a
+    /// reader needs the whole state again after each.
+    fn count_hidden(&self, length: Option<usize>) -> usize {
+        match (length, self.items_max) {
+            (Some(length), Some(most)) if length > most => (length - most).next_multiple_of((most / 2).max(1)),
+            _ => 0,
+        }
+    }
+
+    /// Begins a list. If some items are hidden, it is an object that has the others under their positions.
+    pub(super) fn begin_list(&mut self, length: Option<usize>) -> Array<'_> {
+        let hidden = self.count_hidden(length);
+        if hidden == 0 {
+            return self.begin_array(false);
+        }
+        self.begin_variant(HIDDEN);
+        self.plain(&hidden);
+        Array {
+            place: 0,
+            hidden,
+            is_variant: false,
+            writer: self,
+        }
+    }
+
+    pub(super) fn begin_map(&mut self, length: Option<usize>) -> Object<'_> {
+        let hidden = self.count_hidden(length);
+        let mut map = self.begin_object(false);
+        if hidden > 0 {
+            map.name(HIDDEN);
+            map.written(&hidden);
+            (map.is_partial, map.hidden_left) = (true, hidden);
+        }
+        map
+    }
+}
+
+/// An array being written.
+pub(in crate::trace) struct Array<'a> {
+    writer: &'a mut LineWriter,
+    /// The position of the next item, and the number of first items that are skipped.
+    place: usize,
+    hidden: usize,
+    is_variant: bool,
+}
+
+impl Array<'_> {
+    fn element<T: Serialize + ?Sized>(&mut self, value: &T) -> Written {
+        if self.begin_item() {
+            self.writer.value(value);
+        }
+        Ok(())
+    }
+
+    /// Writes what precedes the next item, and returns whether that item is shown.
+    fn begin_item(&mut self) -> bool {
+        let place = self.place;
+        self.place += 1;
+        if place < self.hidden {
+            return false;
+        }
+        if place > 0 {
+            self.writer.out.push(b',');
+        }
+        if self.hidden > 0 {
+            self.writer.out.push(b'"');
+            self.writer.plain(&place);
+            self.writer.out.extend_from_slice(b"\":");
+        }
+        true
+    }
+
+    fn finish(self) -> Written {
+        let end: &[u8] = match (self.is_variant, self.hidden) {
+            (true, _) => b"]}",
+            (false, 0) => b"]",
+            (false, _) => b"}",
+        };
+        self.writer.out.extend_from_slice(end);
+        Ok(())
+    }
+}
+
+macro_rules! array {
+    ($($trait:ident::$method:ident),+) => {
+        $(impl ser::$trait for Array<'_> {
+            type Ok = ();
+            type Error = Unwritable;
+
+            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Written {
+                self.element(value)
+            }
+
+            fn end(self) -> Written {
+                self.finish()
+            }
+        })+
+    };
+}
+
+array!(
+    SerializeSeq::serialize_element,
+    SerializeTuple::serialize_element,
+    SerializeTupleStruct::serialize_field,
+    SerializeTupleVariant::serialize_field
+);
+
+/// An object being written. Its fields are sorted when it ends.
+pub(in crate::trace) struct Object<'a> {
+    writer: &'a mut LineWriter,
+    /// The object's starting offsets in the writer's `out`, `names` and `entries`.
+    start: usize,
+    names: usize,
+    entries: usize,
+    is_variant: bool,
+    /// Whether its first items are hidden. It then keeps its order, which tells where the shown ones begin.
+    is_partial: bool,
+    hidden_left: usize,
+}
+
+impl Object<'_> {
+    fn name(&mut self, name: &str) {
+        let writer = &mut *self.writer;
+        if writer.entries.len() > self.entries {
+            writer.out.push(b',');
+        }
+        let (names, text) = (writer.names.len(), writer.out.len());
+        writer.names.extend_from_slice(name.as_bytes());
+        writer.entries.push(FieldSpan {
+            name: names..writer.names.len(),
+            text: text..text,
+        });
+        // Top-level fields share an object with the reserved keys, and `node` must not become another field `node_`.
+        if self.start == writer.fields_at && RESERVED.contains(&name.trim_end_matches('_')) {
+            let is_taken = |name: &str| {
+                let quoted = format!("\"{name}\"");
+                let mut earlier = writer.entries[self.entries..].iter();
+                RESERVED.contains(&name) || earlier.any(|it| writer.out[it.text.clone()].starts_with(quoted.as_bytes()))
+            };
+            let mut free = name.to_owned();
+            while is_taken(&free) {
+                free.push('_');
+            }
+            writer.text(&free);
+        } else {
+            writer.text(name);
+        }
+        writer.out.push(b':');
+    }
+
+    fn written<T: Serialize + ?Sized>(&mut self, value: &T) {
+        let index = self.writer.entries.len() - 1;
+        self.writer.value(value);
+        self.writer.entries[index].text.end = self.writer.out.len();
+    }
+
+    fn finish(self) -> Written {
+        let writer = self.writer;
+        let names = &writer.names;
+        let is_before = |one: &FieldSpan, other: &FieldSpan| names[one.name.clone()] < names[other.name.clone()];
+        let entries = &mut writer.entries[self.entries..];
+        let is_sorted = entries.is_sorted_by(is_before);
+        if !is_sorted && !self.is_partial {
+            entries.sort_by(|one, other| names[one.name.clone()].cmp(&names[other.name.clone()]));
+            writer.spare.clear();
+            writer.spare.extend_from_slice(&writer.out[self.start..]);
+            writer.out.truncate(self.start + 1);
+            for (index, entry) in entries.iter().enumerate() {
+                // If a name is repeated, the last field wins.
+                let is_last = entries.get(index + 1).is_none_or(|next| is_before(entry, next));
+                if is_last {
+                    if writer.out.len() > self.start + 1 {
+                        writer.out.push(b',');
+                    }
+                    let text = entry.text.start - self.start..entry.text.end - self.start;
+                    writer.out.extend_from_slice(&writer.spare[text]);
+                }
+            }
+        }
+        writer.entries.truncate(self.entries);
+        writer.names.truncate(self.names);
+        writer.out.push(b'}');
+        if self.is_variant {
+            writer.out.push(b'}');
+        }
+        Ok(())
+    }
+}
+
+impl ser::SerializeStruct for Object<'_> {
+    type Ok = ();
+    type Error = Unwritable;
+
+    fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Written {
+        self.name(name);
+        self.written(value);
+        Ok(())
+    }
+
+    fn end(self) -> Written {
+        self.finish()
+    }
+}
+
+impl ser::SerializeStructVariant for Object<'_> {
+    type Ok = ();
+    type Error = Unwritable;
+
+    fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Written {
+        self.name(name);
+        self.written(value);
+        Ok(())
+    }
+
+    fn end(self) -> Written {
+        self.finish()
+    }
+}
+
+impl ser::SerializeMap for Object<'_> {
+    type Ok = ();
+    type Error = Unwritable;
+
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Written {
+        if self.hidden_left > 0 {
+            return Ok(());
+        }
+        let mut text = std::mem::take(&mut self.writer.spare);
+        text.clear();
+        let is_written = serde_json::to_writer(&mut text, key).is_ok();
+        let is_plain = |inner: &[u8]| is_written && !inner.contains(&b'\\');
+        match &text[..] {
+            [b'"', inner @ .., b'"'] if is_plain(inner) => {
+                self.name(std::str::from_utf8(inner).expect("JSON is text"));
+            }
+            [b'0'..=b'9' | b'-', ..] if is_written => self.name(std::str::from_utf8(&text).expect("JSON is text")),
+            _ => match serde_json::to_value(key).map_err(ser::Error::custom)? {
+                serde_json::Value::String(name) => self.name(&name),
+                // Keys that were cut could become equal.
+                other => self.name(&format_value(&other, usize::MAX)),
+            },
+        }
+        self.writer.spare = text;
+        Ok(())
+    }
+
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Written {
+        match self.hidden_left {
+            0 => self.written(value),
+            _ => self.hidden_left -= 1,
+        }
+        Ok(())
+    }
+
+    fn serialize_entry<K: Serialize + ?Sized, V: Serialize + ?Sized>(&mut self, key: &K, value: &V) -> Written {
+        self.serialize_key(key)?;
+        self.serialize_value(value)
+    }
+
+    fn end(self) -> Written {
+        self.finish()
+    }
+}

@@ -1,0 +1,147 @@
+//! Keeps the events that a system names itself apart from Squall's.
+//!
+//! The kinds without a colon that Squall uses are fixed for good: [`OURS`]. Any kind that it adds begins with
+//! `squall:`. A system's event keeps its name as its kind, unless that could be read as one of ours; then it gets the
+//! prefix `own:`. So no name collides, now or later, and a trace of any age is read by the same rule.
+
+use super::words::{TEXT_MAX, VALUE_MAX, format_value, shorten};
+use super::{RESERVED, TraceEvent};
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Mutex, PoisonError};
+
+/// Squall's kinds without a prefix, sorted. Never add to this list: stored traces may use any other name.
+#[rustfmt::skip]
+const OURS: &[&str] = &[
+    "append", "apply", "boot", "clock", "commit", "compact", "configuration", "crash", "cut", "deliver", "discard",
+    "disk", "disk-mended", "drop", "duplicate", "exit", "heal", "history", "hold", "hold-links", "impair-links",
+    "install", "invoke", "kept", "lease", "lost", "mend", "misdirected", "network", "no-vote-yet", "order", "ordered",
+    "pause", "recovered", "release", "rename", "renames-lost", "replay", "replay-old", "request", "response",
+    "restart", "restore", "resume", "return", "role", "rot", "send", "settings", "skip", "snapshot", "stand", "sync",
+    "sync-failed", "sync-fails", "sync-lies", "sync-start", "timer", "torn", "trigger", "truncate", "unreadable",
+    "verdict", "violation", "vote", "wiped", "work", "worked", "write",
+];
+
+/// The prefix of every kind of ours that is not in [`OURS`].
+const OUR_PREFIX: &str = "squall:";
+/// The prefix that moves a system's name out of the way.
+const OWN_PREFIX: &str = "own:";
+
+pub(super) fn is_ours(kind: &str) -> bool {
+    OURS.binary_search(&kind).is_ok() || kind.starts_with(OUR_PREFIX)
+}
+
+/// Returns the kind of an event that a system calls `name`.
+#[cold]
+pub(crate) fn choose_kind(name: &'static str) -> &'static str {
+    // A program has finitely many static names, so little is leaked.
+    static PREFIXED: Mutex<BTreeMap<&str, &str>> = Mutex::new(BTreeMap::new());
+    if !is_ours(name) && !name.starts_with(OWN_PREFIX) {
+        return name;
+    }
+    let mut prefixed = PREFIXED.lock().unwrap_or_else(PoisonError::into_inner);
+    prefixed
+        .entry(name)
+        .or_insert_with(|| format!("{OWN_PREFIX}{name}").leak())
+}
+
+/// An event that a system added with [`Context::trace`](crate::Context::trace). It displays as one short line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OwnEvent {
+    /// The name that the system gave it.
+    pub name: String,
+    /// Its fields, under the system's names. A value that is no object is the field `value`.
+    pub fields: Map<String, Value>,
+}
+
+impl TraceEvent {
+    /// Returns whether the system named this event itself, so that no tool interprets it.
+    pub fn is_own(&self) -> bool {
+        !is_ours(&self.kind)
+    }
+
+    /// Returns the event as the system gave it, or `None` if it is one of Squall's.
+    pub fn to_own(&self) -> Option<OwnEvent> {
+        if !self.is_own() {
+            return None;
+        }
+        let mut fields = self.fields.to_map();
+        for key in RESERVED {
+            if let Some(value) = fields.remove(&format!("{key}_")) {
+                fields.insert(key.to_owned(), value);
+            }
+        }
+        Some(OwnEvent {
+            name: self.kind.strip_prefix(OWN_PREFIX).unwrap_or(&self.kind).to_owned(),
+            fields,
+        })
+    }
+}
+
+impl fmt::Display for OwnEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut line = self.name.clone();
+        for (name, value) in self.fields.iter().take(TEXT_MAX) {
+            let value = format_value(value, VALUE_MAX);
+            line += &match (name.as_str(), self.fields.len()) {
+                ("value", 1) => format!(" {value}"),
+                _ => format!(" {name}={value}"),
+            };
+        }
+        f.write_str(&shorten(&line, TEXT_MAX))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::Time;
+    use crate::trace::{Recorder, json_schema};
+    use serde::Serialize;
+    use serde_json::json;
+
+    fn record(name: &'static str, fields: impl Serialize) -> TraceEvent {
+        let mut recorder = Recorder::new(true, 1);
+        recorder.record(7, Time(5), None, choose_kind(name), None, || fields);
+        TraceEvent::of_line(recorder.take()[0].fields.line().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn every_kind_of_the_schema_is_fixed_or_has_our_prefix() {
+        assert!(OURS.is_sorted());
+        assert_eq!(OURS.len(), 69, "a new kind must begin with `{OUR_PREFIX}`");
+        for kind in json_schema()["$defs"]["event"]["allOf"].as_array().unwrap() {
+            let kind = kind["if"]["properties"]["kind"]["const"].as_str().unwrap();
+            assert!(
+                is_ours(kind),
+                "a stored trace may use `{kind}`: call it `{OUR_PREFIX}{kind}`"
+            );
+        }
+    }
+
+    #[test]
+    fn a_name_changes_only_if_it_could_be_taken_for_ours() {
+        assert_eq!(record("view-change", ()).kind, "view-change");
+        assert_eq!(record("install", ()).kind, "own:install");
+        for name in OURS.iter().chain(&["squall:later", "own:install", "view-change", ""]) {
+            assert_eq!(record(name, ()).to_own().map(|own| own.name).as_deref(), Some(*name));
+        }
+    }
+
+    #[test]
+    fn fields_of_any_name_and_shape_are_kept() {
+        #[derive(Serialize)]
+        #[serde(rename_all = "lowercase")]
+        enum Subject {
+            Node(u8),
+        }
+        let shown = |event: TraceEvent| event.to_own().unwrap().to_string();
+        let fields = json!({ "node": 1, "node_": 2, "kind": "x", "squall:log": 3 });
+        assert_eq!(shown(record("a", fields)), r#"a kind="x" node=1 node__=2 squall:log=3"#);
+        assert_eq!(shown(record("a", Subject::Node(4))), "a node=4");
+        assert_eq!(shown(record("crash", (1, "\u{1b}"))), r#"crash [1, "\u{1b}"]"#);
+        assert_eq!(shown(record("a\nb", BTreeMap::from([((1, 2), 3)]))), r"a\nb [1, 2]=3");
+    }
+}
