@@ -98,7 +98,7 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         if args.columns {
             columns
         } else {
-            render_story(&explanation, layout()) + &columns
+            render_story(&explanation, &trace.header, layout()) + &columns
         }
     })?;
     Ok(exit::PASSED)
@@ -159,7 +159,7 @@ struct WhyResult {
 impl WhyResult {
     fn text(&self, layout: Layout) -> String {
         let more = if self.more { "… and what caused that\n" } else { "" };
-        format!("{more}{}", sentences(&self.chain, layout))
+        format!("{more}{}", sentences(&explain::fold_repeats(&self.chain), layout))
     }
 }
 

@@ -1,11 +1,12 @@
 //! The explanation of a trace as text: the violation, the nodes, how it happened, and each node's last events.
 
-use simulator::trace::format::Trace;
+use simulator::trace::format::{Trace, TraceHeader};
 use squall_base::text::layout::Layout;
 use squall_base::text::style::strip_str;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
-use squall_base::text::{indented, wrapped};
+use squall_base::text::{counted, grouped, hanging, indented, wrapped};
+use squall_engine::capsule::Capsule;
 use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Sentence};
 use squall_story::timeline::{Timeline, seconds};
 use std::fmt::Write as _;
@@ -17,17 +18,20 @@ pub const LAST: usize = 6;
 /// The least width at which an event's description is shown beside the nodes' columns.
 const DESCRIPTION_LEAST: usize = 24;
 
+/// The label of the line by which a story says that its run was shrunk.
+pub(crate) const SHRUNK: &str = "shrunk";
+
 /// Renders the explanation of a trace as plain text for a file.
 pub fn plain_text(trace: &Trace, layout: Layout) -> String {
     let question = Question { at: None, last: LAST };
     let explanation = explain::explain(&Timeline::new(trace), question).expect("no event was asked for");
-    let whole = render_story(&explanation, layout) + &render_columns(&explanation.columns, true, layout);
+    let whole = render_story(&explanation, &trace.header, layout) + &render_columns(&explanation.columns, true, layout);
     strip_str(&whole).to_string()
 }
 
 /// Renders an explanation up to the heading of its columns.
-pub fn render_story(explanation: &Explanation, layout: Layout) -> String {
-    let mut text = head(explanation, layout);
+pub fn render_story(explanation: &Explanation, header: &TraceHeader, layout: Layout) -> String {
+    let mut text = head(explanation, header, layout);
     if let Some(moment) = &explanation.moment {
         let _ = writeln!(
             text,
@@ -40,7 +44,9 @@ pub fn render_story(explanation: &Explanation, layout: Layout) -> String {
     }
     let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
     if explanation.story_left_out > 0 {
-        let _ = writeln!(text, "  ({} earlier events are left out)", explanation.story_left_out);
+        let steps = counted(explanation.story_left_out as u64, "earlier event");
+        let verb = if explanation.story_left_out == 1 { "is" } else { "are" };
+        let _ = writeln!(text, "  ({steps} {verb} left out)");
     }
     text += &sentences(&explanation.story, layout);
     let _ = writeln!(
@@ -51,7 +57,7 @@ pub fn render_story(explanation: &Explanation, layout: Layout) -> String {
 }
 
 /// Renders the heading, which names the run and the violation.
-fn head(explanation: &Explanation, layout: Layout) -> String {
+fn head(explanation: &Explanation, header: &TraceHeader, layout: Layout) -> String {
     let mut text = String::new();
     let run = format!("{}  {}", explanation.seed, explanation.scenario);
     let cut_short = explanation.cut_short.as_deref().map_or_else(String::new, |cut_short| {
@@ -71,16 +77,20 @@ fn head(explanation: &Explanation, layout: Layout) -> String {
     if let Some(message) = &explanation.message {
         text += &indented(&paragraphs(message, layout.width - 5), 5);
     }
+    let labelled = |label, said: &str| layout.label(label, &[wrapped(said, layout.width - 14).join("\n            ")]);
     if let Some(about) = property.about {
         let source = property
             .source
             .map_or_else(String::new, |source| format!(" ({source})"));
         let rule = format!("{}: {about}{source}", property.name);
         text.push('\n');
-        text += &layout.label("property", &[wrapped(&rule, layout.width - 14).join("\n            ")]);
+        text += &labelled("property", &rule);
     }
     if let Some(bug) = &explanation.bug {
-        text += &layout.label("planted", &[wrapped(bug, layout.width - 14).join("\n            ")]);
+        text += &labelled("planted", bug);
+    }
+    if let Some(shrunk) = describe_shrinking(header) {
+        text += &labelled(SHRUNK, &shrunk);
     }
     if let Some(operations) = &explanation.operations {
         text.push('\n');
@@ -89,23 +99,24 @@ fn head(explanation: &Explanation, layout: Layout) -> String {
     text
 }
 
+/// Says that a trace is of a shrunk run, if it is. Its heading has the seed of the original, whose failure the reader
+/// has probably just seen with other nodes and numbers.
+fn describe_shrinking(header: &TraceHeader) -> Option<String> {
+    let capsule = Capsule::parse("the header", header.run.as_ref()?.get("capsule")?.as_str()?).ok()?;
+    let (before, after) = (capsule.origin.size, capsule.size());
+    (after.events < before.events || after.faults < before.faults || after.nodes < before.nodes).then(|| {
+        format!(
+            "from {} events to {}, so nodes and numbers may differ from the original run's",
+            grouped(before.events),
+            grouped(after.events)
+        )
+    })
+}
+
 /// Wraps each line separately.
 fn paragraphs(text: &str, width: usize) -> String {
     let lines: Vec<String> = text.lines().flat_map(|line| wrapped(line, width)).collect();
     lines.join("\n")
-}
-
-/// Wraps the lines that are too long, indenting their continuations.
-fn hanging(text: &str, width: usize) -> String {
-    let fit = |line: &str| {
-        if line.chars().count() <= width {
-            return line.to_owned();
-        }
-        let indent = &line[..line.len() - line.trim_start().len()];
-        let lines = wrapped(line, width.saturating_sub(indent.len() + 2));
-        format!("{indent}{}", lines.join(&format!("\n{indent}  ")))
-    };
-    text.lines().map(fit).collect::<Vec<_>>().join("\n")
 }
 
 /// Renders columns, each a heading followed by its cells. The first `left` are aligned left. Columns that do not fit
@@ -284,6 +295,5 @@ mod tests {
         let at = |width| strip_str(&tables(&columns, 2, width)).to_string();
         assert_eq!(at(17), "node  role  lease\nn0    up      1 s\n");
         assert_eq!(at(16), "node  role\nn0    up\n\nnode  lease\nn0      1 s\n");
-        assert_eq!(hanging("a  b\n one two three", 10), "a  b\n one two\n   three");
     }
 }

@@ -319,7 +319,12 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
         layout.width - INDENT,
     )
     .join("\n");
-    layout.fit(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&failure.details, INDENT)
+    // A refusal is prose. Other details, such as a backtrace or two lines of a trace, must stay whole.
+    let details = match failure.property == squall_base::names::LINEARIZABLE {
+        true => squall_base::text::hanging(&failure.details, layout.width - INDENT),
+        false => failure.details.clone(),
+    };
+    layout.fit(&head, INDENT) + &indented(&plain::block(&message), INDENT) + &indented(&details, INDENT)
 }
 
 /// The log settings that are also fields of `draw` itself, under these names.

@@ -6,7 +6,7 @@ use squall_base::text::layout::Layout;
 use squall_base::text::style::DIM;
 use squall_base::text::table::Table;
 use squall_search::forks::{Checkpoint, Forks};
-use squall_story::explain::{Sentence, between, span};
+use squall_story::explain::{Sentence, between, fold_repeats, span};
 use squall_story::timeline::Timeline;
 use std::fmt::Write as _;
 
@@ -90,10 +90,8 @@ impl WhenResult {
                     span(self.failed_at - high),
                     seconds(low)
                 );
-                text += &explanation::sentences(
-                    &self.between[self.between.len().saturating_sub(EVENTS_SHOWN_MAX)..],
-                    layout,
-                );
+                let between = fold_repeats(&self.between);
+                text += &explanation::sentences(&between[between.len().saturating_sub(EVENTS_SHOWN_MAX)..], layout);
             }
             (None, Some(_)) => text += "Inevitable from the start: every future fails this way.\n",
             _ => text += "Not inevitable at any checkpoint: the failure depends on what happens just before it.\n",

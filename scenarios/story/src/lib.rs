@@ -11,4 +11,5 @@ pub mod diff;
 pub mod explain;
 pub mod export;
 pub mod timeline;
+mod values;
 pub mod view;

@@ -166,3 +166,43 @@ fn a_capsule_is_explained_looked_at_and_forked_as_its_trace_is() {
     let last = when["checkpoints"].as_array().unwrap().last().unwrap();
     assert_eq!((&last["same"], &last["futures"]), (&2.into(), &2.into()), "{when}");
 }
+
+#[test]
+fn the_story_of_a_shrunk_run_says_so_and_so_does_the_report_that_quotes_it() {
+    let out = folder("explain-shrunk");
+    let read = |shrink: &str| {
+        let sweep = [
+            "sweep", "calm", "--seeds", "0..1", "--bug", "F3", "--shrink", shrink, "--out",
+        ];
+        let swept = squall(&[&sweep[..], &[out.to_str().unwrap()]].concat());
+        assert_eq!(swept.code, Some(100), "{swept:?}");
+        std::fs::read_to_string(out.join("report.html")).unwrap()
+    };
+    let marks = ["The message above is from the original run", "\nshrunk      from "];
+    let (shrunk, whole) = (read("first"), read("off"));
+    for mark in marks {
+        assert!(shrunk.contains(mark) && !whole.contains(mark), "{mark}");
+    }
+}
+
+#[test]
+fn a_refusal_is_wrapped_once() {
+    let capsule = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../corpus/a1-linearizable--kv.capsule.json"
+    );
+    let refusal = squall(&["explain", capsule, "--format", "json"]).json()["operations"].clone();
+    let last = refusal.as_str().unwrap().lines().last().unwrap();
+    assert!(
+        last.starts_with("it became impossible") && last.len() > 100,
+        "{refusal}"
+    );
+    for command in ["explain", "replay"] {
+        let text = squall(&[command, capsule]).out;
+        let is_prose = |line: &&str| line.contains('`') || line.contains("it became");
+        assert!(
+            text.lines().filter(is_prose).all(|line| line.chars().count() <= 100),
+            "{text}"
+        );
+    }
+}

@@ -82,6 +82,20 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
+/// Wraps the lines of `text` that are longer than `width`, and indents their continuations. Each line must be a whole
+/// paragraph: a paragraph that was wrapped before would be left with stray words.
+pub fn hanging(text: &str, width: usize) -> String {
+    let fit = |line: &str| {
+        if count_columns(line) <= width {
+            return line.to_owned();
+        }
+        let indent = &line[..line.len() - line.trim_start().len()];
+        let lines = wrapped(line, width.saturating_sub(indent.len() + 2));
+        format!("{indent}{}", lines.join(&format!("\n{indent}  ")))
+    };
+    text.lines().map(fit).collect::<Vec<_>>().join("\n")
+}
+
 /// Returns the display width of `text`. Every character printed here is one column wide.
 pub(crate) fn count_columns(text: &str) -> usize {
     text.chars().count()
@@ -90,6 +104,11 @@ pub(crate) fn count_columns(text: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_lines_that_are_too_long_are_wrapped() {
+        assert_eq!(hanging("a  b\n one two three", 10), "a  b\n one two\n   three");
+    }
 
     #[test]
     fn numbers_read_well() {

@@ -2,6 +2,7 @@
 //! requests.
 
 use crate::counts::Counts;
+use crate::explanation::SHRUNK;
 use crate::html::{STYLE, escape, pair_map};
 use crate::sweep::document::{FailureGroup, ScenarioRow, SweepResult};
 use squall_base::text::style::strip_str;
@@ -21,6 +22,10 @@ const FAILURES_MAX: usize = 100;
 
 /// The maximum size of an embedded story, in bytes.
 const STORY_MAX: u64 = 100 << 10;
+
+/// Stands between the message of the run that was found and the story of the shrunk one.
+const OTHER_RUN: &str = "<p class=\"soft\">The message above is from the original run. This is the story of the smallest \
+                         run that fails in the same way, whose nodes and numbers may differ.</p>";
 
 /// The legend of [`shade`].
 const SHADES: &str = "<span class=\"h1\"></span>any<span class=\"h2\"></span>5 %<span class=\"h3\"></span>25 %\
@@ -239,9 +244,15 @@ impl FailureGroup {
             });
             let _ = writeln!(page, "<p>{}</p>", links.collect::<Vec<_>>().join(" · "));
             if let Some(story) = story(&folder.join(failures::STORY)) {
+                // A story of an older release does not say that its run was shrunk.
+                let mut head = story.lines().take_while(|line| !line.starts_with("The nodes"));
+                let (which, note) = match self.shrunk.is_some() || head.any(|line| line.starts_with(SHRUNK)) {
+                    true => (" in the shrunk run", OTHER_RUN),
+                    false => ("", ""),
+                };
                 let _ = writeln!(
                     page,
-                    "<details open><summary>How it happened</summary>{}</details>",
+                    "<details open><summary>How it happened{which}</summary>{note}{}</details>",
                     explanation(&story)
                 );
             }

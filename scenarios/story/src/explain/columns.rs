@@ -56,7 +56,12 @@ pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], l
         .iter()
         .copied()
         .filter(|row| timeline.lane_of(timeline.events[*row]).is_some_and(|lane| lane < nodes))
-        .filter(|root| rows_of(scene, *root).any(|row| mark(&timeline.events[row].kind).is_some()))
+        .filter(|root| {
+            scene
+                .units
+                .rows(*root)
+                .any(|row| mark(&timeline.events[row].kind).is_some())
+        })
         .collect();
     let mut missing = vec![last; nodes];
     let mut seen = BTreeSet::new();
@@ -204,15 +209,10 @@ pub(crate) fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSe
     changing.map(|(row, _)| units.root(row)).collect()
 }
 
-/// Returns all events of a step.
-fn rows_of(scene: &Scene<'_, '_>, root: Row) -> impl Iterator<Item = Row> {
-    std::iter::once(root).chain(scene.units.members(root))
-}
-
 fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet<(String, String)>) -> Option<Line> {
     let timeline = scene.timeline;
     let node = timeline.lane_of(timeline.events[root])?;
-    let rows: Vec<Row> = rows_of(scene, root).collect();
+    let rows: Vec<Row> = scene.units.rows(root).collect();
     let last = rows.iter().rev().find(|row| timeline.events[**row].kind != "violation");
     let state = scene.state(node, last.copied().unwrap_or(root));
     let stand = letters.of_state(&state);

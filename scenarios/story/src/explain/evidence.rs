@@ -2,10 +2,11 @@
 //! message just before a vote was promised, a vote that was counted twice, or the last message before a silence.
 
 use super::ingredients::Ingredient;
+use super::narrative::Involved;
 use super::past::Past;
 use super::phrases::{MATCH_INDEX, is_message};
 use super::steps::is_from_leader;
-use super::{Scene, progress, reads};
+use super::{Scene, origins, progress, reads};
 use crate::timeline::Row;
 use simulator::TraceEvent;
 use std::collections::BTreeSet;
@@ -32,7 +33,7 @@ impl Evidence {
         }
     }
 
-    fn add(&mut self, more: impl IntoIterator<Item = Self>) {
+    pub(crate) fn add(&mut self, more: impl IntoIterator<Item = Self>) {
         for one in more {
             self.events.extend(one.events);
             self.remarks.extend(one.remarks);
@@ -40,15 +41,16 @@ impl Evidence {
     }
 }
 
-/// Collects the evidence for each ingredient of a violation. `named` holds the nodes that the violation names.
-pub(crate) fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence {
+/// Collects the evidence for each ingredient of a violation.
+pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
+    let named = &violation.nodes;
     let mut found = Evidence::new(decisive(past.scene, past.focus), None);
     let Some(node) = past.node_of(past.focus) else {
         return found;
     };
     let peer = named.iter().copied().find(|other| *other != node);
     let involved = || std::iter::once(node).chain(peer);
-    for ingredient in past.scene.units.ingredients {
+    for ingredient in &past.scene.units.ingredients {
         match ingredient {
             Ingredient::Acks if past.leader() == Some(node) => {
                 let is_relevant = |other: &usize| peer.is_none() || named.contains(other);
@@ -56,11 +58,18 @@ pub(crate) fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence 
                 let acks = peers.filter_map(|peer| past.highest_ack(node, peer, MATCH_INDEX));
                 found.events.extend(acks.map(|(_, row)| row));
             }
-            Ingredient::Applies => found.events.extend(past.since_start(node, &["apply"]).next()),
-            Ingredient::Disks => found.events.extend(disk_damage(past)),
+            Ingredient::Applies => {
+                found.events.extend(past.since_start(node, &["apply"]).next());
+                found.add(origins::trace_states(past, &involved().collect::<Vec<_>>()));
+            }
+            Ingredient::Disks => {
+                found.events.extend(disk_damage(past));
+                found.add(origins::early_compaction(past, node, &violation.entries));
+            }
             Ingredient::Exchange => {
                 let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
                 found.events.extend(messages.take(EXCHANGE_MAX));
+                found.add(peer.and_then(|peer| progress::last_contact(past, node, peer)));
             }
             Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
             Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
@@ -74,6 +83,10 @@ pub(crate) fn of_violation(past: Past<'_>, named: &BTreeSet<usize>) -> Evidence 
             }
             Ingredient::Acks | Ingredient::Logs | Ingredient::Silence => {}
         }
+    }
+    // A leader may neither change the members nor serve reads before it has committed an entry of its own term.
+    if past.is_about(Ingredient::Members) && !past.is_about(Ingredient::Votes) || past.is_about(Ingredient::Reads) {
+        found.add(progress::uncommitted_term(past, node));
     }
     found
 }

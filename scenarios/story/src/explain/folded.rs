@@ -1,13 +1,17 @@
-//! Folds repeated steps, such as failed election attempts, into one occurrence and a count.
+//! Folds what repeats into one occurrence and a count: a node's steps, such as failed election attempts; a cycle of
+//! sentences, such as a client's retries; and the clauses of one sentence.
 
+use super::sentences::Sentence;
 use super::steps::Steps;
-use crate::timeline::{Row, Timeline};
+use crate::timeline::{Row, Timeline, seconds};
 use std::collections::BTreeMap;
 
 /// The maximum number of steps in a round.
-const STEPS_MAX: usize = 4;
+const STEPS_MAX: usize = 8;
 /// The minimum number of repetitions for a round to be folded.
 const TIMES_LEAST: usize = 3;
+/// The same for things that differ in their numbers. Their first and last are both kept, so fewer would save little.
+const ALIKE_LEAST: usize = 5;
 
 /// A repeating sequence of steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,6 +22,15 @@ pub(crate) struct Round {
     pub times: usize,
     /// The last step of the last repetition.
     pub last: Row,
+}
+
+/// Returns the clause that follows the first repetition of a round. `last` is the true time of its last step.
+pub(crate) fn count_round(steps: usize, times: usize, manner: &str, last: u64) -> String {
+    let what = match steps {
+        1 => "this happens".to_owned(),
+        steps => format!("these {steps} steps happen"),
+    };
+    format!("; {what} {times} times{manner}, the last at {}", seconds(last))
 }
 
 /// Keeps only the first repetition of each round in an ordered list of steps. Also returns the rounds, keyed by their
@@ -33,7 +46,7 @@ pub(crate) fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) 
         let shapes: Vec<String> = steps.iter().map(|root| shape(timeline, units, *root)).collect();
         let mut at = 0;
         while at < steps.len() {
-            let Some((length, times)) = round(&shapes[at..]) else {
+            let Some((length, times)) = round(&shapes[at..], TIMES_LEAST) else {
                 told.push(steps[at]);
                 at += 1;
                 continue;
@@ -53,22 +66,22 @@ pub(crate) fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) 
     (told, rounds)
 }
 
-/// Returns the length and repeat count of the shortest round at the start of `shapes`, if any.
-fn round(shapes: &[String]) -> Option<(usize, usize)> {
+/// Returns the length and repeat count of the shortest round at the start of `shapes` that comes `least` times.
+fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
     let times = |length: usize| {
         let mut rounds = shapes.chunks_exact(length);
         let first = rounds.next();
         1 + rounds.take_while(|round| Some(*round) == first).count()
     };
-    let lengths = 1..=STEPS_MAX.min(shapes.len() / TIMES_LEAST);
+    let lengths = 1..=STEPS_MAX.min(shapes.len() / least);
     lengths
         .map(|length| (length, times(length)))
-        .find(|(_, times)| *times >= TIMES_LEAST)
+        .find(|(_, times)| *times >= least)
 }
 
 /// Summarizes a step without its numbers and names.
 fn shape(timeline: &Timeline<'_>, units: &Steps<'_, '_>, root: Row) -> String {
-    let rows = std::iter::once(root).chain(units.members(root));
+    let rows = units.rows(root);
     let told =
         rows.filter(|row| *row == root || matches!(&*timeline.events[*row].kind, "role" | "stand" | "vote" | "crash"));
     let words = told.map(|row| {
@@ -79,18 +92,196 @@ fn shape(timeline: &Timeline<'_>, units: &Steps<'_, '_>, root: Row) -> String {
     words.collect()
 }
 
+/// Folds the cycles in a list of sentences. The last sentence always stays.
+pub fn fold_repeats(sentences: &[Sentence]) -> Vec<Sentence> {
+    fold_sentences(sentences, &[])
+}
+
+/// Like [`fold_repeats`], but the sentences with these event numbers are folded only with their exact repetitions.
+pub(crate) fn fold_sentences(sentences: &[Sentence], telling: &[u64]) -> Vec<Sentence> {
+    let Some((last, sentences)) = sentences.split_last() else {
+        return Vec::new();
+    };
+    let key = |one: &Sentence, mask| format!("{} {}", one.place, blur(&one.text, mask));
+    let same: Vec<String> = sentences.iter().map(|one| key(one, Mask::Times)).collect();
+    let mask = |one: &Sentence| {
+        if telling.contains(&one.seq) {
+            Mask::Times
+        } else {
+            Mask::Numbers
+        }
+    };
+    let alike: Vec<String> = sentences.iter().map(|one| key(one, mask(one))).collect();
+    let (mut told, mut at) = (Vec::new(), 0);
+    while at < sentences.len() {
+        let exact = round(&same[at..], TIMES_LEAST);
+        let Some((length, times)) = exact.or_else(|| round(&alike[at..], ALIKE_LEAST)) else {
+            told.push(sentences[at].clone());
+            at += 1;
+            continue;
+        };
+        let end = at + length * times;
+        let mut first = sentences[at..at + length].to_vec();
+        let manner = if exact.is_some() { "" } else { " with changing numbers" };
+        first[length - 1].text += &count_round(length, times, manner, sentences[end - 1].t);
+        told.extend(first);
+        if exact.is_none() {
+            told.extend_from_slice(&sentences[end - length..end]);
+        }
+        at = end;
+    }
+    told.push(last.clone());
+    told
+}
+
+/// Folds the repeated clauses of a sentence into the first of them.
+pub(crate) fn fold_clauses(clauses: Vec<String>) -> Vec<String> {
+    fold_items(clauses, Mask::NumbersAndNames)
+}
+
+/// Folds remarks that differ only in their numbers.
+pub(crate) fn fold_remarks(remarks: Vec<String>) -> Vec<String> {
+    fold_items(remarks, Mask::Numbers)
+}
+
+fn fold_items(items: Vec<String>, mask: Mask) -> Vec<String> {
+    let mut groups: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (place, item) in items.iter().enumerate() {
+        groups.entry(blur(item, mask)).or_default().push(place);
+    }
+    let mut folded = BTreeMap::new();
+    for places in groups.into_values() {
+        let (first, last) = (places[0], places[places.len() - 1]);
+        let mut counts: BTreeMap<&String, (usize, usize)> = BTreeMap::new();
+        for &place in &places {
+            counts.entry(&items[place]).or_insert((place, 0)).1 += 1;
+        }
+        if counts.len() >= ALIKE_LEAST {
+            folded.insert(
+                first,
+                format!("{} (and {} more like it)", items[first], places.len() - 2),
+            );
+            folded.insert(last, items[last].clone());
+            continue;
+        }
+        folded.extend(counts.into_iter().map(|(item, (place, count))| match count {
+            1 => (place, item.clone()),
+            _ => (place, format!("{item} ({count} times)")),
+        }));
+    }
+    folded.into_values().collect()
+}
+
+/// Which numbers of a text are ignored when it is compared with another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Mask {
+    /// Durations, and the number of a client's attempt.
+    Times,
+    /// All but those in the names of nodes and clients.
+    Numbers,
+    /// All.
+    NumbersAndNames,
+}
+
+/// Replaces the masked numbers of a text with a placeholder.
+fn blur(text: &str, mask: Mask) -> String {
+    let bare = |word: &str| word.trim_matches(|c: char| !c.is_alphanumeric() && c != '"').to_owned();
+    let is_unit = |word: &str| ["ns", "µs", "ms", "s"].contains(&bare(word).as_str());
+    let is_name = |word: &str| {
+        bare(word)
+            .strip_prefix(['n', 'c'])
+            .is_some_and(|rest| rest.parse::<u16>().is_ok())
+    };
+    let words: Vec<&str> = text.split(' ').collect();
+    let mut blurred = String::with_capacity(text.len());
+    for (place, word) in words.iter().enumerate() {
+        let is_time = is_unit(word)
+            || words.get(place + 1).is_some_and(|next| is_unit(next))
+            || place > 0 && words[place - 1] == "(attempt";
+        if is_time {
+            blurred.push('#');
+        } else if mask == Mask::Times || mask == Mask::Numbers && is_name(word) {
+            blurred += word;
+        } else {
+            blurred.extend(word.chars().filter(|c| !c.is_ascii_digit()));
+        }
+        blurred.push(' ');
+    }
+    blurred
+}
+
 #[cfg(test)]
 mod tests {
-    use super::round;
+    use super::*;
+
+    fn folded(texts: impl Iterator<Item = String>, telling: &[u64]) -> Vec<String> {
+        let sentence = |(seq, text)| Sentence {
+            seq,
+            t: seq * 1_000_000_000,
+            place: "n0".to_owned(),
+            text,
+        };
+        let sentences: Vec<Sentence> = (0..).zip(texts.chain(["fails".to_owned()])).map(sentence).collect();
+        fold_sentences(&sentences, telling)
+            .into_iter()
+            .map(|one| one.text)
+            .collect()
+    }
+
+    #[test]
+    fn a_cycle_is_told_once_whatever_its_durations_and_attempts() {
+        let cycle = |n| {
+            [
+                format!("asks n1 (attempt {n})"),
+                format!("is refused, sent {n}.5 ms earlier"),
+            ]
+        };
+        assert_eq!(
+            folded((1..=40).flat_map(cycle), &[]),
+            [
+                "asks n1 (attempt 1)",
+                "is refused, sent 1.5 ms earlier; these 2 steps happen 40 times, the last at 79.000000000 s",
+                "fails"
+            ]
+        );
+    }
+
+    #[test]
+    fn of_steps_with_changing_numbers_the_first_the_last_and_the_telling_ones_stay() {
+        let appends = || (0..9).map(|n| format!("appends entry {n}"));
+        let first = "appends entry 0; this happens 9 times with changing numbers, the last at 8.000000000 s";
+        assert_eq!(folded(appends(), &[]), [first, "appends entry 8", "fails"]);
+        assert!(folded(appends(), &[6]).contains(&"appends entry 6".to_owned()));
+        assert_eq!(
+            folded((0..9).map(|n| format!("asks n{n}")), &[]).len(),
+            10,
+            "other nodes"
+        );
+    }
+
+    #[test]
+    fn repeated_clauses_are_counted() {
+        let answers = (0..7).map(|client| format!("answers c{client}: done"));
+        let clauses = answers.chain(["fails to sync", "stops", "fails to sync"].map(String::from));
+        assert_eq!(
+            fold_clauses(clauses.collect()),
+            [
+                "answers c0: done (and 5 more like it)",
+                "answers c6: done",
+                "fails to sync (2 times)",
+                "stops"
+            ]
+        );
+    }
 
     #[test]
     fn a_round_comes_at_least_three_times() {
-        let of = |text: &str| round(&text.chars().map(String::from).collect::<Vec<_>>());
+        let of = |text: &str| round(&text.chars().map(String::from).collect::<Vec<_>>(), TIMES_LEAST);
         assert_eq!(of("ababab"), Some((2, 3)));
         assert_eq!(of("aaaab"), Some((1, 4)));
         assert_eq!(of("abcabcabcabx"), Some((3, 3)));
         assert_eq!(
-            (of("abab"), of("ab"), of(""), of("abcdeabcdeabcde")),
+            (of("abab"), of("ab"), of(""), of(&"abcdefghi".repeat(3))),
             (None, None, None, None)
         );
     }

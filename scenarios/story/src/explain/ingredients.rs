@@ -1,10 +1,12 @@
 //! What each property is about. A property's ingredients add columns to the node table (`table`), steps to the story
 //! (`evidence`), remarks (`reads`, `progress`) and detail to sentences (`phrases`).
 //!
-//! The properties named here are those of `checker` and the engine, which serve any replicated log.
+//! The properties named here are those of `checker` and the engine, which serve any replicated log. The
+//! ingredients of any other are inferred.
 
 use crate::timeline::Timeline;
 use crate::timeline::state::ReportedState;
+use simulator::trace::events::Violated;
 
 /// An aspect of a run that a reader needs in order to understand some failures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,14 +34,67 @@ pub(crate) enum Ingredient {
 }
 
 /// Returns the ingredients of a trace's failure. There are none if the run passed or its nodes have no Raft roles.
-pub(crate) fn of_failure(timeline: &Timeline<'_>) -> &'static [Ingredient] {
+pub(crate) fn of_failure(timeline: &Timeline<'_>) -> Vec<Ingredient> {
     if !timeline.failed() || !ReportedState::of(timeline).roles {
-        return &[];
+        return Vec::new();
     }
     match timeline.violated() {
-        Some(violated) => of_property(&violated.property),
-        None => of_property(timeline.trace.footer.verdict.split('/').next().unwrap_or_default()),
+        Some(violated) if of_property(&violated.property).is_empty() => infer(timeline, &violated),
+        Some(violated) => of_property(&violated.property).to_vec(),
+        None => of_property(timeline.trace.footer.verdict.split('/').next().unwrap_or_default()).to_vec(),
     }
+}
+
+/// The beginnings of the words that speak of each group of ingredients.
+const STEMS: [(&[&str], &[Ingredient]); 10] = {
+    use Ingredient::{Acks, Applies, Disks, Exchange, Leases, Logs, Members, Reads, Silence, Votes};
+    [
+        (&["vote", "voting", "elect", "campaign", "candidate"], &[Votes, Members]),
+        (&["heartbeat", "quiet", "timeout"], &[Exchange, Silence]),
+        (&["append", "reject", "flight", "probe"], &[Exchange, Logs]),
+        (
+            &["change", "config", "member", "learner", "join", "leave"],
+            &[Members, Acks],
+        ),
+        (&["snapshot", "compact", "install", "truncat"], &[Logs, Disks]),
+        (&["sync", "disk", "durable", "restart", "persist"], &[Disks]),
+        (&["appl", "session"], &[Applies]),
+        (&["commit", "transfer", "quorum"], &[Acks]),
+        (&["read"], &[Reads]),
+        (&["lease"], &[Leases]),
+    ]
+};
+
+/// Infers the ingredients of a system's own property, from the words of its violation and from what the node was
+/// handling. They only decide what is shown, so a wrong one costs a few lines and makes nothing false.
+fn infer(timeline: &Timeline<'_>, violated: &Violated) -> Vec<Ingredient> {
+    let handled = timeline.events.iter().rfind(|event| event.seq == violated.event);
+    let trigger = handled.map(|event| event.fields.text("type").unwrap_or(event.kind.clone()));
+    let text = [
+        &*violated.property,
+        &violated.rule,
+        &violated.message,
+        &trigger.unwrap_or_default(),
+    ]
+    .join(" ");
+    let text = text.to_lowercase();
+    // "Ready" is no read.
+    let words: Vec<&str> = text
+        .split(|c: char| !c.is_alphabetic())
+        .filter(|word| *word != "ready")
+        .collect();
+    let is_spoken = |stem: &&str| words.iter().any(|word| word.starts_with(stem));
+    let mut found = Vec::new();
+    for ingredient in STEMS
+        .iter()
+        .filter(|(stems, _)| stems.iter().any(is_spoken))
+        .flat_map(|(_, of)| *of)
+    {
+        if !found.contains(ingredient) {
+            found.push(*ingredient);
+        }
+    }
+    found
 }
 
 /// Returns the ingredients of a property, or none if it is unknown.
@@ -85,7 +140,11 @@ pub(super) const UNRELATED_TO_ELECTIONS: [&str; 14] = [
     "transfer-holds-writes",
 ];
 
-/// Returns whether the story of a property follows the election of its leader. That of an unknown property does.
-pub(super) fn needs_elections(name: &str) -> bool {
+/// Returns whether the story of a property follows the election of its leader. That of a system's own property does
+/// unless its `ingredients` show that it is about something else.
+pub(super) fn needs_elections(name: &str, ingredients: &[Ingredient]) -> bool {
+    if of_property(name).is_empty() {
+        return ingredients.is_empty() || ingredients.contains(&Ingredient::Votes);
+    }
     !UNRELATED_TO_ELECTIONS.contains(&name)
 }

@@ -1,33 +1,40 @@
 //! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
 //!
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
-//! groups, `phrases` describes single events, `narrative` selects context beyond the causal chain, and `columns` shows
-//! each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
+//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `folded` counts
+//! what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
 //! the exports. `ingredients` says what each property adds to its explanation.
 
+mod clues;
 mod columns;
 mod elections;
 mod evidence;
 mod folded;
 mod ingredients;
 mod narrative;
+mod origins;
 mod past;
 mod phrases;
 mod progress;
 mod reads;
+mod remarks;
+mod sentences;
 mod steps;
+mod suspects;
 mod table;
 #[cfg(test)]
 mod tests;
 
 pub use columns::{Columns, Line};
+#[doc(hidden)]
+pub use folded::fold_repeats;
 pub use phrases::span;
-pub use steps::Sentence;
+pub use sentences::Sentence;
 pub use table::IngredientColumn;
 
 use crate::timeline::operations::{self, Operations, RefusalRole};
 use crate::timeline::state::{self, NodeLife, NodeState, ReportedState};
-use crate::timeline::{Row, Timeline, place, seconds};
+use crate::timeline::{Row, Timeline, place};
 use checker::properties::PROPERTIES;
 use past::Past;
 use serde::Serialize;
@@ -196,7 +203,7 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
         moment: focus.map(|row| scene.units.sentence(scene.units.root(row))),
         tells: scene.tells,
         remarks: focus
-            .map(|row| narrative::remarks(&scene, row, &told))
+            .map(|row| remarks::remarks(&scene, row, &told))
             .unwrap_or_default(),
         ingredients: focus.map(|row| table::columns(scene.past(row))).unwrap_or_default(),
         nodes: focus.map(|row| scene.nodes(row)).unwrap_or_default(),
@@ -262,6 +269,30 @@ fn property(signature: &str) -> PropertyDescription {
     }
 }
 
+/// Puts each paragraph of a refusal on one line, so that it can be wrapped for its reader. Older traces
+/// hold it wrapped at 100 columns, and `sentence`, its main paragraph, whole.
+fn unwrap_refusal(whole: &str, sentence: &str) -> String {
+    // Wrapping has put line breaks in place of spaces, so the sentence has kept its length.
+    let start = whole.replace('\n', " ").find(sentence).filter(|_| !sentence.is_empty());
+    let Some(start) = start else {
+        return whole.to_owned();
+    };
+    let (before, after) = (&whole[..start], &whole[start + sentence.len()..]);
+    let join_from = |text: &str, opening: &str| match text.split_once(opening) {
+        Some((head, rest)) => {
+            let paragraph = rest.trim_end();
+            format!(
+                "{head}{opening}{}{}",
+                paragraph.replace('\n', " "),
+                &rest[paragraph.len()..]
+            )
+        }
+        None => text.to_owned(),
+    };
+    let after = join_from(&after.replace("\n    ", " "), "\nit ");
+    format!("{}{sentence}{after}", join_from(before, "\nmeanwhile: "))
+}
+
 /// Replaces control characters other than newlines with spaces.
 fn printable(text: &str) -> String {
     text.chars()
@@ -271,7 +302,7 @@ fn printable(text: &str) -> String {
 
 /// A trace and the data derived from it.
 #[derive(Debug)]
-struct Scene<'t, 'a> {
+pub(crate) struct Scene<'t, 'a> {
     timeline: &'t Timeline<'a>,
     units: Steps<'t, 'a>,
     lives: Vec<NodeLife>,
@@ -329,19 +360,17 @@ impl<'t, 'a> Scene<'t, 'a> {
 
     /// Returns the run's account of which operations contradict each other.
     fn contradiction(&self) -> Option<String> {
-        let found = self.operations.refusal.as_ref().map(|(_, whole)| whole.as_str());
+        if let Some((sentence, whole)) = &self.operations.refusal {
+            return Some(printable(&unwrap_refusal(whole, sentence)));
+        }
         let mut verdicts = self
             .timeline
             .events
             .iter()
             .rev()
             .filter(|event| event.kind == "verdict");
-        let noted = || {
-            verdicts
-                .find_map(|event| event.fields.get("details")?.as_str())
-                .filter(|text| !text.is_empty())
-        };
-        found.or_else(noted).map(printable)
+        let noted = verdicts.find_map(|event| event.fields.get("details")?.as_str());
+        noted.filter(|text| !text.is_empty()).map(printable)
     }
 
     fn bug(&self) -> Option<String> {
@@ -367,11 +396,7 @@ impl<'t, 'a> Scene<'t, 'a> {
         for (root, round) in &told.rounds {
             let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
             if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
-                let what = match round.steps {
-                    1 => "this happens".to_owned(),
-                    steps => format!("these {steps} steps happen"),
-                };
-                sentence.text += &format!("; {what} {} times, the last at {}", round.times, seconds(last));
+                sentence.text += &folded::count_round(round.steps, round.times, "", last);
             }
         }
         let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
@@ -381,7 +406,12 @@ impl<'t, 'a> Scene<'t, 'a> {
         {
             last.text += ", and panics";
         }
-        sentences
+        let telling: Vec<u64> = told
+            .telling
+            .iter()
+            .map(|root| self.timeline.events[*root].seq)
+            .collect();
+        folded::fold_sentences(&sentences, &telling)
     }
 
     fn past(&self, focus: Row) -> Past<'_> {

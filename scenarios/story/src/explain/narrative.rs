@@ -1,20 +1,17 @@
 //! Selects context beyond the causal chain. The chain shows why a message was sent, but not how its sender reached its
 //! state. So the story adds how each node involved got its role, where each entry involved was appended, committed and
-//! removed, and which faults were active.
+//! removed, and which faults were active. `evidence` adds what decides a known property, and `clues` what points to a
+//! mistake in any protocol.
 
-use super::elections::elections;
-use super::evidence;
 use super::folded::{Round, fold};
-use super::ingredients::{self, Ingredient};
-use super::phrases::{self, span};
-use super::steps::{Steps, listed};
-use super::{Row, Scene};
+use super::ingredients;
+use super::suspects::Suspects;
+use super::{Row, Scene, clues, evidence};
+use crate::timeline::Timeline;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
-use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
-use crate::timeline::{Timeline, first_schema, place};
-use simulator::trace::events::TracedRole;
-use simulator::trace::events::Violated;
+use crate::timeline::state::DisplayStatus;
+use simulator::trace::events::{TracedRole, Violated};
 use simulator::{Endpoint, NodeId, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +37,8 @@ pub(crate) struct Narrative {
     pub rounds: BTreeMap<Row, Round>,
     /// Remarks that sum up the evidence among the steps.
     pub remarks: Vec<String>,
+    /// The steps that were selected for what they show, so that their numbers must not be folded away.
+    pub telling: BTreeSet<Row>,
 }
 
 /// Selects the story of a failed recovery: when the faults ended, and how the nodes changed before and after.
@@ -61,8 +60,10 @@ pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrativ
     let left_out = told.len().saturating_sub(STORY_STEPS_MAX);
     let evidence = evidence::of_recovery(scene.past(focus), &members);
     let mut units: BTreeSet<Row> = evidence.events.iter().map(|row| scene.units.root(*row)).collect();
+    let telling = units.clone();
     units.extend(&told[left_out..]);
     Narrative {
+        telling,
         left_out: told.iter().filter(|root| !units.contains(root)).count(),
         units: units.into_iter().collect(),
         remarks: evidence.remarks,
@@ -89,45 +90,51 @@ fn latest_members(scene: &Scene<'_, '_>, focus: Row) -> BTreeSet<usize> {
 
 /// Selects the story of an event.
 pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
-    let units = &scene.units;
+    let (units, past) = (&scene.units, scene.past(focus));
+    let named = named(scene);
     let (chain, _) = units.chain(focus, false);
     let mut told: BTreeSet<Row> = chain.iter().copied().collect();
-    let cast = cast(scene, focus);
+    let served = operations(scene, focus);
+    let mut cast = cast(scene, focus);
+    if !scene.tells.log {
+        // Without a log, nothing else says which nodes had a part in a wrong answer.
+        cast.extend(served.iter().chain(&chain).filter_map(|row| past.node_of(*row)));
+    }
+    told.extend(served);
     for &node in &cast {
         told.extend(became(scene, node, focus));
     }
     let is_order = |event: &&TraceEvent| event.kind == "order";
     let ordered = scene.timeline.events[..=focus].iter().rposition(is_order);
     told.extend(ordered.map(|row| units.root(row)));
-    for entry in named(scene).entries.into_iter().take(ENTRIES_MAX) {
-        told.extend(fate_of(scene, entry, &cast, focus));
+    for entry in named.entries.iter().take(ENTRIES_MAX) {
+        told.extend(fate_of(scene, *entry, &cast, focus));
     }
-    told.extend(operations(scene, focus));
-    let evidence = evidence::of_violation(scene.past(focus), &named(scene).nodes);
-    let decisive: Vec<Row> = evidence.events.iter().map(|row| units.root(*row)).collect();
+    let mut evidence = evidence::of_violation(past, &named);
+    let roots = |rows: &[Row]| -> BTreeSet<Row> { rows.iter().map(|row| units.root(*row)).collect() };
+    let decisive = roots(&evidence.events);
     told.extend(&decisive);
     let from = told.first().map_or(0, |row| scene.timeline.events[*row].t);
     told.extend(relevant_faults(scene, from, focus, &cast));
     // These may lie far back, so they must not widen the span in which faults count.
     told.extend(cast.iter().flat_map(|node| foundations(scene, *node, focus)));
+    let found = clues::find(past, &Suspects::of(past), &named, &cast, &told);
+    evidence.remarks.extend(found.remarks);
+    let clues = roots(&found.events);
+    told.extend(&clues);
     told.retain(|row| *row <= focus);
-    let mut units: Vec<Row> = told.into_iter().collect();
-    // Keep the chain and the decisive events. Drop the others, oldest first.
-    let mut left_out = 0;
-    while units.len() > STORY_STEPS_MAX {
-        let can_go = |row: &Row| !chain.contains(row) && !decisive.contains(row);
-        let Some(first) = units.iter().position(can_go) else {
-            break;
-        };
-        units.remove(first);
-        left_out += 1;
-    }
+    // Keep the chain and the decisive events. Drop the context before the clues, and of each the oldest first.
+    let can_go = |row: &Row| !chain.contains(row) && !decisive.contains(row);
+    let mut dropped: Vec<Row> = told.iter().copied().filter(can_go).collect();
+    dropped.sort_by_key(|row| clues.contains(row));
+    dropped.truncate(told.len().saturating_sub(STORY_STEPS_MAX));
     Narrative {
-        units,
-        left_out,
+        units: told.into_iter().filter(|row| !dropped.contains(row)).collect(),
+        left_out: dropped.len(),
         has_cause: true,
         rounds: BTreeMap::new(),
         remarks: evidence.remarks,
+        telling: &decisive | &clues,
     }
 }
 
@@ -151,15 +158,16 @@ fn leads(scene: &Scene<'_, '_>, node: usize, row: Row) -> bool {
 
 /// The nodes, entries and operations that a violation names.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Involved {
+pub(crate) struct Involved {
     /// The lanes of the nodes.
-    nodes: BTreeSet<usize>,
+    pub nodes: BTreeSet<usize>,
     /// The indices of the log entries.
-    entries: BTreeSet<u64>,
+    pub entries: BTreeSet<u64>,
     /// The invocations of the operations.
-    calls: BTreeSet<Row>,
+    pub calls: BTreeSet<Row>,
 }
 
+/// Returns what the violation names, in its fields or only in its message.
 fn named(scene: &Scene<'_, '_>) -> Involved {
     let Some(violated) = &scene.violated else {
         return Involved::default();
@@ -167,8 +175,10 @@ fn named(scene: &Scene<'_, '_>) -> Involved {
     let timeline = scene.timeline;
     let node = |number: &u64| timeline.lane(Endpoint::Node(NodeId(u16::try_from(*number).ok()?)));
     let call = |seq: &u64| timeline.events.iter().position(|event| event.seq == *seq);
+    let words = violated.message.split(|c: char| !c.is_alphanumeric());
+    let mentioned: Vec<u64> = words.filter_map(|word| word.strip_prefix('n')?.parse().ok()).collect();
     Involved {
-        nodes: violated.nodes.iter().filter_map(node).collect(),
+        nodes: violated.nodes.iter().chain(&mentioned).filter_map(node).collect(),
         entries: violated.entries.iter().copied().collect(),
         calls: violated.operations.iter().filter_map(call).collect(),
     }
@@ -187,7 +197,7 @@ fn became(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
         return Vec::new();
     };
     let (chain, _) = scene.units.chain(*row, false);
-    let is_elected = |violated: &Violated| ingredients::needs_elections(&violated.property);
+    let is_elected = |violated: &Violated| ingredients::needs_elections(&violated.property, &scene.units.ingredients);
     let hops = match now.stand {
         _ if !scene.violated.as_ref().is_none_or(is_elected) => 1,
         _ if now.leads() => ROLE_HOPS,
@@ -214,7 +224,7 @@ fn foundations(scene: &Scene<'_, '_>, node: usize, focus: Row) -> Vec<Row> {
 }
 
 /// Returns the last `hops` hops of a chain. A completed sync does not count as a hop.
-fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
+pub(crate) fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> Vec<Row> {
     let mut left = hops;
     let wanted = |root: &Row| {
         let is_hop = scene.units.written(*root).is_none();
@@ -310,180 +320,4 @@ fn relevant_faults(scene: &Scene<'_, '_>, from: u64, focus: Row, cast: &BTreeSet
     let with_end = |band: &Band| [Some(band.row), band.end.filter(|end| *end <= focus)];
     let rows = last.flat_map(with_end).flatten();
     rows.map(|row| scene.units.root(row)).collect()
-}
-
-/// Returns notable facts about the cluster at an event.
-pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
-    let timeline = scene.timeline;
-    let name = |node: usize| timeline.lanes[node].to_string();
-    let mut remarks = Vec::new();
-    let all = 0..scene.lives.len();
-    let leaders: Vec<String> = all
-        .clone()
-        .filter(|node| leads(scene, *node, focus))
-        .map(|node| led(scene, node, focus))
-        .collect();
-    match (leaders.len(), own_word(scene)) {
-        (0, _) if !scene.tells.leaders() => {}
-        (0, None) => remarks.push("no node leads".to_owned()),
-        (1, None) => remarks.push(format!("{} leads", leaders[0])),
-        (count, None) => remarks.push(format!("{count} nodes lead: {}", listed(&leaders))),
-        (0, Some(word)) => remarks.push(format!("no node is {word}")),
-        (1, Some(word)) => remarks.push(format!("{word} is {}", leaders[0])),
-        (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
-    }
-    let is_first_schema = timeline.trace.header.is_first_schema();
-    // The account of the elections rests on who votes and on the recovered logs, and the first schema records neither.
-    if leaders.is_empty() && super::is_liveness(&timeline.trace.footer.verdict) && !is_first_schema {
-        remarks.extend(elections(scene, focus));
-    }
-    let now = timeline.events[focus].t;
-    for band in faults::bands(timeline) {
-        if band.is_in_force(focus) {
-            let label = phrases::plain(&band.label);
-            let node = band.lanes.first().map_or_else(String::new, |lane| name(*lane));
-            let label = match &*band.kind {
-                "cut" => format!("cut {label}"),
-                "crash" => format!("{node} is down"),
-                "pause" => format!("{node} is paused"),
-                _ => label,
-            };
-            remarks.push(format!("{label}, for the last {}", span(now - band.from)));
-        }
-    }
-    remarks.extend(configurations(scene, focus, &name));
-    remarks.extend(told.remarks.iter().cloned());
-    remarks.extend(differing(scene, focus, &name));
-    if let Some(answer) = served(timeline, &scene.units, focus).filter(|_| told.has_cause) {
-        remarks.push(answer);
-    }
-    if is_first_schema {
-        remarks.extend(first_schema::caveats(timeline, focus));
-    }
-    remarks
-}
-
-/// Describes the nodes' configurations if they differ, or if the failure is about members and not every node simply
-/// votes.
-fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
-    let sorted = |nodes: &[u64]| {
-        let mut nodes = nodes.to_vec();
-        nodes.sort_unstable();
-        nodes
-    };
-    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
-    for (node, life) in scene.lives.iter().enumerate() {
-        let is_up = !matches!(
-            scene.state(node, focus).stand,
-            DisplayStatus::Crashed | DisplayStatus::Absent
-        );
-        if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
-            let named = [&members.voters, &members.outgoing, &members.learners].map(|nodes| sorted(nodes));
-            let (_, nodes) = of_nodes.entry(named).or_insert_with(|| (members, Vec::new()));
-            nodes.push(node);
-        }
-    }
-    let is_plain = |[voters, outgoing, _]: &[Vec<u64>; 3]| voters.len() == scene.lives.len() && outgoing.is_empty();
-    let matters = scene.past(focus).is_about(Ingredient::Members) && !of_nodes.keys().all(is_plain);
-    if of_nodes.len() < 2 && !matters {
-        return Vec::new();
-    }
-    let told = of_nodes.into_values().map(|(members, nodes)| {
-        let uses = if nodes.len() == 1 { "uses" } else { "use" };
-        // Nodes may have the same members from different entries or snapshots.
-        let index = |node: &usize| scene.lives[*node].members_at(focus).map(|members| members.index);
-        let origin = match nodes.iter().all(|node| index(node) == Some(members.index)) {
-            true => format!("the configuration of entry {}", members.index),
-            false => "the same members".to_owned(),
-        };
-        let names: Vec<String> = nodes.into_iter().map(name).collect();
-        format!("{} {uses} {origin}: {}", listed(&names), phrases::members(members))
-    });
-    told.collect()
-}
-
-/// Returns the system's own name for a leader, if it has one.
-fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
-    let states = scene.lives.iter().flat_map(|life| &life.states);
-    let mut own = states.filter_map(|(_, state)| state.own);
-    own.find(|own| own.primary).map(|own| own.word)
-}
-
-fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {
-    let state = scene.state(node, focus);
-    let states = &scene.lives[node].states;
-    let known = states.partition_point(|(row, _)| *row <= focus);
-    let since = states[..known]
-        .iter()
-        .rev()
-        .take_while(|(_, then)| then.leads() && then.epoch() == state.epoch())
-        .map(|(row, _)| scene.timeline.events[*row].t)
-        .last();
-    let now = scene.timeline.events[focus].t;
-    let mut said = Vec::new();
-    match state.own {
-        Some(own) if scene.tells.epochs => said.push(format!("epoch {}", own.epoch)),
-        Some(_) => {}
-        None => said.push(format!("term {}", state.term)),
-    }
-    let since = since.map(|since| now.saturating_sub(since)).filter(|since| *since > 0);
-    said.extend(since.map(|since| format!("for {}", span(since))));
-    if scene.tells.log {
-        said.push(format!("committed up to {}", state.commit));
-    }
-    format!("{} ({})", scene.timeline.lanes[node], said.join(", "))
-}
-
-/// The maximum number of entries compared below the commit index.
-const COMPARED_MAX: u64 = 10_000;
-
-/// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
-/// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
-/// run.
-fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
-    let all = 0..scene.lives.len();
-    let commit = |node: usize| scene.state(node, focus).commit;
-    let Some(best) = all.clone().max_by_key(|node| (commit(*node), std::cmp::Reverse(*node))) else {
-        return Vec::new();
-    };
-    let term = |node: usize, index: u64| term_at(scene.lives[node].log_at(focus)?, index);
-    let first = |other: usize, until: u64| {
-        let from = until.saturating_sub(COMPARED_MAX).max(1);
-        (from..=until)
-            .filter_map(|index| Some((index, term(other, index)?, term(best, index)?)))
-            .find(|(_, own, right)| own != right)
-    };
-    let remark = |other: usize| {
-        let both = commit(other).min(commit(best));
-        if let Some((index, own, right)) = first(other, both) {
-            return Some(format!(
-                "{} has committed entry {index} of term {own}, and {} one of term {right} there",
-                name(other),
-                name(best)
-            ));
-        }
-        if scene.timeline.passed() {
-            return None;
-        }
-        let (index, own, right) = first(other, commit(best).min(scene.state(other, focus).last))?;
-        Some(format!(
-            "{} has entry {index} of term {own}, not committed; {} has committed one of term {right} there",
-            name(other),
-            name(best)
-        ))
-    };
-    all.filter(|other| *other != best).filter_map(remark).collect()
-}
-
-/// If the explained event is a response, says which node sent it.
-fn served(timeline: &Timeline<'_>, units: &Steps<'_, '_>, focus: Row) -> Option<String> {
-    let root = timeline.events[units.root(focus)];
-    (root.kind == "response").then_some(())?;
-    let sent = timeline.causes[units.root(focus)]?;
-    let server: &TraceEvent = timeline.events[sent];
-    let from = place(server)?;
-    Some(format!(
-        "{from} sent this response {} earlier",
-        span(root.t.saturating_sub(server.t))
-    ))
 }

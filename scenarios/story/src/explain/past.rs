@@ -28,6 +28,12 @@ impl<'s> Past<'s> {
         self.scene.units.ingredients.contains(&ingredient)
     }
 
+    /// Returns whether the explained step is the one at which the run failed.
+    pub(crate) fn is_failure(self) -> bool {
+        let root = |row| self.scene.units.root(row);
+        self.scene.timeline.failed() && self.scene.focus().map(root) == Some(root(self.focus))
+    }
+
     pub(crate) fn event(self, row: Row) -> &'s TraceEvent {
         self.scene.timeline.events[row]
     }

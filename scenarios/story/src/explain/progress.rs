@@ -1,5 +1,5 @@
 //! Where a cluster is stuck: a campaign that fails, a member that stays behind, a request that is never answered, or a
-//! leader that gives up.
+//! leader that is silent, has committed nothing yet or gives up.
 
 use super::elections;
 use super::evidence::Evidence;
@@ -107,6 +107,44 @@ pub(crate) fn unanswered(past: Past<'_>, members: &BTreeSet<usize>) -> Option<Ev
     let (name, seq, age) = (past.name(node), past.event(row).seq, past.age(row));
     let remark = format!("{name} has not answered request #{seq}, which arrived {age} ago");
     Some(Evidence::new(round_trips(past, row), Some(remark)))
+}
+
+/// Describes a node's last message to a peer before the explained step, and whether the peer has been heard since.
+pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
+    let root = past.scene.units.root(past.focus);
+    // If the step handles a message, its own sentence says how the exchange stands.
+    (past.event(root).kind == "timer").then_some(())?;
+    let mut sends = past.until(root).since_start(node, &["send"]);
+    let sent = sends.find(|row| past.peer_of(*row) == Some(peer))?;
+    let heard = past.received(node, peer).next().filter(|row| *row > sent);
+    let (name, other) = (past.name(node), past.name(peer));
+    let since = match heard {
+        Some(row) => format!("and heard from it {} (#{})", past.ago(row), past.event(row).seq),
+        None => "and has not heard from it since".to_owned(),
+    };
+    let step = past.event(past.scene.units.root(sent)).seq;
+    let remark = format!(
+        "before this step, {name} last sent {other} a message {} (#{step}), {since}",
+        past.ago(sent)
+    );
+    Some(Evidence::new(heard.into_iter().chain([sent]), Some(remark)))
+}
+
+/// Reports a leader that has committed none of the entries of its own term.
+pub(crate) fn uncommitted_term(past: Past<'_>, node: usize) -> Option<Evidence> {
+    let state = past.state(node);
+    let log = past.scene.lives[node].log_at(past.focus).filter(|_| state.leads())?;
+    let own = log.terms.iter().position(|(term, _)| *term == state.term)?;
+    let before = own.checked_sub(1).map_or(log.start.index, |span| log.terms[span].1);
+    // If the log starts within this term, an entry of the term is in the snapshot, and so is committed.
+    (state.commit <= before && log.start.term != state.term).then_some(())?;
+    let remark = format!(
+        "{} has committed nothing in its own term, which begins at entry {}: its commit index is {}",
+        past.name(node),
+        before.saturating_add(1),
+        state.commit
+    );
+    Some(Evidence::new([], Some(remark)))
 }
 
 /// Describes the circumstances if a leader steps down in this step without entering a later term.

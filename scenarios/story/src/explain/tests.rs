@@ -1,3 +1,6 @@
+mod causes;
+mod wording;
+
 use super::*;
 use crate::timeline::tests::{STALE, traced, untraced, written};
 use squall_engine::system::PlantedBug;

@@ -239,7 +239,7 @@ fn cut(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
             .collect();
         let clients = side.len() - nodes.len();
         let more = if clients > 0 {
-            format!(" +{clients} clients")
+            format!(" +{}", squall_base::text::counted(clients as u64, "client"))
         } else {
             String::new()
         };

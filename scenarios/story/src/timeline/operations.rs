@@ -5,6 +5,7 @@
 //! trace's history has the same operations as the run's, in the same order.
 
 use super::{Row, Timeline};
+use crate::values;
 use checker::history::{self, History, Op, Output};
 use serde_json::Value;
 use simulator::TraceEvent;
@@ -155,6 +156,9 @@ fn shown(value: &Value) -> String {
         let (head, length) = text.rsplit_once("… (").unwrap_or((text, ""));
         return format!("{:?} ({length}", format!("{head}…"));
     }
+    if value.is_object() || value.is_array() || value.is_null() {
+        return values::describe(value, 2 * SHOWN);
+    }
     let text = value
         .as_str()
         .map_or_else(|| value.to_string(), |text| format!("{text:?}"));
@@ -188,6 +192,9 @@ pub(crate) fn asked(operation: &Value) -> String {
         Some(key) => format!(" k{key}"),
         None => format!(" {}", shown(key)),
     });
+    if let Some(words) = describe_order(name, operation).or_else(|| describe_call(&key, operation)) {
+        return words;
+    }
     let others = fields
         .iter()
         .filter(|(field, _)| !["op", "key"].contains(&field.as_str()));
@@ -195,8 +202,6 @@ pub(crate) fn asked(operation: &Value) -> String {
         .map(|(field, value)| match field.as_str() {
             "value" | "from" => shown(value),
             "to" if name == "cas" => format!("→ {}", shown(value)),
-            "to" | "node" if value.is_u64() && !fields.contains_key("key") => format!("{field} n{value}"),
-            "voters" | "learners" => format!("{field} {}", nodes(value)),
             _ => format!("{field} {}", shown(value)),
         })
         .collect();
@@ -204,14 +209,40 @@ pub(crate) fn asked(operation: &Value) -> String {
     format!("{name}{key}{gap}{}", others.join(" "))
 }
 
-/// Formats a list of node ids as names.
-fn nodes(list: &Value) -> String {
-    let nodes = list.as_array().into_iter().flatten().map(|node| format!("n{node}"));
-    let nodes: Vec<String> = nodes.collect();
-    if nodes.is_empty() {
-        return "none".to_owned();
-    }
-    nodes.join(" ")
+/// Describes an operator's command, or returns `None` for any other operation.
+fn describe_order(name: &str, order: &Value) -> Option<String> {
+    let node = |field: &str| Some(format!("n{}", order[field].as_u64()?));
+    let nodes = |field: &str| {
+        let nodes = order[field].as_array()?.iter().filter_map(Value::as_u64);
+        Some(nodes.map(|node| format!("n{node}")).collect::<Vec<_>>())
+    };
+    let group = |nodes: Vec<String>, noun: &str| match &nodes[..] {
+        [] => format!("no {noun}s"),
+        [only] => format!("the {noun} {only}"),
+        several => format!("the {noun}s {}", several.join(" ")),
+    };
+    Some(match name {
+        "change" => format!(
+            "change to {} and {}",
+            group(nodes("voters")?, "voter"),
+            group(nodes("learners")?, "learner")
+        ),
+        "join" if order["learner"] == true => format!("add {} as a learner", node("node")?),
+        "join" => format!("add {} as a voter", node("node")?),
+        "leave" => format!("remove {}", node("node")?),
+        "transfer" => format!("transfer the leadership to {}", node("to")?),
+        _ => return None,
+    })
+}
+
+/// Describes a call on an object, such as `enqueue 3 on queue k1`. `key` begins with a space.
+fn describe_call(key: &str, operation: &Value) -> Option<String> {
+    let (object, call) = operation["call"].as_object()?.iter().next()?;
+    let call = match call.as_object().and_then(|call| call.iter().next()) {
+        Some((name, arguments)) => format!("{name} {}", shown(arguments)),
+        None => call.as_str()?.to_owned(),
+    };
+    Some(format!("{call} on {object}{key}"))
 }
 
 pub(crate) fn answered(reply: &Value) -> String {
@@ -228,6 +259,17 @@ pub(crate) fn answered(reply: &Value) -> String {
 /// Describes an object's response.
 fn object_answer(answer: &Value) -> String {
     match answer.as_object().and_then(|fields| fields.iter().next()) {
+        // A list of data is tagged item by item.
+        Some((_, Value::Array(items))) => {
+            let untag = |item: &Value| {
+                item.as_object()
+                    .and_then(|tagged| tagged.values().next())
+                    .unwrap_or(item)
+                    .clone()
+            };
+            shown(&items.iter().map(untag).collect())
+        }
+        Some((_, inner @ (Value::Object(_) | Value::String(_)))) => object_answer(inner),
         Some((_, inner)) => shown(inner),
         None => answer.as_str().map_or_else(|| shown(answer), str::to_owned),
     }

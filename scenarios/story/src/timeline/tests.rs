@@ -209,7 +209,7 @@ fn a_fault_lasts_from_its_event_to_the_one_that_ends_it() {
         bands,
         [
             ("n0 crash".to_owned(), 10, 20, vec![0]),
-            ("n0 ⇥ n1 +1 clients".to_owned(), 12, 30, vec![0]),
+            ("n0 ⇥ n1 +1 client".to_owned(), 12, 30, vec![0]),
             ("n1 pause".to_owned(), 15, 100, vec![1]),
         ]
     );

@@ -12,6 +12,9 @@ use checker::linearizability::{OperationLine, Options, Refusal, Report, Verdict}
 use simulator::trace::events::{HistoryChecked, HistoryVerdict};
 use simulator::{ClientOf, Process, World};
 
+/// The width at which a refusal is recorded. Whoever shows it wraps it, for a width that is not known here.
+const UNWRAPPED: usize = usize::MAX;
+
 /// The maximum number of search steps.
 const STEPS_MAX: u64 = 2_000_000;
 
@@ -55,7 +58,7 @@ impl<'s> Judgement<'s> {
             event: self.seen.end(stuck),
             time: self.seen.history.operation(stuck).returned,
             operations: self.calls(std::iter::once(stuck).chain(others)),
-            details: refusal.to_string(),
+            details: refusal.text(UNWRAPPED),
             ..Failure::new(FailureKind::Safety, LINEARIZABLE, self.model.name(), message)
         }
     }
@@ -94,7 +97,7 @@ impl<'s> Judgement<'s> {
                 core: lines(&refusal.core),
                 context: lines(&refusal.context),
                 sentence: refusal.sentence.clone(),
-                details: refusal.to_string(),
+                details: refusal.text(UNWRAPPED),
                 ..told
             },
             Verdict::Unknown(unfinished) => HistoryChecked {

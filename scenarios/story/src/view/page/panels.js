@@ -220,7 +220,7 @@ function changeTable(life, row) {
   const at = lifeAt(life, row), here = at >= 0 && life.row[at] === row;
   const before = here ? at - 1 : at;
   const { tells } = view.data;
-  const columns = [[tells.roles && !tells.words ? "role" : "stand", "stand", true], ["epoch", "epoch", tells.epochs], ["term", "term", tells.roles], ["vote", "vote", tells.roles],
+  const columns = [[tells.roles && !tells.words ? "role" : "status", "stand", true], ["epoch", "epoch", tells.epochs], ["term", "term", tells.roles], ["vote", "vote", tells.roles],
     ["commit", "commit", tells.log], ["applied", "applied", tells.log], ["last entry", "last", tells.log], ["snapshot", "snapshot", tells.log]].filter(([, , told]) => told);
   const text = (column, index) => {
     if (index < 0) return "–";

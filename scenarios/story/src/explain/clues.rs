@@ -1,0 +1,187 @@
+//! Finds the steps that may show a mistake in any protocol, from the shape of the trace alone.
+//!
+//! The causal chain has only the last message before each step. A node that went wrong usually did so on something
+//! that it had heard, written or decided before: the other replies of a quorum, the same message a second time, a value
+//! that it took in, or a write that a crash undid.
+
+use super::evidence::Evidence;
+use super::ingredients;
+use super::narrative::{Involved, last_hops};
+use super::past::Past;
+use super::phrases;
+use super::steps::listed;
+use super::suspects::{Suspects, has_text};
+use crate::timeline::Row;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// The maximum number of a node's steps that are searched for a suspect, counted from the explained one.
+const SEARCHED_MAX: usize = 5_000;
+/// The maximum number of other replies to one request, and of earlier copies of one message.
+const REPLIES_MAX: usize = 4;
+/// The number of hops by which a value is followed back from the step that took it in.
+const VALUE_HOPS: usize = 2;
+
+/// Collects the clues. `cast` holds the nodes involved, and `told` the steps that the story has so far.
+pub(crate) fn find(
+    past: Past<'_>,
+    suspects: &Suspects,
+    named: &Involved,
+    cast: &BTreeSet<usize>,
+    told: &BTreeSet<Row>,
+) -> Evidence {
+    let mut found = Evidence::default();
+    let root = past.scene.units.root(past.focus);
+    found.add(repetition(past, root));
+    found.add(insistence(past, root).filter(|_| past.is_failure()));
+    for &node in cast {
+        found.events.extend(lost_writes(past, node));
+    }
+    let is_known =
+        |violated: &simulator::trace::events::Violated| !ingredients::of_property(&violated.property).is_empty();
+    if past.is_failure() && !past.scene.violated.as_ref().is_some_and(is_known) {
+        found.events.extend(precedent(past, root));
+    }
+    // The reports of a replicated log say more than its messages do, and `narrative` has followed them.
+    if past.scene.tells.log {
+        return found;
+    }
+    for &node in cast {
+        let is_named = named.nodes.contains(&node);
+        found.events.extend(follow_suspects(past, suspects, node, is_named));
+    }
+    for &step in told.iter().filter(|step| **step <= past.focus) {
+        found.events.extend(other_replies(past, step));
+    }
+    found
+}
+
+/// Reports that the message of this step had arrived before, since the node last acted on its own or changed its role.
+fn repetition(past: Past<'_>, root: Row) -> Option<Evidence> {
+    let (event, node) = (past.event(root), past.node_of(root)?);
+    (event.kind == "deliver").then_some(())?;
+    let before = past.until(root);
+    let since = before.latest(node, &["timer", "role", "stand", "restart"]).next();
+    let arrivals = before
+        .received(node, past.peer_of(root)?)
+        .take_while(|row| Some(*row) > since);
+    let content = event.fields.value("message")?;
+    let copies = arrivals.filter(|row| past.event(*row).fields.value("message").as_ref() == Some(&content));
+    let copies: Vec<Row> = copies.collect();
+    (copies.len() > 1).then_some(())?;
+    let shown = &copies[..copies.len().min(REPLIES_MAX)];
+    let numbers: Vec<String> = shown
+        .iter()
+        .rev()
+        .map(|row| format!("#{}", past.event(*row).seq))
+        .collect();
+    let remark = format!(
+        "{} received an identical {} from {} {}{} {}",
+        past.name(node),
+        phrases::plain(&event.fields.text("type")?),
+        past.name(past.peer_of(root)?),
+        if copies.len() == 2 {
+            "twice".to_owned()
+        } else {
+            format!("{} times", copies.len())
+        },
+        if shown.len() < copies.len() {
+            ", most recently in"
+        } else {
+            ", in"
+        },
+        listed(&numbers)
+    );
+    let sends = shown.iter().filter_map(|row| past.scene.timeline.causes[*row]);
+    Some(Evidence::new(shown.iter().copied().chain(sends), Some(remark)))
+}
+
+/// Reports that this step answers a reply by sending the very request to which it was the reply.
+fn insistence(past: Past<'_>, root: Row) -> Option<Evidence> {
+    let units = &past.scene.units;
+    let request = find_request(past, root)?;
+    // Two messages count as the same if they read the same: a request may get a new serial number each time.
+    let words = |row: Row| phrases::name_message(past.event(row), &units.ingredients);
+    let is_again = |row: &Row| {
+        past.event(*row).kind == "send" && past.peer_of(*row) == past.peer_of(root) && words(*row) == words(request)
+    };
+    units.members(root).find(is_again)?;
+    let remark = format!(
+        "{} sent {} {} in #{}, and on getting the reply to that, sends it again",
+        past.name(past.node_of(root)?),
+        past.name(past.peer_of(root)?),
+        words(request),
+        past.event(units.root(request)).seq
+    );
+    Some(Evidence::new([request], Some(remark)))
+}
+
+/// Returns the last step in which the node handled the same kind of event, which shows what it does otherwise.
+fn precedent(past: Past<'_>, root: Row) -> Option<Row> {
+    let (event, node) = (past.event(root), past.node_of(root)?);
+    let is_alike = |row: &Row| {
+        let other = past.event(*row);
+        *row < root && other.kind == event.kind && other.fields.text("type") == event.fields.text("type")
+    };
+    past.since_start(node, &["timer", "deliver", "request"]).find(is_alike)
+}
+
+/// Returns a node's last crash if it lost or tore writes, and the first and the last of those writes.
+fn lost_writes(past: Past<'_>, node: usize) -> Vec<Row> {
+    let Some(crash) = past.latest(node, &["crash"]).next() else {
+        return Vec::new();
+    };
+    let losses = past.scene.units.members(crash).map(|row| past.event(row));
+    let losses = losses.filter(|event| matches!(&*event.kind, "lost" | "torn"));
+    let writes: BTreeSet<u64> = losses.filter_map(|event| event.fields.number("write")).collect();
+    let ends = writes.first().into_iter().chain(writes.last());
+    let rows = ends.filter_map(|seq| past.scene.row_of(*seq).ok());
+    rows.chain(writes.first().map(|_| crash)).collect()
+}
+
+/// Returns the steps in which a node first heard of each suspect text and, if the violation names the node, the last
+/// steps whose messages had a suspect number.
+fn follow_suspects(past: Past<'_>, suspects: &Suspects, node: usize, is_named: bool) -> Vec<Row> {
+    let arrivals = past.latest(node, &["deliver", "request"]).take(SEARCHED_MAX);
+    let content = |row: Row| Some((row, past.event(row).fields.value("message")?));
+    let arrivals: Vec<(Row, Value)> = arrivals.filter_map(content).collect();
+    let mut rows = Vec::new();
+    for text in &suspects.texts {
+        let first = arrivals.iter().rfind(|(_, message)| has_text(message, text));
+        if let Some((row, _)) = first {
+            let (chain, _) = past.scene.units.chain(*row, false);
+            rows.extend(last_hops(past.scene, chain, VALUE_HOPS));
+        }
+    }
+    let numbered = arrivals
+        .iter()
+        .filter(|(_, message)| is_named && suspects.has_number(message));
+    rows.extend(numbered.map(|(row, _)| *row).take(2));
+    rows
+}
+
+/// If this step handles a reply, returns the node's send of the request.
+fn find_request(past: Past<'_>, root: Row) -> Option<Row> {
+    let (causes, units) = (&past.scene.timeline.causes, &past.scene.units);
+    let sent_for = |step: Row| causes[step].filter(|_| past.event(step).kind == "deliver");
+    let mut replied = units.root(sent_for(root)?);
+    // The peer may have waited for its disk.
+    if past.event(replied).kind == "sync" {
+        replied = units.root(causes[replied]?);
+    }
+    sent_for(replied).filter(|request| past.node_of(*request) == past.node_of(root))
+}
+
+/// If this step handles a reply, returns the earlier replies to the same broadcast, which complete its quorum.
+fn other_replies(past: Past<'_>, root: Row) -> Vec<Row> {
+    let broadcast = |arrival: Row| Some(past.scene.units.root(find_request(past, arrival)?));
+    let Some((node, asked)) = past.node_of(root).zip(broadcast(root)) else {
+        return Vec::new();
+    };
+    let arrivals = past
+        .until(root)
+        .latest(node, &["deliver"])
+        .take_while(|row| *row > asked);
+    let others = arrivals.filter(|row| *row != root && broadcast(*row) == Some(asked));
+    others.take(REPLIES_MAX).collect()
+}

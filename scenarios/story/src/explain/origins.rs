@@ -1,0 +1,104 @@
+//! Where a node's state came from, and what it gave up too soon: snapshots, and the compactions that rest on them.
+//!
+//! A node that installs a snapshot inherits whatever its maker put in or left out, so the story follows the snapshot
+//! back to the step that took it.
+
+use super::evidence::Evidence;
+use super::past::Past;
+use super::steps::Steps;
+use crate::timeline::Row;
+use simulator::trace::events::{Recovered, TypedEvent};
+use std::collections::BTreeSet;
+
+/// Says where the state machines of these nodes got their state, unless they all applied every entry themselves.
+pub(crate) fn trace_states(past: Past<'_>, nodes: &[usize]) -> Vec<Evidence> {
+    let origins: Vec<Option<Evidence>> = nodes.iter().map(|node| trace_snapshot(past, *node)).collect();
+    if origins.iter().all(Option::is_none) {
+        return Vec::new();
+    }
+    let by_itself = |node: usize| {
+        let state = past.state(node);
+        let remark = format!(
+            "{} built its state from the log alone, with no snapshot",
+            past.name(node)
+        );
+        // The first schema of traces does not say what a node recovered.
+        let is_known = state.is_up() && !past.scene.timeline.trace.header.is_first_schema();
+        Evidence::new([], (is_known && state.applied > 0).then_some(remark))
+    };
+    let origins = origins.into_iter().zip(nodes);
+    origins
+        .map(|(origin, node)| origin.unwrap_or_else(|| by_itself(*node)))
+        .collect()
+}
+
+/// Follows the snapshot from which a node last restored its state, if it did.
+fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
+    let row = past.since_start(node, &["install", "recovered"]).next()?;
+    let (event, step) = (past.event(row), past.scene.units.root(row));
+    let (index, holder, how) = match Recovered::read(event) {
+        Some(recovered) => (recovered.snapshot.index, Some(node), "read from its disk"),
+        None => (event.fields.number("index")?, past.peer_of(step), "installed"),
+    };
+    (index > 0).then_some(())?;
+    let taken = holder.and_then(|holder| {
+        let mut snapshots = past.until(row).latest(holder, &["snapshot"]);
+        let taken = snapshots.find(|row| past.event(*row).fields.number("index") == Some(index))?;
+        Some((holder, past.scene.units.root(taken)))
+    });
+    let maker = taken.map_or_else(String::new, |(holder, taken)| {
+        format!("; {} took it in #{}", past.name(holder), past.event(taken).seq)
+    });
+    let remark = format!(
+        "{}'s state rests on a snapshot up to entry {index}, which it {how} in #{}{maker}",
+        past.name(node),
+        past.event(step).seq
+    );
+    Some(Evidence::new(
+        taken.map(|(_, row)| row).into_iter().chain([row]),
+        Some(remark),
+    ))
+}
+
+/// Returns whether this event is a compaction, and the node has completed no sync since it took its latest snapshot.
+pub(crate) fn is_compacted_early(steps: &Steps<'_, '_>, row: Row) -> bool {
+    let events = &steps.timeline.events;
+    let compaction = events[row];
+    // A node may report its snapshot only when the disk has it.
+    if compaction.kind != "compact" || matches!(&*events[steps.root(row)].kind, "sync" | "worked" | "restart") {
+        return false;
+    }
+    let own = events[..row].iter().rev().filter(|event| event.node == compaction.node);
+    let mut marks = own.filter(|event| matches!(&*event.kind, "snapshot" | "sync" | "restart"));
+    // An earlier snapshot, which is durable, may be all that the compaction needs.
+    let is_needed = |index| {
+        let own = events[..row].iter().rev().filter(|event| event.node == compaction.node);
+        let mut earlier = own
+            .filter(|event| matches!(&*event.kind, "snapshot" | "install"))
+            .skip(1);
+        earlier.next().and_then(|event| event.fields.number("index")) < index
+    };
+    marks.next().is_some_and(|event| event.kind == "snapshot") && is_needed(compaction.fields.number("index"))
+}
+
+/// Finds the last compaction that did not wait for its snapshot and that covers one of these entries, or that the
+/// node's last crash followed. That of `node` comes first, but a peer's shows what the same code does.
+pub(crate) fn early_compaction(past: Past<'_>, node: usize, entries: &BTreeSet<u64>) -> Option<Evidence> {
+    let crashed = past.latest(node, &["crash"]).next();
+    let of = |other: usize| {
+        let matters = |row: &Row| {
+            let index = past.event(*row).fields.number("index");
+            entries.first().is_some_and(|entry| Some(*entry) <= index) || other == node && Some(*row) < crashed
+        };
+        let row = past.latest(other, &["compact"]).find(matters)?;
+        is_compacted_early(&past.scene.units, row).then_some((other, row))
+    };
+    let (other, row) = std::iter::once(node).chain(past.nodes()).find_map(of)?;
+    let remark = format!(
+        "{} discarded its entries up to {} in #{}, without waiting for a sync of the snapshot that replaces them",
+        past.name(other),
+        past.event(row).fields.number("index")?,
+        past.event(past.scene.units.root(row)).seq
+    );
+    Some(Evidence::new([row], Some(remark)))
+}

@@ -1,0 +1,111 @@
+//! Describes the faults that are injected into the network, the disks and the clocks.
+
+use super::{FOREVER, span, text};
+use crate::timeline::Timeline;
+use crate::timeline::faults::label;
+use serde_json::Value;
+use simulator::TraceEvent;
+
+/// Describes the start or the end of a fault, or returns `None` for any other event.
+pub(super) fn describe(timeline: &Timeline<'_>, event: &TraceEvent) -> Option<String> {
+    Some(match &*event.kind {
+        "cut" => format!("the network is cut: {}", label(timeline, event)),
+        "mend" => match begun(timeline, event, "cut") {
+            Some(cut) => format!("the cut {} ends", label(timeline, cut)),
+            None => "a cut of the network ends".to_owned(),
+        },
+        "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
+        "disk" => disk_fault(event.fields.get("fault")),
+        "restore" => "impaired links are restored".to_owned(),
+        "heal" => "all faults end".to_owned(),
+        "skip" => skipped(text(event, "reason")).to_owned(),
+        "release" => match begun(timeline, event, "hold-links") {
+            Some(hold) => add_verb(&label(timeline, hold), " held back", " no longer"),
+            None => "held messages are released".to_owned(),
+        },
+        "clock" => clock_fault(event),
+        "hold-links" => add_verb(&label(timeline, event), " held back", ""),
+        "impair-links" => add_verb(&label(timeline, event), " impaired", ""),
+        "network" => "the network's loss, delay and duplication change".to_owned(),
+        "replay-old" => "the network delivers old messages again".to_owned(),
+        "settings" => "gets new settings for its next start".to_owned(),
+        _ => return None,
+    })
+}
+
+/// Makes a sentence of a label such as `links of n1 impaired`, by putting a verb and `adverb` before its `participle`.
+fn add_verb(label: &str, participle: &str, adverb: &str) -> String {
+    let is_one = label.starts_with("one ") || label.starts_with("link ");
+    let verb = if is_one { "is" } else { "are" };
+    label.replacen(participle, &format!(" {verb}{adverb}{participle}"), 1)
+}
+
+/// Returns the event that started the fault which `event` ends: the latest earlier one of this kind with the same id.
+fn begun<'t>(timeline: &'t Timeline<'_>, event: &TraceEvent, kind: &str) -> Option<&'t TraceEvent> {
+    let id = Timeline::number(event, "id")?;
+    let is_it =
+        |begun: &&&TraceEvent| begun.kind == kind && begun.seq < event.seq && Timeline::number(begun, "id") == Some(id);
+    timeline.events.iter().rev().find(is_it).copied()
+}
+
+/// Describes why a planned fault had no effect.
+fn skipped(reason: &str) -> &'static str {
+    match reason {
+        "no-target" => "a planned fault finds no target",
+        "too-many-down" => "a planned fault does nothing, as too many nodes are down",
+        "already-so" => "a planned fault changes nothing",
+        "nothing-settled" => "a planned fault finds nothing on the disk that may decay",
+        _ => "a planned fault does nothing",
+    }
+}
+
+/// Describes the rate of a clock that drifts by so many parts per million.
+pub(crate) fn rate(ppm: i64) -> String {
+    let way = if ppm > 0 { "fast" } else { "slow" };
+    match ppm.unsigned_abs() {
+        0 => "exact".to_owned(),
+        size @ ..1_000 => format!("{size} ppm {way}"),
+        size => format!("{}.{:02} % {way}", size / 10_000, size % 10_000 / 100),
+    }
+}
+
+/// Describes a clock fault.
+fn clock_fault(event: &TraceEvent) -> String {
+    let signed = |field| event.fields.get(field).and_then(Value::as_i64);
+    match (text(event, "action"), signed("by"), signed("ppm")) {
+        (_, Some(by @ ..0), _) => format!("its clock jumps back by {}", span(by.unsigned_abs())),
+        (_, Some(by), _) => format!("its clock jumps ahead by {}", span(by.unsigned_abs())),
+        (_, _, Some(0)) => "its clock runs at the true rate".to_owned(),
+        (_, _, Some(ppm)) => format!("its clock starts to run {}", rate(ppm)),
+        ("clock-freeze", ..) => "its clock freezes".to_owned(),
+        ("clock-thaw", ..) => "its clock runs again".to_owned(),
+        _ => "its clock changes".to_owned(),
+    }
+}
+
+/// Describes a disk fault.
+fn disk_fault(fault: Option<&Value>) -> String {
+    let (name, lasts) = match fault {
+        Some(Value::String(name)) => (name.as_str(), None),
+        Some(Value::Object(fault)) => fault.iter().next().map_or(("", None), |(name, how)| {
+            (name.as_str(), how.get("lasts").and_then(Value::as_u64))
+        }),
+        _ => ("", None),
+    };
+    let what = match name {
+        "error" => "its disk fails every sync",
+        "full" => "its disk is full",
+        "stall" => "its disk stalls",
+        "lie" => "its disk falsely reports writes as durable",
+        "rot" => "bits flip on its disk",
+        "rot-tail" => "bits flip near the end of its file",
+        "unreadable" => "a sector of its disk cannot be read any more",
+        "misdirect" => "its disk will put the next write in the wrong place",
+        _ => "its disk has a fault",
+    };
+    match lasts {
+        Some(FOREVER..) => format!("{what} from now on"),
+        Some(lasts) => format!("{what} for {}", span(lasts)),
+        None => what.to_owned(),
+    }
+}

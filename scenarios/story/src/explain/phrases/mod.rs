@@ -1,0 +1,360 @@
+//! Describes events as phrases whose subject is the node or client where the event happened.
+//!
+//! Traces are untrusted: missing data is omitted and control characters are removed.
+
+mod faults;
+mod messages;
+
+pub(crate) use faults::rate;
+pub(crate) use messages::name_message;
+
+use super::ingredients::Ingredient;
+use crate::timeline::state::ActiveMembers;
+use crate::timeline::{Row, Timeline, operations, place};
+use crate::values;
+use messages::{answer, reply, request};
+use serde_json::Value;
+use simulator::TraceEvent;
+use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Truncate, TypedEvent};
+
+/// The maximum length of an event's description, in characters.
+const TEXT_MAX: usize = 220;
+
+/// No run lasts this many nanoseconds, which are 146 years. A time from here on means "never".
+const FOREVER: u64 = 1 << 62;
+
+/// Where a message carries its heartbeat round.
+pub(crate) const ROUND: &str = "/body/stamp/round";
+/// Where an acknowledgement carries the last entry that it covers.
+pub(crate) const MATCH_INDEX: &str = "/body/match_index";
+
+/// Returns the number at a JSON pointer in an event's message, without keeping the parsed message in memory.
+pub(crate) fn carried(event: &TraceEvent, pointer: &str) -> Option<u64> {
+    event.fields.value("message")?.pointer(pointer)?.as_u64()
+}
+
+/// Returns whether an event's message has one of these types.
+pub(crate) fn is_message(event: &TraceEvent, types: &[&str]) -> bool {
+    event.fields.text("type").is_some_and(|name| types.contains(&&*name))
+}
+
+/// Makes text a single line of bounded length without control characters.
+pub(crate) fn plain(text: &str) -> String {
+    let mut out: String = text
+        .chars()
+        .take(TEXT_MAX)
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect();
+    if text.chars().nth(TEXT_MAX).is_some() {
+        out.push('…');
+    }
+    out
+}
+
+/// Formats a duration in nanoseconds to about three significant digits.
+pub fn span(ns: u64) -> String {
+    match ns {
+        0..1_000 => format!("{ns} ns"),
+        1_000..1_000_000 => format!("{}.{} µs", ns / 1_000, ns % 1_000 / 100),
+        1_000_000..1_000_000_000 => format!("{}.{} ms", ns / 1_000_000, ns % 1_000_000 / 100_000),
+        FOREVER.. => "more than a century".to_owned(),
+        _ => format!("{}.{:02} s", ns / 1_000_000_000, ns % 1_000_000_000 / 10_000_000),
+    }
+}
+
+fn text<'e>(event: &'e TraceEvent, field: &str) -> &'e str {
+    event.fields.get(field).and_then(Value::as_str).unwrap_or("?")
+}
+
+fn number(value: Option<&Value>) -> String {
+    value
+        .and_then(Value::as_u64)
+        .map_or_else(|| "?".to_owned(), |number| number.to_string())
+}
+
+/// Describes an event's effect, or returns `None` if it adds nothing to the description of its trigger.
+pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String> {
+    let field = |name: &str| number(event.fields.get(name));
+    let words = match &*event.kind {
+        "role" => {
+            let of = if text(event, "role") == "leader" { "of" } else { "in" };
+            format!("becomes {} {of} term {}", text(event, "role"), field("term"))
+        }
+        "stand" => {
+            let StatusChanged { word, epoch, .. } = StatusChanged::read(event)?;
+            match (word, epoch) {
+                (None, _) => "no longer has a status".to_owned(),
+                (Some(word), 0) => format!("is now {word}"),
+                (Some(word), epoch) => format!("is now {word}, epoch {epoch}"),
+            }
+        }
+        "vote" => {
+            let candidate = Timeline::number(event, "candidate");
+            let whom = match candidate {
+                Some(candidate) if event.node.map(u64::from) == Some(candidate) => "itself".to_owned(),
+                Some(candidate) => format!("n{candidate}"),
+                None => return Some(format!("forgets its vote of term {}", field("term"))),
+            };
+            format!("votes for {whom} in term {}", field("term"))
+        }
+        "append" => appends(&Append::read(event)?),
+        "truncate" => {
+            let Truncate { last, was } = Truncate::read(event)?;
+            match was.saturating_sub(last) {
+                1 => format!("removes its entry {was}"),
+                _ => format!("removes its entries {} to {was}", last.saturating_add(1)),
+            }
+        }
+        "compact" => format!(
+            "discards its entries up to {}, which its snapshot covers",
+            field("index")
+        ),
+        "recovered" => recovers(&Recovered::read(event)?, about)?,
+        "configuration" => acts_under(Configured::read(event)?)?,
+        "commit" => match (Timeline::number(event, "was"), Timeline::number(event, "index")) {
+            (Some(was), Some(index)) if was > index => {
+                format!("moves its commit index back from entry {was} to entry {index}")
+            }
+            _ => format!("commits up to entry {}", field("index")),
+        },
+        "lease" => match Timeline::number(event, "until") {
+            Some(FOREVER..) => "has a lease without end".to_owned(),
+            Some(until) => format!("has a lease until {} by its own clock", clock(until)),
+            None => "gives up its lease".to_owned(),
+        },
+        "install" => format!(
+            "installs a snapshot up to entry {} (term {})",
+            field("index"),
+            field("term")
+        ),
+        "snapshot" => format!("takes a snapshot up to entry {}", field("index")),
+        "invoke" => format!("invokes: {}", operation(event)),
+        "order" => format!("requests: {}", operation(event)),
+        "return" | "ordered" => format!("gets the result: {}", reply(event.fields.get("reply"))),
+        "violation" | "verdict" => format!("violates {}", text(event, "property")),
+        "torn" => format!(
+            "has a torn write: {} of {} bytes survive",
+            field("survived"),
+            field("len")
+        ),
+        "kept" if about.contains(&Ingredient::Disks) => format!("keeps an unsynced write of {} bytes", field("len")),
+        "lost" => format!("loses an unsynced write of {} bytes", field("len")),
+        "sync-fails" => format!("fails to sync its disk ({})", text(event, "error")),
+        "sync-lies" => "has a sync falsely reported as durable".to_owned(),
+        "rot" => format!("has corrupt data at byte {}", field("offset")),
+        "misdirected" => format!("has a write land in the wrong place, at byte {}", field("offset")),
+        "unreadable" => format!("cannot read its disk at byte {}", field("offset")),
+        "wiped" => "loses everything on its disk".to_owned(),
+        "send" if text(event, "to").starts_with('c') && event.node.is_some() => {
+            introduce(format!("answers {}", text(event, "to")), &answer(event))
+        }
+        "send" => sends(event)?,
+        _ => return None,
+    };
+    Some(plain(&words))
+}
+
+/// Describes a message between nodes if it carries a decision that no other event reports.
+fn sends(event: &TraceEvent) -> Option<String> {
+    let to = text(event, "to");
+    let body = event.fields.get("message").and_then(|message| message.get("body"));
+    let granted = body.and_then(|body| body.get("granted")).and_then(Value::as_bool);
+    Some(match (text(event, "type"), granted) {
+        ("pre-vote-reply", Some(true)) => format!("grants {to} its pre-vote"),
+        ("pre-vote-reply", Some(false)) => format!("refuses {to} its pre-vote"),
+        ("vote-reply", Some(false)) => format!("refuses {to} its vote"),
+        ("timeout-now", _) => format!("tells {to} to take over"),
+        _ => return None,
+    })
+}
+
+/// Formats a node's local time in seconds.
+pub(crate) fn clock(nanoseconds: u64) -> String {
+    if nanoseconds >= FOREVER {
+        return "the end of time".to_owned();
+    }
+    let (seconds, millis) = (nanoseconds / 1_000_000_000, nanoseconds / 1_000_000 % 1_000);
+    format!("{seconds}.{millis:03} s")
+}
+
+/// Describes the event that starts a step.
+pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -> String {
+    let event = timeline.events[row];
+    let from = || text(event, "from");
+    let words = match &*event.kind {
+        "boot" => "starts with an empty disk".to_owned(),
+        "restart" => format!(
+            "restarts from the {} bytes on its disk",
+            number(event.fields.get("bytes"))
+        ),
+        "crash" => "crashes".to_owned(),
+        "exit" => "exits on its own".to_owned(),
+        "pause" => "is paused".to_owned(),
+        "resume" => "resumes".to_owned(),
+        "timer" => "its timer expires".to_owned(),
+        "deliver" if event.fields.get("copy") == Some(&Value::Bool(true)) => {
+            format!(
+                "receives a network duplicate of {} from {}",
+                name_message(event, about),
+                from()
+            )
+        }
+        "deliver" => format!("receives {} from {}", name_message(event, about), from()),
+        "request" => introduce(
+            format!("receives a request from {}", from()),
+            &request(timeline, row, about),
+        ),
+        "response" => introduce(format!("receives a response from {}", from()), &answer(event)),
+        "drop" => format!(
+            "never receives {} from {}: lost ({})",
+            name_message(event, about),
+            from(),
+            text(event, "reason")
+        ),
+        "send" if event.client.is_some() => format!("sends {} to {}", request(timeline, row, about), text(event, "to")),
+        "send" => format!("sends {} to {}", name_message(event, about), text(event, "to")),
+        "duplicate" => "the network duplicates its message".to_owned(),
+        "sync" => "its disk completes a sync".to_owned(),
+        "sync-failed" => "learns that its disk has failed to write".to_owned(),
+        "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
+        "discard" => "discards the oldest part of its file".to_owned(),
+        "sync-start" => "starts a disk sync".to_owned(),
+        "write" => format!("writes {} bytes", number(event.fields.get("len"))),
+        "rename" => match event.fields.get("to").filter(|to| !to.is_null()) {
+            Some(to) => format!(
+                "renames its file {} to {}",
+                number(event.fields.get("from")),
+                number(Some(to))
+            ),
+            None => format!("removes its file {}", number(event.fields.get("from"))),
+        },
+        "renames-lost" => "finds that its file renames were lost".to_owned(),
+        "disk-mended" => "its disk works again".to_owned(),
+        "apply" => format!("applies entry {}", number(event.fields.get("index"))),
+        "worked" => "finishes a piece of background work".to_owned(),
+        "work" => "starts a piece of background work".to_owned(),
+        "kept" => format!("keeps an unsynced write of {} bytes", number(event.fields.get("len"))),
+        "hold" => format!("{} from {} is held back", text(event, "type"), from()),
+        "replay" => "the network sends an old message again".to_owned(),
+        "history" => "the history of the clients is checked".to_owned(),
+        _ => faults::describe(timeline, event)
+            .or_else(|| effect(event, about))
+            .unwrap_or_else(|| other(event)),
+    };
+    plain(&words)
+}
+
+fn appends(Append { last, was, terms }: &Append) -> String {
+    let mut before = *was;
+    let spans = terms.iter().map(|(term, last)| {
+        let first = std::mem::replace(&mut before, *last).saturating_add(1);
+        if first == *last {
+            format!("entry {first} (term {term})")
+        } else {
+            format!("entries {first} to {last} (term {term})")
+        }
+    });
+    let spans: Vec<String> = spans.collect();
+    match &spans[..] {
+        [] => format!("appends up to entry {last}"),
+        spans => format!("appends {}", spans.join(", ")),
+    }
+}
+
+/// Describes the state a node recovered from disk, unless it was empty and disks do not matter.
+fn recovers(recovered: &Recovered, about: &[Ingredient]) -> Option<String> {
+    let (term, last, snapshot) = (recovered.term, recovered.log.last(), recovered.snapshot.index);
+    (term > 0 || last > 0 || about.contains(&Ingredient::Disks)).then_some(())?;
+    let vote = match recovered.vote {
+        _ if !about.contains(&Ingredient::Votes) => String::new(),
+        Some(vote) => format!(", its vote for n{vote}"),
+        None => ", no vote".to_owned(),
+    };
+    let log = match last {
+        0 => "an empty log".to_owned(),
+        _ => format!("a log up to entry {last}"),
+    };
+    let snapshot = match snapshot {
+        0 => String::new(),
+        _ => format!(" (a snapshot up to {snapshot})"),
+    };
+    Some(format!("recovers term {term}{vote} and {log}{snapshot}"))
+}
+
+/// Describes a node's new configuration, unless it is the initial one.
+fn acts_under(configured: Configured) -> Option<String> {
+    let members = ActiveMembers::from(configured);
+    (members.index > 0).then(|| {
+        format!(
+            "adopts the configuration of entry {}: {}",
+            members.index,
+            self::members(&members)
+        )
+    })
+}
+
+/// Lists the members of a configuration.
+pub(crate) fn members(members: &ActiveMembers) -> String {
+    let names = |nodes: &[u64]| {
+        let mut nodes = nodes.to_vec();
+        nodes.sort_unstable();
+        let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
+        names.join(" ")
+    };
+    let mut words = format!("voters {}", names(&members.voters));
+    for (what, nodes) in [("outgoing", &members.outgoing), ("learners", &members.learners)] {
+        if !nodes.is_empty() {
+            words += &format!(", {what} {}", names(nodes));
+        }
+    }
+    words
+}
+
+/// Describes an event of an unknown kind by its name and its fields.
+fn other(event: &TraceEvent) -> String {
+    match values::describe_parts(&Value::Object(event.fields.to_map()), TEXT_MAX / 2) {
+        fields if fields.is_empty() => format!("reports {}", event.kind),
+        fields => format!("reports {} ({fields})", event.kind),
+    }
+}
+
+/// Puts `content` after `words` and a colon, unless there is none.
+fn introduce(words: String, content: &str) -> String {
+    if content.is_empty() {
+        words
+    } else {
+        format!("{words}: {content}")
+    }
+}
+
+fn operation(event: &TraceEvent) -> String {
+    event
+        .fields
+        .get("operation")
+        .map_or_else(|| "?".to_owned(), operations::asked)
+}
+
+/// Describes log entries by their indices, with consecutive ones as ranges.
+pub(crate) fn indices(marks: &[u64]) -> String {
+    let runs = marks.chunk_by(|one, next| one.checked_add(1) == Some(*next));
+    let runs: Vec<String> = runs
+        .map(|run| match run {
+            [first, .., last] => format!("{first} to {last}"),
+            _ => run[0].to_string(),
+        })
+        .collect();
+    match marks.len() {
+        0 => "no entries".to_owned(),
+        1 => format!("entry {}", runs[0]),
+        _ => format!("entries {}", runs.join(", ")),
+    }
+}
+
+/// Where an event happened: a node, a client, or the world.
+pub(crate) fn at(event: &TraceEvent) -> String {
+    match &*event.kind {
+        "cut" | "mend" | "hold-links" | "release" | "impair-links" | "restore" | "heal" | "network" | "skip"
+        | "verdict" | "history" => "world".to_owned(),
+        _ => place(event).map_or_else(|| "world".to_owned(), |place| place.to_string()),
+    }
+}

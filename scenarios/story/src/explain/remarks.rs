@@ -1,0 +1,191 @@
+//! The remarks below the table of nodes: who leads, which faults are in force, and where the nodes disagree.
+
+use super::elections::elections;
+use super::folded::fold_remarks;
+use super::ingredients::Ingredient;
+use super::narrative::Narrative;
+use super::phrases::{self, span};
+use super::steps::{Steps, listed};
+use super::{Row, Scene};
+use crate::timeline::state::{ActiveMembers, DisplayStatus, RoleName, term_at};
+use crate::timeline::{Timeline, faults, first_schema, place};
+use simulator::TraceEvent;
+use std::collections::BTreeMap;
+
+/// Returns notable facts about the cluster at an event.
+pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Vec<String> {
+    let timeline = scene.timeline;
+    let name = |node: usize| timeline.lanes[node].to_string();
+    let mut remarks = Vec::new();
+    let all = 0..scene.lives.len();
+    let leaders: Vec<String> = all
+        .clone()
+        .filter(|node| scene.state(*node, focus).leads())
+        .map(|node| led(scene, node, focus))
+        .collect();
+    match (leaders.len(), own_word(scene)) {
+        (0, _) if !scene.tells.leaders() => {}
+        (0, None) => remarks.push("no node leads".to_owned()),
+        (1, None) => remarks.push(format!("{} leads", leaders[0])),
+        (count, None) => remarks.push(format!("{count} nodes lead: {}", listed(&leaders))),
+        (0, Some(word)) => remarks.push(format!("no node is {word}")),
+        (1, Some(word)) => remarks.push(format!("{word} is {}", leaders[0])),
+        (count, Some(word)) => remarks.push(format!("{count} nodes are {word}: {}", listed(&leaders))),
+    }
+    let is_first_schema = timeline.trace.header.is_first_schema();
+    // The account of the elections rests on who votes and on the recovered logs, and the first schema records neither.
+    if leaders.is_empty() && super::is_liveness(&timeline.trace.footer.verdict) && !is_first_schema {
+        remarks.extend(elections(scene, focus));
+    }
+    let now = timeline.events[focus].t;
+    let mut in_force = Vec::new();
+    for band in faults::bands(timeline) {
+        if band.is_in_force(focus) {
+            let label = phrases::plain(&band.label);
+            let node = band.lanes.first().map_or_else(String::new, |lane| name(*lane));
+            let label = match &*band.kind {
+                "cut" => format!("cut {label}"),
+                "crash" => format!("{node} is down"),
+                "pause" => format!("{node} is paused"),
+                _ => label,
+            };
+            in_force.push(format!("{label}, for the last {}", span(now - band.from)));
+        }
+    }
+    remarks.extend(fold_remarks(in_force));
+    remarks.extend(configurations(scene, focus, &name));
+    remarks.extend(told.remarks.iter().cloned());
+    remarks.extend(differing(scene, focus, &name));
+    if let Some(answer) = served(timeline, &scene.units, focus).filter(|_| told.has_cause) {
+        remarks.push(answer);
+    }
+    if is_first_schema {
+        remarks.extend(first_schema::caveats(timeline, focus));
+    }
+    remarks
+}
+
+/// Describes the nodes' configurations if they differ, or if the failure is about members and not every node simply
+/// votes.
+fn configurations(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+    let sorted = |nodes: &[u64]| {
+        let mut nodes = nodes.to_vec();
+        nodes.sort_unstable();
+        nodes
+    };
+    let mut of_nodes: BTreeMap<[Vec<u64>; 3], (&ActiveMembers, Vec<usize>)> = BTreeMap::new();
+    for (node, life) in scene.lives.iter().enumerate() {
+        let is_up = !matches!(
+            scene.state(node, focus).stand,
+            DisplayStatus::Crashed | DisplayStatus::Absent
+        );
+        if let Some(members) = life.members_at(focus).filter(|members| is_up && members.index > 0) {
+            let named = [&members.voters, &members.outgoing, &members.learners].map(|nodes| sorted(nodes));
+            let (_, nodes) = of_nodes.entry(named).or_insert_with(|| (members, Vec::new()));
+            nodes.push(node);
+        }
+    }
+    let is_plain = |[voters, outgoing, _]: &[Vec<u64>; 3]| voters.len() == scene.lives.len() && outgoing.is_empty();
+    let matters = scene.past(focus).is_about(Ingredient::Members) && !of_nodes.keys().all(is_plain);
+    if of_nodes.len() < 2 && !matters {
+        return Vec::new();
+    }
+    let told = of_nodes.into_values().map(|(members, nodes)| {
+        let uses = if nodes.len() == 1 { "uses" } else { "use" };
+        // Nodes may have the same members from different entries or snapshots.
+        let index = |node: &usize| scene.lives[*node].members_at(focus).map(|members| members.index);
+        let origin = match nodes.iter().all(|node| index(node) == Some(members.index)) {
+            true => format!("the configuration of entry {}", members.index),
+            false => "the same members".to_owned(),
+        };
+        let names: Vec<String> = nodes.into_iter().map(name).collect();
+        format!("{} {uses} {origin}: {}", listed(&names), phrases::members(members))
+    });
+    told.collect()
+}
+
+/// Returns the system's own name for a leader, if it has one.
+fn own_word(scene: &Scene<'_, '_>) -> Option<RoleName> {
+    let states = scene.lives.iter().flat_map(|life| &life.states);
+    let mut own = states.filter_map(|(_, state)| state.own);
+    own.find(|own| own.primary).map(|own| own.word)
+}
+
+fn led(scene: &Scene<'_, '_>, node: usize, focus: Row) -> String {
+    let state = scene.state(node, focus);
+    let states = &scene.lives[node].states;
+    let known = states.partition_point(|(row, _)| *row <= focus);
+    let since = states[..known]
+        .iter()
+        .rev()
+        .take_while(|(_, then)| then.leads() && then.epoch() == state.epoch())
+        .map(|(row, _)| scene.timeline.events[*row].t)
+        .last();
+    let now = scene.timeline.events[focus].t;
+    let mut said = Vec::new();
+    match state.own {
+        Some(own) if scene.tells.epochs => said.push(format!("epoch {}", own.epoch)),
+        Some(_) => {}
+        None => said.push(format!("term {}", state.term)),
+    }
+    let since = since.map(|since| now.saturating_sub(since)).filter(|since| *since > 0);
+    said.extend(since.map(|since| format!("for {}", span(since))));
+    if scene.tells.log {
+        said.push(format!("committed up to {}", state.commit));
+    }
+    format!("{} ({})", scene.timeline.lanes[node], said.join(", "))
+}
+
+/// The maximum number of entries compared below the commit index.
+const COMPARED_MAX: u64 = 10_000;
+
+/// Describes nodes whose logs conflict with a committed entry. If both nodes committed the entry, they have diverged.
+/// If only one did, the other's entry is merely waiting to be overwritten, which is not worth mentioning in a passing
+/// run.
+fn differing(scene: &Scene<'_, '_>, focus: Row, name: &impl Fn(usize) -> String) -> Vec<String> {
+    let all = 0..scene.lives.len();
+    let commit = |node: usize| scene.state(node, focus).commit;
+    let Some(best) = all.clone().max_by_key(|node| (commit(*node), std::cmp::Reverse(*node))) else {
+        return Vec::new();
+    };
+    let term = |node: usize, index: u64| term_at(scene.lives[node].log_at(focus)?, index);
+    let first = |other: usize, until: u64| {
+        let from = until.saturating_sub(COMPARED_MAX).max(1);
+        (from..=until)
+            .filter_map(|index| Some((index, term(other, index)?, term(best, index)?)))
+            .find(|(_, own, right)| own != right)
+    };
+    let remark = |other: usize| {
+        let both = commit(other).min(commit(best));
+        if let Some((index, own, right)) = first(other, both) {
+            return Some(format!(
+                "{} has committed entry {index} of term {own}, and {} one of term {right} there",
+                name(other),
+                name(best)
+            ));
+        }
+        if scene.timeline.passed() {
+            return None;
+        }
+        let (index, own, right) = first(other, commit(best).min(scene.state(other, focus).last))?;
+        Some(format!(
+            "{} has entry {index} of term {own}, not committed; {} has committed one of term {right} there",
+            name(other),
+            name(best)
+        ))
+    };
+    all.filter(|other| *other != best).filter_map(remark).collect()
+}
+
+/// If the explained event is a response, says which node sent it.
+fn served(timeline: &Timeline<'_>, units: &Steps<'_, '_>, focus: Row) -> Option<String> {
+    let root = timeline.events[units.root(focus)];
+    (root.kind == "response").then_some(())?;
+    let sent = timeline.causes[units.root(focus)]?;
+    let server: &TraceEvent = timeline.events[sent];
+    let from = place(server)?;
+    Some(format!(
+        "{from} sent this response {} earlier",
+        span(root.t.saturating_sub(server.t))
+    ))
+}

@@ -1,0 +1,379 @@
+//! Describes a step in one sentence: its trigger, what it changed, what it sent, and what became of its writes.
+
+use super::folded::fold_clauses;
+use super::ingredients::Ingredient;
+use super::origins;
+use super::phrases::{self, MATCH_INDEX, carried};
+use super::steps::{Steps, is_from_leader, listed};
+use crate::timeline::{Row, Timeline};
+use serde::Serialize;
+use serde_json::Value;
+use simulator::trace::events::{Install, Recovered, TypedEvent};
+use std::collections::BTreeMap;
+
+/// A description of one step.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Sentence {
+    /// The sequence number of the step's first event.
+    pub seq: u64,
+    /// True time, in nanoseconds.
+    pub t: u64,
+    /// Where the step happened: a node, a client, or `world`.
+    pub place: String,
+    /// What happened, phrased with `place` as the subject.
+    pub text: String,
+}
+
+/// How much a sentence says of the messages that its step sent to other nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Telling {
+    /// Only acknowledgements, and only if they matter.
+    Acks,
+    /// The kind of each message.
+    Kinds,
+    /// Each message with its content.
+    Contents,
+}
+
+impl Steps<'_, '_> {
+    /// Describes the effects of a step.
+    pub(crate) fn effects(&self, root: Row) -> Vec<String> {
+        let clauses = self
+            .members(root)
+            .filter_map(|row| match &*self.timeline.events[row].kind {
+                "apply" => Some((row, self.applied(row)?)),
+                "kept" | "lost" | "torn" => Some((row, self.describe_writes(row)?)),
+                _ => Some((row, phrases::effect(self.timeline.events[row], &self.ingredients)?)),
+            })
+            .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row) + self.haste(row));
+        fold_clauses(clauses.collect())
+    }
+
+    /// Describes a step in one sentence.
+    pub(crate) fn sentence(&self, root: Row) -> Sentence {
+        let event = self.timeline.events[root];
+        let mut text = phrases::trigger(self.timeline, root, &self.ingredients);
+        if let Some(more) = self.since(root) {
+            text += &more;
+        }
+        let mut effects = self.effects(root);
+        let is_verdict = |row: &Row| self.timeline.events[*row].kind == "violation";
+        let verdict = self.members(root).find(is_verdict).and_then(|_| effects.pop());
+        let telling = match (&verdict, effects.is_empty()) {
+            (Some(_), _) => Telling::Contents,
+            (None, true) if self.ingredients.contains(&Ingredient::Exchange) => Telling::Contents,
+            (None, true) => Telling::Kinds,
+            (None, false) => Telling::Acks,
+        };
+        effects.extend(self.sent(root, telling));
+        // A timer that fails by doing nothing would otherwise seem to lack its description.
+        if effects.is_empty() && verdict.is_some() && event.kind == "timer" && event.node.is_some() {
+            effects.push("sends nothing".to_owned());
+        }
+        effects.extend(verdict);
+        if effects.is_empty() && event.client.is_some() {
+            text = self.asks_again(root).unwrap_or(text);
+        }
+        // Client operations always start on a timer, so the timer is not worth mentioning.
+        let begins = event.client.is_some() && event.kind == "timer" && !effects.is_empty();
+        let text = match (begins, effects.is_empty()) {
+            (true, _) => effects.join(", "),
+            (false, true) => text,
+            (false, false) => format!("{text}: {}", listed(&effects)),
+        };
+        Sentence {
+            seq: event.seq,
+            t: event.t,
+            place: phrases::at(event),
+            text,
+        }
+    }
+
+    /// Describes all the entries that a step applies, if that matters and this event is the first of them.
+    fn applied(&self, row: Row) -> Option<String> {
+        let events = &self.timeline.events;
+        let mut applies = self.members(self.root(row)).filter(|row| events[*row].kind == "apply");
+        (self.ingredients.contains(&Ingredient::Applies) && applies.next() == Some(row)).then_some(())?;
+        let indices = std::iter::once(row).chain(applies);
+        let indices: Vec<u64> = indices.filter_map(|row| events[row].fields.number("index")).collect();
+        Some(format!("applies {}", phrases::indices(&indices)))
+    }
+
+    /// Describes all the writes of a step that share this event's fate, if that matters and it is the first of them.
+    fn describe_writes(&self, row: Row) -> Option<String> {
+        let events = &self.timeline.events;
+        let alike = || {
+            self.members(self.root(row))
+                .filter(|other| events[*other].kind == events[row].kind)
+        };
+        (alike().next() == Some(row)).then_some(())?;
+        let one = phrases::effect(events[row], &self.ingredients)?;
+        let sum = |field| {
+            let lengths = alike().filter_map(|other| events[other].fields.number(field));
+            lengths.fold(0, u64::saturating_add)
+        };
+        let bytes = sum("len");
+        Some(match (alike().count(), &*events[row].kind) {
+            (1, _) => one,
+            (count, "kept") => format!("keeps {count} unsynced writes ({bytes} bytes)"),
+            (count, "lost") => format!("loses {count} unsynced writes ({bytes} bytes)"),
+            (count, _) => format!("has {count} torn writes: {} of {bytes} bytes survive", sum("survived")),
+        })
+    }
+
+    /// Describes a step's messages to other nodes, except those that are among its effects.
+    fn sent(&self, root: Row, telling: Telling) -> Vec<String> {
+        let has_acks = telling != Telling::Acks || self.ingredients.contains(&Ingredient::Acks);
+        let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for row in self.members(root) {
+            let event = self.timeline.events[row];
+            if event.kind != "send" || event.node.is_none() || phrases::effect(event, &[]).is_some() {
+                continue;
+            }
+            let text = |field| phrases::plain(&event.fields.text(field).unwrap_or_default());
+            let what = match (carried(event, MATCH_INDEX), telling) {
+                (Some(index), _) if has_acks => format!("acknowledges entry {index}"),
+                (_, Telling::Acks) => continue,
+                (_, Telling::Contents) => format!("sends {}", phrases::name_message(event, &self.ingredients)),
+                _ => match text("type").as_str() {
+                    kind @ ("heartbeat" | "message") => format!("sends a {kind}"),
+                    kind => format!("sends {kind}"),
+                },
+            };
+            let names = receivers.entry(what).or_default();
+            if !names.contains(&text("to")) {
+                names.push(text("to"));
+            }
+        }
+        let clauses = receivers
+            .iter()
+            .map(|(what, names)| format!("{what} to {}", names.join(" ")));
+        fold_clauses(clauses.collect())
+    }
+
+    /// Says that a compaction did not wait for the disk, if disks matter.
+    fn haste(&self, row: Row) -> &'static str {
+        match self.ingredients.contains(&Ingredient::Disks) && origins::is_compacted_early(self, row) {
+            true => ", without waiting for a sync",
+            false => "",
+        }
+    }
+
+    /// Describes a client's retry: a send on a timer that starts no operation.
+    fn asks_again(&self, root: Row) -> Option<String> {
+        let sent = self
+            .members(root)
+            .find(|row| self.timeline.events[*row].kind == "send")?;
+        let sends = phrases::trigger(self.timeline, sent, &self.ingredients);
+        self.is_attempt(root)
+            .then(|| format!("{sends} (attempt {})", self.attempts(root)))
+    }
+
+    /// Like [`sentences`](Self::sentences), but also notes writes that a crash loses or that are not yet durable at `end`.
+    pub(crate) fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
+        let mut told = self.sentences(roots);
+        for &root in roots {
+            let seq = self.timeline.events[root].seq;
+            if let Some(became) = self
+                .lost_write_note(root, end)
+                .or_else(|| self.unsynced_write_note(root, end).map(str::to_owned))
+                && let Some(sentence) = told.iter_mut().find(|sentence| sentence.seq == seq)
+            {
+                sentence.text += &became;
+            }
+        }
+        told
+    }
+
+    /// Names the crash that loses or tears a step's write, if one does by `end`.
+    fn lost_write_note(&self, root: Row, end: Row) -> Option<String> {
+        let events = &self.timeline.events;
+        let writes = self.members(root).filter(|row| events[*row].kind == "write");
+        let writes: Vec<u64> = writes.map(|row| events[row].seq).collect();
+        writes.first()?;
+        let hits = |row: &Row| {
+            matches!(&*events[*row].kind, "lost" | "torn")
+                && events[*row]
+                    .fields
+                    .number("write")
+                    .is_some_and(|write| writes.contains(&write))
+        };
+        let row = (root..=end).find(hits)?;
+        let verb = if events[row].kind == "lost" { "loses" } else { "tears" };
+        let crash = events[self.root(row)].seq;
+        Some(format!("; the crash #{crash} {verb} what it wrote here"))
+    }
+
+    /// Describes a step's write if the disk has not confirmed it by `end`. Returns `None` after a later sync, which
+    /// covers earlier writes, and after a crash, which leaves the write's fate unknown.
+    fn unsynced_write_note(&self, root: Row, end: Row) -> Option<&'static str> {
+        let events = &self.timeline.events;
+        let is_asked = |row: &Row| events[*row].kind == "sync-start";
+        let asked = self
+            .members(root)
+            .filter(is_asked)
+            .last()
+            .filter(|asked| *asked <= end)?;
+        let is_of_this = |row: Row| self.timeline.causes[row].is_none_or(|cause| cause >= asked);
+        let own = (asked..=end).filter(|row| events[*row].node == events[asked].node);
+        let mut settled = own.filter_map(|row| match &*events[row].kind {
+            "crash" => Some(None),
+            "sync" if is_of_this(row) => Some(None),
+            "sync-failed" if is_of_this(row) => Some(Some("; its disk failed to write that")),
+            _ => None,
+        });
+        let concerns = [Ingredient::Disks, Ingredient::Acks, Ingredient::Votes];
+        let matters = self.ingredients.is_empty() || concerns.iter().any(|one| self.ingredients.contains(one));
+        settled
+            .next()
+            .unwrap_or(matters.then_some("; what it wrote here is not durable yet"))
+    }
+
+    /// Describes the entries after a snapshot that the node dropped when installing it.
+    fn dropped(&self, row: Row) -> String {
+        let event = self.timeline.events[row];
+        let Some(Install { log, .. }) = (event.kind == "install").then(|| Install::read(event)).flatten() else {
+            return String::new();
+        };
+        let last_of = |before: &&simulator::TraceEvent| match &*before.kind {
+            "append" | "truncate" => Timeline::number(before, "last"),
+            "install" => Install::read(before).map(|install| install.log.last()),
+            "recovered" => Recovered::read(before).map(|recovered| recovered.log.last()),
+            _ => None,
+        };
+        let own = self.timeline.events[..row]
+            .iter()
+            .rev()
+            .filter(|before| before.node == event.node);
+        let was = own.copied().find_map(|before| last_of(&before)).unwrap_or(0);
+        match was.saturating_sub(log.last()) {
+            0 => String::new(),
+            1 => format!(" and drops its entry {was}"),
+            _ => format!(" and drops its entries {} to {was}", log.last() + 1),
+        }
+    }
+
+    /// Describes steps as sentences. A completed sync with no immediate effect is merged into the sentence of its
+    /// write.
+    pub(crate) fn sentences(&self, roots: &[Row]) -> Vec<Sentence> {
+        let (mut told, mut places): (Vec<Sentence>, BTreeMap<Row, usize>) = (Vec::new(), BTreeMap::new());
+        let mut notes = BTreeMap::new();
+        for &root in roots {
+            let written = self.written(root).and_then(|written| places.get(&written));
+            if let Some(&place) = written {
+                let event = self.timeline.events[root];
+                let later = event.t.saturating_sub(told[place].t);
+                let lies = |row: Row| {
+                    self.timeline.events[row].kind == "sync-lies"
+                        && self.timeline.causes[row] == self.timeline.causes[root]
+                };
+                // Of several syncs, the last says when all of the step's writes were durable.
+                if (self.timeline.causes[root].unwrap_or(root)..root).any(lies) {
+                    notes.insert(place, "; its disk falsely reports that as durable".to_owned());
+                } else if later > 0 {
+                    notes.insert(place, format!("; durable {} later", phrases::span(later)));
+                } else if self.ingredients.contains(&Ingredient::Disks) {
+                    notes.insert(place, "; synced at once".to_owned());
+                }
+                places.insert(root, place);
+            } else {
+                places.insert(root, told.len());
+                told.push(self.sentence(root));
+            }
+        }
+        for (place, note) in notes {
+            told[place].text += &note;
+        }
+        told
+    }
+
+    /// Describes the time since a step's cause, such as a message's latency or the silence before a timeout.
+    fn since(&self, root: Row) -> Option<String> {
+        let event = self.timeline.events[root];
+        let cause = self.timeline.causes[root]?;
+        let before = phrases::span(event.t.saturating_sub(self.timeline.events[cause].t));
+        match &*event.kind {
+            "deliver" | "request" | "response" => Some(format!(", sent {before} earlier")),
+            "timer" if event.node.is_some() => self.silence(root),
+            "drop" if self.timeline.events[cause].t < event.t => Some(format!(", sent {before} earlier")),
+            "sync" if self.timeline.events[cause].t < event.t => Some(format!(", requested {before} earlier")),
+            "restart" if self.timeline.events[cause].kind == "crash" => Some(format!(", {before} after its crash")),
+            "restart" => Some(format!(", {before} after it stopped")),
+            _ => None,
+        }
+    }
+
+    /// Describes how long a campaigning node has not heard from a leader.
+    fn silence(&self, root: Row) -> Option<String> {
+        let event = self.timeline.events[root];
+        self.members(root)
+            .any(|row| self.timeline.events[row].kind == "role")
+            .then_some(())?;
+        let from_leader = |before: &&&simulator::TraceEvent| before.node == event.node && is_from_leader(before);
+        let before = &self.timeline.events[..root];
+        let at = before.iter().rposition(|event| from_leader(&event))?;
+        let heard = before[at];
+        // The message is irrelevant if the node has led or restarted since, or if the sender's term was already over.
+        let is_own = |event: &&&simulator::TraceEvent| event.node == heard.node;
+        let leads = |event: &simulator::TraceEvent| {
+            event.kind == "role" && event.fields.text("role").as_deref() == Some("leader")
+        };
+        if before[at..]
+            .iter()
+            .filter(is_own)
+            .any(|event| event.kind == "restart" || leads(event))
+        {
+            return None;
+        }
+        let term = heard
+            .fields
+            .get("message")
+            .and_then(|message| message.get("term")?.as_u64());
+        let later = |event: &&simulator::TraceEvent| event.kind == "role" && Timeline::number(event, "term") > term;
+        if term.is_some() && before[..at].iter().filter(is_own).any(later) {
+            return None;
+        }
+        let from = heard.fields.get("from").and_then(Value::as_str).unwrap_or("?");
+        let silent = phrases::span(event.t.saturating_sub(heard.t));
+        Some(format!(
+            ", {silent} after it last heard from a leader ({})",
+            phrases::plain(from)
+        ))
+    }
+
+    /// Names the nodes whose votes elected a leader.
+    fn votes(&self, row: Row) -> String {
+        let event = self.timeline.events[row];
+        let is_leader = event.kind == "role" && event.fields.get("role").and_then(Value::as_str) == Some("leader");
+        let term = Timeline::number(event, "term");
+        let (Some(node), true) = (event.node, is_leader) else {
+            return String::new();
+        };
+        let granted = |before: &&simulator::TraceEvent| {
+            let is_reply = before.kind == "deliver"
+                && before.node == Some(node)
+                && before.fields.text("type").as_deref() == Some("vote-reply");
+            is_reply && {
+                let message = before.fields.get("message");
+                let body = message.and_then(|message| message.get("body"));
+                message.and_then(|message| message.get("term")).and_then(Value::as_u64) == term
+                    && body.and_then(|body| body.get("granted")) == Some(&Value::Bool(true))
+            }
+        };
+        let mut voters: Vec<String> = Vec::new();
+        // The node forgot any votes it received before its last restart.
+        let restarts = |event: &&simulator::TraceEvent| event.kind == "restart" && event.node == Some(node);
+        let since = self.timeline.events[..row].iter().rposition(restarts).unwrap_or(0);
+        for vote in self.timeline.events[since..row].iter().filter(|event| granted(event)) {
+            let from = vote.fields.get("from").and_then(Value::as_str).unwrap_or("?");
+            let from = phrases::plain(from);
+            if !voters.contains(&from) {
+                voters.push(from);
+            }
+        }
+        if voters.is_empty() {
+            return String::new();
+        }
+        format!(" with votes from {}", listed(&voters))
+    }
+}

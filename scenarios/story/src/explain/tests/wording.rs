@@ -1,0 +1,95 @@
+//! Tests that stories are English, whatever the shape of a system's messages.
+
+use super::*;
+
+/// Returns the sentence of a trace's last step.
+fn last_step(lines: &[&str]) -> String {
+    explained(&written(lines, "pass")).moment.unwrap().text
+}
+
+#[test]
+fn a_message_of_any_shape_is_readable() {
+    for (kind, message, words) in [
+        ("message", "null", "a message"),
+        (
+            "message",
+            r#"[1,"c1.1----",null]"#,
+            r#"a message (1, "c1.1----", none)"#,
+        ),
+        ("message", "7", "a message (7)"),
+        ("message", r#""Ping""#, "Ping"),
+        (
+            "start-view",
+            r#"{"StartView":{"view":2,"log":[]}}"#,
+            "start-view (view 2, log empty)",
+        ),
+        ("copy", r#"{"copy":[1,2]}"#, "copy (1, 2)"),
+        (
+            "prepare",
+            r#"{"view":2,"operation":{"op":"read","key":4}}"#,
+            "prepare (view 2, operation read k4)",
+        ),
+        ("lease", r#"{"until":18446744073709551615}"#, "lease (until max)"),
+    ] {
+        let line = format!(
+            r#"{{"seq":1,"t":1,"node":0,"kind":"deliver","from":"n1","to":"n0","type":"{kind}","message":{message}}}"#
+        );
+        assert_eq!(last_step(&[&line]), format!("receives {words} from n1"));
+    }
+}
+
+#[test]
+fn a_request_without_names_is_told_by_its_operation_and_a_response_without_content_by_itself() {
+    let lines = [
+        r#"{"seq":1,"t":1,"client":1,"kind":"invoke","process":1,"operation":{"op":"read","key":1}}"#,
+        r#"{"seq":2,"t":1,"client":1,"kind":"send","cause":1,"from":"c1","to":"n0","type":"request","message":[2,1,null]}"#,
+        r#"{"seq":3,"t":2,"node":0,"kind":"request","cause":2,"from":"c1","to":"n0","type":"request","message":[2,1,null]}"#,
+        r#"{"seq":4,"t":2,"node":0,"kind":"send","cause":3,"from":"n0","to":"c1","type":"response","message":null}"#,
+    ];
+    assert_eq!(
+        last_step(&lines),
+        "receives a request from c1: read k1, as (2, 1, none), sent 1 ns earlier: answers c1"
+    );
+}
+
+#[test]
+fn commands_calls_and_endless_times_are_english() {
+    for (fields, words) in [
+        (
+            r#""kind":"order","operation":{"op":"change","voters":[0,3],"learners":[]}"#,
+            "requests: change to the voters n0 n3 and no learners",
+        ),
+        (
+            r#""kind":"order","operation":{"op":"join","node":3,"learner":true}"#,
+            "requests: add n3 as a learner",
+        ),
+        (
+            r#""kind":"invoke","operation":{"op":"call","key":1,"call":{"queue":{"enqueue":3}}}"#,
+            "invokes: enqueue 3 on queue k1",
+        ),
+        (
+            r#""kind":"return","reply":{"answer":{"answer":{"value":{"list":[{"number":1},{"number":2}]}}}}"#,
+            "gets the result: [1, 2]",
+        ),
+        (
+            r#""kind":"lease","until":18446744073709551615"#,
+            "has a lease without end",
+        ),
+        (
+            r#""kind":"disk","fault":{"stall":{"lasts":18446744073709551615}}"#,
+            "its disk stalls from now on",
+        ),
+    ] {
+        assert_eq!(last_step(&[&format!(r#"{{"seq":1,"t":1,"node":0,{fields}}}"#)]), words);
+    }
+}
+
+#[test]
+fn a_refusal_that_an_older_trace_holds_wrapped_is_whole_again() {
+    let wrapped = "impossible already:\n  client 1  read\nmeanwhile: a\nb\nit began after\nthat\nthe nearest orders:\n  \
+                   after a\n    b\n  after c\nit became\nimpossible";
+    let whole = "impossible already:\n  client 1  read\nmeanwhile: a b\nit began after that\nthe nearest orders:\n  \
+                 after a b\n  after c\nit became impossible";
+    assert_eq!(unwrap_refusal(wrapped, "it began after that"), whole);
+    assert_eq!(unwrap_refusal(whole, "it began after that"), whole);
+}

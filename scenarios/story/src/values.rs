@@ -1,0 +1,175 @@
+//! Puts JSON values of unknown shape into words: a system's messages, its events and its state.
+//!
+//! The result is one line of bounded length, without the punctuation of JSON or of Rust: `key 3, newest (tag 2, value
+//! "c1.4")`. A value that is too long loses the middle of its lists and its innermost parts first, so that every field
+//! at the top is still named.
+
+use serde_json::{Map, Value};
+
+/// How much of a value is shown.
+#[derive(Clone, Copy, Debug)]
+struct Detail {
+    /// The most items of a list or entries of a map.
+    items: usize,
+    /// The most levels of nesting.
+    depth: usize,
+}
+
+/// The levels of detail that are tried, fullest first.
+const DETAILS: [Detail; 4] = [
+    Detail { items: 12, depth: 6 },
+    Detail { items: 3, depth: 4 },
+    Detail { items: 1, depth: 3 },
+    Detail { items: 1, depth: 1 },
+];
+
+/// The most characters of a string.
+const STRING_MAX: usize = 40;
+
+/// Describes a value in about `most` characters, with brackets around it if it has parts.
+pub(crate) fn describe(value: &Value, most: usize) -> String {
+    fit(most, |detail| render(value, detail))
+}
+
+/// Like [`describe`], but lists the fields of a struct or the items of a tuple without brackets.
+pub(crate) fn describe_parts(value: &Value, most: usize) -> String {
+    fit(most, |detail| match value {
+        Value::Object(fields) if !is_operation(fields) => render_fields(fields, detail),
+        Value::Array(items) => render_items(items, detail),
+        Value::Null => String::new(),
+        other => render(other, detail),
+    })
+}
+
+/// Returns the fullest rendering that fits, or else the beginning of the shortest.
+fn fit(most: usize, render: impl Fn(Detail) -> String) -> String {
+    let mut text = String::new();
+    for detail in DETAILS {
+        text = render(detail);
+        if text.chars().count() <= most {
+            return text;
+        }
+    }
+    text.chars().take(most).chain(['…']).collect()
+}
+
+/// Returns whether these are the fields of a client's operation, which has words of its own.
+fn is_operation(fields: &Map<String, Value>) -> bool {
+    // A system's message may have a field `op` too, so the other fields must fit as well.
+    const FIELDS: [&str; 10] = [
+        "op", "key", "value", "from", "to", "call", "voters", "learners", "node", "learner",
+    ];
+    fields.get("op").is_some_and(Value::is_string) && fields.keys().all(|name| FIELDS.contains(&name.as_str()))
+}
+
+fn render(value: &Value, detail: Detail) -> String {
+    let inner = Detail {
+        depth: detail.depth.saturating_sub(1),
+        ..detail
+    };
+    match value {
+        Value::Null => "none".to_owned(),
+        Value::String(text) => render_string(text),
+        // The largest number stands for "never" or "no limit", and its twenty digits say nothing.
+        Value::Number(number) if number.as_u64() == Some(u64::MAX) => "max".to_owned(),
+        Value::Number(_) | Value::Bool(_) => value.to_string(),
+        Value::Array(items) if items.is_empty() => "empty".to_owned(),
+        Value::Array(items) if inner.depth == 0 => {
+            format!("[{}]", squall_base::text::counted(items.len() as u64, "item"))
+        }
+        Value::Array(items) => format!("[{}]", render_items(items, inner)),
+        Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
+        Value::Object(fields) if is_operation(fields) => crate::timeline::operations::asked(value),
+        Value::Object(_) if inner.depth == 0 => "(…)".to_owned(),
+        Value::Object(fields) => format!("({})", render_fields(fields, inner)),
+    }
+}
+
+/// Quotes a string unless it is a plain word, such as the name of a variant.
+fn render_string(text: &str) -> String {
+    let is_word =
+        text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
+    let mut head: String = text.chars().take(STRING_MAX).collect();
+    if head.len() < text.len() {
+        head.push('…');
+    }
+    if is_word { head } else { format!("\"{head}\"") }
+}
+
+fn render_items(items: &[Value], detail: Detail) -> String {
+    // A tuple looks like a short list, and each of its items counts.
+    const TUPLE_MAX: usize = 6;
+    let is_mixed = |pair: &[Value]| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]);
+    let is_tuple = items.len() <= TUPLE_MAX && items.windows(2).any(is_mixed);
+    let most = if is_tuple { TUPLE_MAX } else { detail.items };
+    abridge(items, most, |item| render(item, detail))
+}
+
+fn render_fields(fields: &Map<String, Value>, detail: Detail) -> String {
+    let numbered: Option<Vec<(i128, &Value)>> = fields
+        .iter()
+        .map(|(name, value)| Some((name.parse().ok()?, value)))
+        .collect();
+    if let Some(mut entries) = numbered {
+        // The keys of a map are strings in JSON, where 10 sorts before 9.
+        entries.sort_by_key(|(key, _)| *key);
+        return abridge(&entries, detail.items, |(key, value)| {
+            format!("{key} = {}", render(value, detail))
+        });
+    }
+    let mut told: Vec<_> = fields.iter().filter(|(_, value)| !value.is_null()).collect();
+    // Put nested values last, since the text may be truncated.
+    told.sort_by_key(|(_, value)| value.is_object() || value.is_array());
+    let told = told
+        .into_iter()
+        .map(|(name, value)| match (name.as_str(), value.as_u64()) {
+            ("node", Some(node)) => format!("n{node}"),
+            _ => format!("{name} {}", render(value, detail)),
+        });
+    told.collect::<Vec<_>>().join(", ")
+}
+
+/// Lists at most `most` items. The last is always among them, because it is the newest entry of a log.
+fn abridge<T>(items: &[T], most: usize, render: impl Fn(&T) -> String) -> String {
+    let parts: Vec<String> = match items {
+        [.., last] if items.len() > most => {
+            let gap = format!("… {} more", items.len() - most);
+            let head = items[..most - 1].iter().map(&render);
+            head.chain([gap, render(last)]).collect()
+        }
+        _ => items.iter().map(render).collect(),
+    };
+    parts.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn every_shape_has_words() {
+        for (value, words) in [
+            (json!([1, 1, "c1.1----", null]), r#"1, 1, "c1.1----", none"#),
+            (json!(null), ""),
+            (json!({ "until": u64::MAX, "log": [] }), "until max, log empty"),
+            (json!({ "ballot": { "node": 3, "round": 2 } }), "ballot (n3, round 2)"),
+            (json!({ "10": "b", "9": "" }), r#"9 = "", 10 = b"#),
+            (json!({ "op": "put", "view": 2 }), "op put, view 2"),
+            (json!({ "is": { "op": "read", "key": 4 } }), "is read k4"),
+        ] {
+            assert_eq!(describe_parts(&value, 100), words);
+        }
+    }
+
+    #[test]
+    fn a_long_value_keeps_its_fields_and_the_end_of_its_lists() {
+        let log: Vec<Value> = (1..=500).map(|op| json!({ "op": op, "view": 1 })).collect();
+        let message = json!({ "log": log, "tail": [7], "view": 2 });
+        assert_eq!(
+            describe_parts(&message, 60),
+            "view 2, log [… 499 more, (op 500, view 1)], tail [7]"
+        );
+        assert_eq!(describe(&message, 5), "(…)");
+    }
+}
