@@ -234,7 +234,7 @@ impl<'s, S: System> Search<'s, S> {
             state.in_flight = self.network.after(state.in_flight, None, change.sent);
             state.judge = self
                 .judged(state.judge, change, (0, 0))
-                .unwrap_or_else(|_| panic!("node {node} breaks a property as it starts for the first time"));
+                .unwrap_or_else(|_| panic!("n{node} breaks a property as it starts for the first time"));
             started.push(change);
         }
         self.initial = state;

@@ -136,7 +136,7 @@ impl Log {
 
     #[inline(always)]
     fn push(&mut self, entry: Entry) {
-        assert_eq!(entry.index, self.last_index() + 1, "an entry follows on the last one");
+        assert_follows(entry.index, self.last_index());
         let last_term = self.entries.back().map_or(self.start.term, |last| last.term);
         assert!(entry.term >= last_term, "terms in a log never decrease");
         self.entries.push_back(entry);
@@ -216,6 +216,15 @@ impl Log {
         };
         self.id(self.start.index + bound.min(end) as Index)
     }
+}
+
+#[inline(always)]
+#[track_caller]
+fn assert_follows(index: Index, last: Index) {
+    assert!(
+        index == last + 1,
+        "an entry follows on the last one: entry {index} was appended after entry {last}"
+    );
 }
 
 #[cfg(test)]

@@ -20,18 +20,22 @@ pub fn applied(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let (rule, message) = if index <= applied {
         (
             "applied-again",
-            format!("node {} applied entry {index} after entry {applied}.", step.node),
+            format!("n{} applied entry {index} again, after entry {applied}.", step.node),
         )
     } else if index != applied + 1 {
         (
             "gap",
-            format!("node {} applied entry {index} right after entry {applied}.", step.node),
+            format!(
+                "n{} applied entry {index} and skipped entry {}.",
+                step.node,
+                applied + 1
+            ),
         )
     } else if index > commit {
         (
             "not-committed",
             format!(
-                "node {} applied entry {index}; its commit index is {commit}.",
+                "n{} applied entry {index}, which it has not committed: its commit index is {commit}.",
                 step.node
             ),
         )

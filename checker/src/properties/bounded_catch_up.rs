@@ -10,6 +10,7 @@
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};
+use super::names::counted;
 use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -69,20 +70,22 @@ impl BoundedCatchUp {
         } = refused;
         let (rule, message) = if next_index > prev_index {
             let message = format!(
-                "was told by node {member} that it lacks entry {prev_index}, and would send it entry {next_index} next."
+                "learnt that n{member} lacks entry {prev_index}, but would still send it entry {next_index} next."
             );
             ("refusal-unheeded", message)
         } else if let Some(search) = self.moved(ghost, step, refused) {
             let message = format!(
-                "has gone back {} times to find where the log of node {member} agrees, now to entry {next_index}; with the terms in \
-                 both logs above {} it takes {} times at most.",
-                search.moves, search.match_index, search.moves_max
+                "has gone back {} times, now to entry {next_index}, to find where the log of n{member} agrees with its \
+                 own; the terms of the two logs after entry {} need at most {}.",
+                search.moves,
+                search.match_index,
+                counted(search.moves_max, "step")
             );
             ("walks-back", message)
         } else {
             return Ok(());
         };
-        let message = format!("node {}, leader of term {}, {message}", step.node, node.role_term);
+        let message = format!("n{}, leader of term {}, {message}", step.node, node.role_term);
         let violation = step.broken(INFO.name, rule, message);
         let violation = violation.in_term(node.role_term).at_index(prev_index);
         Err(violation.with_nodes([member]))

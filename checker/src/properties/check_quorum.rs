@@ -76,7 +76,8 @@ impl CheckQuorum {
             return Ok(());
         }
         let message = format!(
-            "node {} still leads term {term}, and has not heard from {} for {}, longer than an election timeout; it acts under {}.",
+            "n{} still leads term {term} although it has not heard from {} for {}, which is longer than an election \
+             timeout; it needs a quorum of {}.",
             step.node,
             names(state.unheard.iter().copied()),
             span(bound),

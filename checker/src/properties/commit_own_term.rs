@@ -27,7 +27,8 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     }
     let term = node.role_term;
     let message = format!(
-        "node {}, leader of term {term}, moved its commit index from {} to {index}, an entry of term {entry_term}.",
+        "n{}, leader of term {term}, moved its commit index from {} to entry {index}, which is of the earlier term \
+         {entry_term}.",
         step.node, node.commit
     );
     Err(step

@@ -34,7 +34,10 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64, under: Option<Configurat
             return Ok(());
         }
         let (node, role) = (step.node, node.role.name());
-        let message = format!("node {node}, a {role}, committed up to entry {index}; leaders committed up to {first}.");
+        let message = format!(
+            "n{node}, a {role}, committed entry {index}, but no leader has committed entry {}.",
+            first + 1
+        );
         let violation = step.broken(INFO.name, "ahead-of-leaders", message);
         return Err(violation.at_index(index).about_entries([first]));
     }
@@ -87,12 +90,14 @@ fn too_few(
         .find(|voters| holders_of(voters).len() < majority(voters));
     let voters = short.expect("a voter set without a majority of copies was found");
     let holders = holders_of(voters);
+    let copies = match holders.len() {
+        0 => "on no voter's disk".to_owned(),
+        _ => format!("durable only on {}", names(holders)),
+    };
     let message = format!(
-        "entry {index} of term {} is committed, and on the disks of {} of {} voters ({}); a majority is {}.",
+        "entry {index} of term {} is committed, but it is {copies}; a majority of {} is {}.",
         mark.term,
-        holders.len(),
-        voters.len(),
-        names(holders),
+        names(voters.iter().copied()),
         majority(voters)
     );
     step.broken(INFO.name, rule, message)

@@ -16,6 +16,7 @@
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, LogPosition};
+use super::names::ends_at;
 use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -30,7 +31,7 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> PropertyResult {
     if from <= node.commit {
         let commit = node.commit;
         let message = format!(
-            "node {} removed entries from {from} on; its commit index is {commit}.",
+            "n{} removed its entries from {from} on, although it had committed up to entry {commit}.",
             step.node
         );
         return Err(step
@@ -47,7 +48,8 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {}, in term {}, removed entries from {from} on; that entry, of term {}, was committed by the leader of term {}.",
+        "n{}, in term {}, removed its entries from {from} on, although entry {from} of term {} was committed by the \
+         leader of term {}.",
         step.node, node.term, committed.mark.term, committed.leader_term
     );
     Err(step
@@ -73,10 +75,10 @@ pub fn booted(ghost: &Ghost, step: Step, survivor: Option<(u64, LogPosition)>) -
         return Ok(());
     }
     let message = format!(
-        "node {} restarted without entry {index} of term {}, which is committed and was on its disk; its log ends at {}.",
+        "n{} restarted without entry {index} of term {}, which is committed and was on its disk; its log {}.",
         step.node,
         mark.term,
-        log.last()
+        ends_at(log.last())
     );
     Err(step
         .broken(INFO.name, "lost-at-restart", message)

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::ghost::NODES_MAX;
-use super::names::names;
+use super::names::name_members;
 
 /// An index into [`Configurations`]. Equal IDs mean equal members.
 pub type ConfigurationId = u32;
@@ -89,15 +89,7 @@ impl Configuration {
 
     /// Formats the members for a message, for example `voters n0 n1 n2`.
     pub fn named(&self) -> String {
-        use std::fmt::Write;
-
-        let mut named = format!("voters {}", names(self.voters.iter().copied()));
-        for (what, nodes) in [("outgoing", &self.outgoing), ("learners", &self.learners)] {
-            if !nodes.is_empty() {
-                write!(named, ", {what} {}", names(nodes.iter().copied())).expect("writing to a string does not fail");
-            }
-        }
-        named
+        name_members(&self.voters, &self.outgoing, &self.learners)
     }
 }
 

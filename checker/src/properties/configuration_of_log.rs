@@ -9,7 +9,7 @@
 use super::PropertyInfo;
 use super::configuration::Members;
 use super::ghost::Ghost;
-use super::names::names;
+use super::names::{ends_at, name_members};
 use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -60,12 +60,11 @@ fn agrees(ghost: &Ghost, step: Step) -> PropertyResult {
     }
     let named = |id| ghost.configurations.get(id).named();
     let message = format!(
-        "node {} acts under {}; its log up to entry {} puts {} in force, by entry {}.",
+        "n{} acts under {}, but the last configuration in its log, at entry {}, has {}.",
         step.node,
         named(active),
-        node.log.last(),
-        named(in_force.id),
-        in_force.index
+        in_force.index,
+        named(in_force.id)
     );
     Err(step
         .broken(INFO.name, "not-the-last-of-the-log", message)
@@ -93,12 +92,9 @@ pub fn told(ghost: &Ghost, step: Step, index: u64, members: Members<'_>) -> Prop
         learners,
     } = members;
     let message = format!(
-        "node {} holds, up to entry {index}, voters {}, outgoing {}, learners {}; that log was known to \
-         hold {}.",
+        "n{} has {} as the configuration at entry {index}, but the same log had {} before.",
         step.node,
-        names(voters.iter().copied()),
-        names(outgoing.iter().copied()),
-        names(learners.iter().copied()),
+        name_members(voters, outgoing, learners),
         ghost.configurations.get(known).named()
     );
     Err(step.broken(INFO.name, rule, message).at_index(index))
@@ -116,8 +112,9 @@ pub fn activated(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
 fn not_in_log(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     let last = ghost.node(step.node).log.last();
     let message = format!(
-        "node {} has a configuration of entry {index}, which its log, up to entry {last}, does not hold.",
-        step.node
+        "n{} takes its configuration from entry {index}, which it does not hold: its log {}.",
+        step.node,
+        ends_at(last)
     );
     Err(step.broken(INFO.name, "not-in-log", message).at_index(index))
 }

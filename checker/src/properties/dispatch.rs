@@ -269,7 +269,7 @@ impl Properties {
         for entry in entries {
             self.enabled.pass(monotonic_term::appended(&self.ghost, step, entry))?;
             let mark = self.ghost.node(step.node).log.mark_next(entry);
-            let verdict = self.log_matching.appended(step, entry.index, mark);
+            let verdict = self.log_matching.appended(&self.ghost, step, entry.index, mark);
             self.enabled.pass(verdict)?;
             self.ghost.recover_entry(step.node, mark);
         }
@@ -353,7 +353,7 @@ impl Properties {
         self.enabled.pass(leader_append_only::appended(node, step, entry))?;
         self.enabled.pass(monotonic_term::appended(&self.ghost, step, entry))?;
         let mark = node.log.mark_next(entry);
-        let verdict = self.log_matching.appended(step, entry.index, mark);
+        let verdict = self.log_matching.appended(&self.ghost, step, entry.index, mark);
         self.enabled.pass(verdict)?;
         self.transfer_holds_writes.appended(&self.ghost, step, entry.index);
         self.ghost.node_mut(step.node).log.push(mark);
@@ -375,7 +375,7 @@ impl Properties {
         let node = self.ghost.node(step.node);
         index_order::appended(step, &node.durable_log, entry.index)?;
         let mark = node.durable_log.mark_next(entry);
-        let verdict = self.log_matching.appended(step, entry.index, mark);
+        let verdict = self.log_matching.appended(&self.ghost, step, entry.index, mark);
         self.enabled.pass(verdict)?;
         self.ghost.node_mut(step.node).durable_log.push(mark);
         Ok(())

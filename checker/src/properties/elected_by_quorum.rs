@@ -27,10 +27,14 @@ pub fn won(ghost: &Ghost, votes: &OneDurableVote, step: Step, term: u64) -> Prop
         .map(|(node, _)| node)
         .filter(|node| voted(*node))
         .collect();
+    let votes = match voters[..] {
+        [] => "without a vote".to_owned(),
+        [one] => format!("with only the vote of n{one}"),
+        _ => format!("with only the votes of {}", names(voters.iter().copied())),
+    };
     let message = format!(
-        "node {} leads term {term} with the votes of {}; it acts under {}.",
+        "n{} became leader of term {term} {votes}; it needs a quorum of {}.",
         step.node,
-        names(voters.iter().copied()),
         configuration.named()
     );
     let violation = step.broken(INFO.name, "too-few-votes", message);

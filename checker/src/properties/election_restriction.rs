@@ -30,6 +30,13 @@ impl LogEnd {
             index: log.last(),
         }
     }
+
+    fn describe(self) -> String {
+        match self.index {
+            0 => "was empty".to_owned(),
+            index => format!("ended with entry {index} of term {}", self.term),
+        }
+    }
 }
 
 /// The ends of one node's log as a voter and as a candidate.
@@ -98,8 +105,10 @@ impl ElectionRestriction {
             return Ok(());
         }
         let message = format!(
-            "node {} voted in term {term} for node {candidate}, whose log ended with entry {} of term {}; its own ended with entry {} of term {}.",
-            step.node, its.index, its.term, own.index, own.term
+            "n{} voted for n{candidate} in term {term}, although the log of n{candidate} {} and its own {}.",
+            step.node,
+            its.describe(),
+            own.describe()
         );
         let violation = step.broken(INFO.name, "vote-for-a-lesser-log", message);
         Err(violation.in_term(term).at_index(own.index).with_nodes([candidate]))

@@ -31,12 +31,12 @@ impl ElectionSafety {
         let (rule, message) = if first == node {
             (
                 "term-won-twice",
-                format!("node {node} became leader of term {term} again, after losing the leadership."),
+                format!("n{node} became leader of term {term} again, after losing the leadership."),
             )
         } else {
             (
                 "second-leader",
-                format!("node {node} became leader of term {term}, which node {first} had won before."),
+                format!("n{node} became leader of term {term}, which n{first} had won before."),
             )
         };
         Err(step.broken(INFO.name, rule, message).in_term(term).with_nodes([first]))

@@ -5,6 +5,8 @@
 //! the same log (`state-machine-safety`), so a second index means a second effect, on whichever node. A node that
 //! restarts and replays its log executes the command at the same index. `state-determinism` checks the effect itself.
 
+use std::hash::{Hash, Hasher};
+
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
@@ -19,11 +21,20 @@ pub const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The outcome of a command.
-#[derive(Clone, Copy, Debug, Hash)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Command {
     /// The index at which it was executed, or `None` if only duplicates have been seen.
     effect: Option<u64>,
     reply: u64,
+    /// The node that processed it first, for messages.
+    node: u32,
+}
+
+impl Hash for Command {
+    /// Leaves out the node, which no verdict depends on.
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.effect, self.reply).hash(state);
+    }
 }
 
 /// One command of a session, as a node processed it.
@@ -52,28 +63,32 @@ impl ExactlyOnce {
             effect,
             reply,
         } = processed;
-        let command = self
-            .commands
-            .entry((session, sequence))
-            .or_insert(Command { effect: None, reply });
+        let command = self.commands.entry((session, sequence)).or_insert(Command {
+            effect: None,
+            reply,
+            node: step.node,
+        });
         if effect {
             command.effect.get_or_insert(index);
         }
-        let answer = command.reply;
+        let (answer, other) = (command.reply, command.node);
         let (rule, what) = match command.effect {
             Some(first) if effect && first != index => (
                 "carried-out-twice",
-                format!("executed the command, which was already executed at entry {first}"),
+                format!("executed it, although it had been executed at entry {first}"),
             ),
             Some(first) if !effect && first == index => (
                 "effect-lost",
-                "treated the command as a duplicate, but another node executed it".to_owned(),
+                format!("took it for a duplicate, although that entry has executed it; n{other} processed it first"),
             ),
-            _ if reply != answer => ("answer-differs", "gave a different answer than before".to_owned()),
+            _ if reply != answer => (
+                "answer-differs",
+                format!("gave a different answer than n{other} gave the first time"),
+            ),
             _ => return Ok(()),
         };
         let message = format!(
-            "node {} processed command {sequence} of session {session} at entry {index}: it {what}.",
+            "n{} processed command {sequence} of session {session} at entry {index} and {what}.",
             step.node
         );
         let first = command.effect;

@@ -35,15 +35,20 @@ pub fn silent(
         timing.election_timeout_min.max(two),
         two - timing.heartbeat_interval / 4,
     );
-    let (rule, bound, since) = if silence >= longest {
-        ("silent-for-an-election-timeout", longest, silence)
+    let (rule, bound, since, cause) = if silence >= longest {
+        ("silent-for-an-election-timeout", longest, silence, "")
     } else if let Some(answered) = answered.filter(|answered| *answered >= usual) {
-        ("back-off-from-one-that-answers", usual, answered)
+        (
+            "back-off-from-one-that-answers",
+            usual,
+            answered,
+            " since its last reply",
+        )
     } else {
         return Ok(());
     };
     let message = format!(
-        "node {}, an active leader, has left node {member} without a message for {}; less than {} is allowed.",
+        "n{}, an active leader, has sent n{member} nothing for {}{cause}; the pause must be shorter than {}.",
         step.node,
         span(since),
         span(bound)

@@ -6,6 +6,7 @@
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, Log};
+use super::names::ends_at;
 use super::observation::EntryMark;
 use super::violation::{PropertyResult, Step, Violation};
 
@@ -22,8 +23,9 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {} moved its commit index to {index}; its log ends at {last}.",
-        step.node
+        "n{} moved its commit index to {index}, but its log {}.",
+        step.node,
+        ends_at(last)
     );
     let violation = step.broken(INFO.name, "commit-beyond-log", message);
     Err(violation.at_index(index).about_entries([last]))
@@ -57,7 +59,10 @@ pub fn installed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
 #[cold]
 fn beyond_commit(step: Step, how: &str, snapshot: u64, committed: u64) -> Box<Violation> {
     let node = step.node;
-    let message = format!("node {node} {how} a snapshot up to entry {snapshot}; only {committed} are committed.");
+    let message = format!(
+        "n{node} {how} a snapshot up to entry {snapshot}, but no node has committed entry {}.",
+        committed + 1
+    );
     step.broken(INFO.name, "snapshot-beyond-commit", message)
         .at_index(snapshot)
 }
@@ -66,6 +71,10 @@ fn follows(step: Step, last: u64, index: u64) -> PropertyResult {
     if index == last + 1 {
         return Ok(());
     }
-    let message = format!("a log of node {} has entry {index} after entry {last}.", step.node);
+    let message = format!(
+        "n{} has entry {index} where entry {} belongs, in memory or on disk.",
+        step.node,
+        last + 1
+    );
     Err(step.broken(INFO.name, "hole-or-overlap", message).at_index(index))
 }

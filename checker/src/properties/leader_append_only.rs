@@ -22,7 +22,7 @@ pub fn truncated(ghost: &Ghost, step: Step, from: u64) -> PropertyResult {
     }
     let (term, last) = (node.role_term, node.log.last());
     let message = format!(
-        "node {}, leader of term {term}, removed entries {from} to {last} of its log.",
+        "n{}, leader of term {term}, removed entries {from} to {last} of its log.",
         step.node
     );
     Err(step
@@ -38,7 +38,7 @@ pub fn installed(node: &Node, step: Step, index: u64) -> PropertyResult {
     }
     let term = node.role_term;
     let message = format!(
-        "node {}, leader of term {term}, installed a snapshot up to entry {index}.",
+        "n{}, leader of term {term}, installed a snapshot up to entry {index}.",
         step.node
     );
     Err(step
@@ -54,7 +54,7 @@ pub fn appended(node: &Node, step: Step, entry: &EntryMark) -> PropertyResult {
     }
     let (term, index) = (node.role_term, entry.index);
     let message = format!(
-        "node {}, leader of term {term}, appended entry {index} of term {}; a leader creates entries of its own term.",
+        "n{}, leader of term {term}, appended entry {index} of term {}; a leader creates entries of its own term.",
         step.node, entry.term
     );
     Err(step

@@ -7,6 +7,7 @@
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, LogPosition};
+use super::names::describe_entry;
 use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -72,10 +73,10 @@ fn incomplete(
     leader_term: u64,
 ) -> Box<Violation> {
     let message = format!(
-        "node {leader}, leader of term {term} with a log up to entry {}, lacks entry {index} of term {}, which the leader \
-         of term {leader_term} committed.",
-        ghost.node(leader).log.last(),
-        mark.term
+        "n{leader}, leader of term {term}, lacks entry {index} of term {}, which the leader of term {leader_term} \
+         committed; its log {}.",
+        mark.term,
+        describe_entry(&ghost.node(leader).log, index, mark)
     );
     step.broken(INFO.name, "lacks-committed-entry", message)
         .in_term(term)

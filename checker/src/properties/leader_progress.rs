@@ -9,7 +9,8 @@
 //! also exempts a member whose disk was damaged until the leader starts tracking it anew.
 
 use super::PropertyInfo;
-use super::ghost::Ghost;
+use super::ghost::{Ghost, Log};
+use super::names::{describe_entry, ends_at};
 use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -64,28 +65,30 @@ impl LeaderProgress {
         let fell = before.filter(|before| before.match_index > match_index);
         let (rule, message) = if let Some(before) = fell {
             let message = format!(
-                "lowered its match index for node {member} from {} to {match_index}.",
+                "lowered its match index for n{member} from {} to {match_index}.",
                 before.match_index
             );
             ("match-fell", message)
         } else if next_index <= match_index {
-            let message =
-                format!("would send node {member} entry {next_index} next, and {match_index} is acknowledged.");
+            let message = format!(
+                "would send n{member} entry {next_index} next, although it has acknowledged entry {match_index}."
+            );
             ("next-not-above-match", message)
         } else if !self.holds(ghost, step, member, match_index) {
-            let holds = ghost
-                .nodes()
-                .nth(member as usize)
-                .map_or(0, |(_, peer)| peer.durable_log.last());
+            let disk = ghost.nodes().nth(member as usize).map(|(_, peer)| &peer.durable_log);
+            let held = match (disk, node.log.mark(match_index)) {
+                (Some(disk), Some(mark)) => describe_entry(disk, match_index, mark),
+                (Some(disk), None) if disk.last() >= match_index => "is not the leader's".to_owned(),
+                _ => ends_at(disk.map_or(0, Log::last)),
+            };
             let message = format!(
-                "believes that the disk of node {member} holds its log up to {match_index}; that disk holds a different log, or \
-                 ends at {holds}."
+                "believes that n{member} has its log on disk up to entry {match_index}, but the log on that disk {held}."
             );
             ("match-not-durable", message)
         } else {
             return Ok(());
         };
-        let message = format!("node {}, leader of term {}, {message}", step.node, node.role_term);
+        let message = format!("n{}, leader of term {}, {message}", step.node, node.role_term);
         let violation = step.broken(INFO.name, rule, message);
         let violation = violation.in_term(node.role_term).at_index(match_index);
         Err(violation.with_nodes([member]))

@@ -56,7 +56,7 @@ impl LeadsUntilRemoved {
             return Ok(());
         }
         let message = format!(
-            "node {}, leader of term {term}, has appended its removal at entry {index}, which is not committed, and no longer leads.",
+            "n{}, leader of term {term}, stepped down before entry {index}, which removes it, was committed.",
             step.node
         );
         let violation = step.broken(INFO.name, "quit-before-committed", message);

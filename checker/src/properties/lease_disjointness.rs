@@ -55,22 +55,26 @@ impl LeaseDisjointness {
             let (role, now) = (node.role.name(), node.term);
             (
                 "not-the-leader",
-                format!("node {}, {role} in term {now}, holds a lease.", step.node),
+                format!(
+                    "n{}, a {role} in term {now}, holds a lease without being the leader.",
+                    step.node
+                ),
             )
         } else if let Some((other, lease)) = other {
             let message = format!(
-                "node {} holds a lease of term {term} until {}, and node {other} one of term {} until {}.",
+                "n{} holds a lease of term {term} {} while n{other} holds one of term {} {}.",
                 step.node,
-                span(until),
+                describe_end(until),
                 lease.term,
-                span(lease.until)
+                describe_end(lease.until)
             );
             ("two-leases", message)
         } else if let Some(later) = later {
             let message = format!(
-                "node {} holds a lease of term {term} until {}; the leader of term {later} has committed before.",
+                "n{} holds a lease of term {term} {}, although the leader of term {later} has committed entry {}.",
                 step.node,
-                span(until)
+                describe_end(until),
+                ghost.committed_last()
             );
             ("lease-after-a-later-commit", message)
         } else {
@@ -99,11 +103,11 @@ impl LeaseDisjointness {
             return Ok(());
         };
         let message = format!(
-            "node {}, leader of term {term}, committed at {}; node {holder} has a lease of term {} until {}.",
+            "n{}, leader of term {term}, committed entries at {} while n{holder} held a lease of term {} {}.",
             step.node,
             span(step.at.time),
             lease.term,
-            span(lease.until)
+            describe_end(lease.until)
         );
         let violation = step.broken(INFO.name, "commit-under-a-lease", message);
         Err(violation.in_term(term).with_nodes([holder]))
@@ -115,5 +119,15 @@ impl LeaseDisjointness {
             let node = ghost.node(*holder);
             lease.until > time && node.leads_now() && node.role_term == lease.term
         })
+    }
+}
+
+/// Says when a lease ends. One on a clock that stands still never does.
+fn describe_end(until: u64) -> String {
+    /// Over a century, in nanoseconds. Only a saturated sum is that late.
+    const NEVER: u64 = 1 << 62;
+    match until {
+        NEVER.. => "that never expires".to_owned(),
+        _ => format!("until {}", span(until)),
     }
 }

@@ -62,7 +62,7 @@ impl LegalRoles {
             return may_campaign(ghost, step, role, term);
         };
         let message = format!(
-            "node {}, {} in term {before_term}, became {} in term {term}.",
+            "n{} went straight from {} in term {before_term} to {} in term {term}.",
             step.node,
             before.name(),
             role.name()
@@ -89,7 +89,7 @@ fn may_campaign(ghost: &Ghost, step: Step, role: Role, term: u64) -> PropertyRes
         return Ok(());
     }
     let message = format!(
-        "node {} became {} in term {term}; its configuration is {}.",
+        "n{} became {} in term {term}, but has no vote in its configuration, which has {}.",
         step.node,
         role.name(),
         ghost.configurations.get(active).named()

@@ -11,7 +11,8 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::PropertyInfo;
-use super::ghost::LogPosition;
+use super::ghost::{Ghost, LogPosition};
+use super::names::name_holders;
 use super::violation::{PropertyResult, Step, Violation};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -37,7 +38,7 @@ impl LogMatching {
 
     /// Checks an entry about to be added at `index` to either of the node's logs. `index` must be at most one above the
     /// highest seen so far.
-    pub fn appended(&mut self, step: Step, index: u64, mark: LogPosition) -> PropertyResult {
+    pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64, mark: LogPosition) -> PropertyResult {
         let offset = usize::try_from(index - 1).expect("a log that is held in memory has an index that fits it");
         let Some(latest) = self.latest.get_mut(offset) else {
             assert!(
@@ -62,16 +63,19 @@ impl LogMatching {
         if chain == mark.chain {
             Ok(())
         } else {
-            Err(mismatch(step, index, mark.term))
+            Err(mismatch(ghost, step, index, LogPosition { chain, ..mark }))
         }
     }
 }
 
 #[cold]
-fn mismatch(step: Step, index: u64, term: u64) -> Box<Violation> {
+fn mismatch(ghost: &Ghost, step: Step, index: u64, first: LogPosition) -> Box<Violation> {
+    let term = first.term;
     let message = format!(
-        "node {} holds entry {index} of term {term} whose content or preceding log differs from that of an earlier entry with the same index and term.",
-        step.node
+        "n{} has an entry {index} of term {term} that differs from the first entry {index} of term {term}{}, in its \
+         content or in the entries before it.",
+        step.node,
+        name_holders(ghost, index, first)
     );
     step.broken(INFO.name, "other-log", message)
         .in_term(term)

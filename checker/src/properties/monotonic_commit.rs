@@ -18,10 +18,7 @@ pub fn advanced(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
     if index >= before {
         return Ok(());
     }
-    let message = format!(
-        "node {} moved its commit index from {before} back to {index}.",
-        step.node
-    );
+    let message = format!("n{} moved its commit index from {before} back to {index}.", step.node);
     let violation = step.broken(INFO.name, "commit-fell", message);
     Err(violation.at_index(index).about_entries([before]))
 }

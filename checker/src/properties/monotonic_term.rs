@@ -20,7 +20,7 @@ pub fn entered(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
     if term >= before {
         return Ok(());
     }
-    let message = format!("node {} went from term {before} back to term {term}.", step.node);
+    let message = format!("n{} went from term {before} back to term {term}.", step.node);
     Err(step.broken(INFO.name, "term-fell", message).in_term(term))
 }
 
@@ -31,7 +31,7 @@ pub fn durable(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "the disk of node {} held term {before}, and now holds term {term}.",
+        "the disk of n{} held term {before}, and now holds term {term}.",
         step.node
     );
     Err(step.broken(INFO.name, "durable-term-fell", message).in_term(term))
@@ -44,7 +44,7 @@ pub fn booted(ghost: &Ghost, step: Step, term: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {} restarted in term {term}, although its disk had held term {before}.",
+        "n{} restarted in term {term}, although its disk had held term {before}.",
         step.node
     );
     Err(step.broken(INFO.name, "term-lost-at-restart", message).in_term(term))
@@ -59,8 +59,9 @@ pub fn appended(ghost: &Ghost, step: Step, entry: &EntryMark) -> PropertyResult 
         (
             "log-term-fell",
             format!(
-                "node {} holds entry {index} of term {term} after one of term {before}.",
-                step.node
+                "n{} holds entry {index} of term {term} after entry {} of the later term {before}.",
+                step.node,
+                node.log.last()
             ),
         )
     } else if term > node.term {
@@ -68,7 +69,7 @@ pub fn appended(ghost: &Ghost, step: Step, entry: &EntryMark) -> PropertyResult 
         (
             "entry-of-a-later-term",
             format!(
-                "node {}, in term {current}, holds entry {index} of term {term}.",
+                "n{}, in term {current}, holds entry {index} of the later term {term}.",
                 step.node
             ),
         )

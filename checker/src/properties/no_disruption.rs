@@ -90,12 +90,12 @@ impl NoDisruption {
         let own = ghost.node(step.node).term;
         let message = match self.heard_state(step.node).leader {
             Some((heard, at)) if heard == own => format!(
-                "node {} granted a pre-vote for term {term} {} after hearing from the leader of its term {own}.",
+                "n{} granted a pre-vote for term {term} only {} after it heard from the leader of term {own}.",
                 step.node,
                 span(clock - at)
             ),
             _ => format!(
-                "node {}, the leader of term {own}, granted a pre-vote for term {term}.",
+                "n{}, the leader of term {own}, granted a pre-vote for term {term}.",
                 step.node
             ),
         };
@@ -123,7 +123,7 @@ impl NoDisruption {
             return Ok(());
         }
         let message = format!(
-            "node {} left term {own}, whose leader it had just heard, for a candidate of term {term}.",
+            "n{} let a candidate raise its term to {term}, although it had just heard from the leader of term {own}.",
             step.node
         );
         Err(step.broken(INFO.name, "heard-a-candidate", message).in_term(term))
@@ -148,13 +148,16 @@ impl NoDisruption {
         if configuration.decides(|voter| voter == step.node || granted().any(|from| from == voter)) {
             return Ok(());
         }
+        let granted: Vec<u32> = granted().collect();
+        let pre_votes = match granted[..] {
+            [] => "without a pre-vote from another node".to_owned(),
+            _ => format!("with pre-votes only from {}", names(granted.iter().copied())),
+        };
         let message = format!(
-            "node {} campaigns in term {term}; it has the pre-votes of {} for it, and acts under {}.",
+            "n{} campaigns in term {term} {pre_votes}; it needs a quorum of {}.",
             step.node,
-            names(granted()),
             configuration.named()
         );
-        let granted: Vec<u32> = granted().collect();
         let violation = step.broken(INFO.name, "stood-without-pre-votes", message);
         Err(violation.in_term(term).with_nodes(granted))
     }

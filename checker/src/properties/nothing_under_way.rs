@@ -10,6 +10,7 @@
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
+use super::names;
 use super::violation::{PropertyResult, Step};
 
 pub const INFO: PropertyInfo = PropertyInfo {
@@ -44,8 +45,10 @@ pub fn counted(ghost: &Ghost, step: Step, in_flight: InFlightCounters) -> Proper
         return Ok(());
     };
     let message = format!(
-        "node {} counts {messages} messages with {bytes} bytes in flight to node {member}{}.",
+        "n{} counts {} and {} as in flight to n{member}{}.",
         step.node,
+        names::counted(messages, "message"),
+        names::counted(bytes, "byte"),
         if acknowledged {
             ", which has acknowledged everything"
         } else {
@@ -65,7 +68,7 @@ pub fn uncommitted(ghost: &Ghost, step: Step, bytes: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {}, leader of term {}, has committed its whole log and counts {bytes} bytes as uncommitted.",
+        "n{}, leader of term {}, has committed its whole log but still counts {bytes} bytes as uncommitted.",
         step.node, node.role_term
     );
     Err(step

@@ -24,6 +24,8 @@ pub const INFO: PropertyInfo = PropertyInfo {
     source: "Raft section 6; thesis sections 4.1 and 4.3; Ongaro 2015, bug in single-server membership changes",
 };
 
+const BEFORE_OWN_TERM: &str = "before-own-term";
+
 /// A configuration that a leader appended before the commit that permits it.
 #[derive(Clone, Copy, Debug, Hash)]
 struct PendingChange {
@@ -80,7 +82,7 @@ fn missing(ghost: &Ghost, change: &PendingChange) -> Option<&'static str> {
     let node = ghost.node(change.step.node);
     let committed_term = node.log.mark(node.commit).map(|mark| mark.term);
     if committed_term.is_none_or(|term| term < change.term) {
-        Some("before-own-term")
+        Some(BEFORE_OWN_TERM)
     } else if node.commit >= change.before.index {
         None
     } else if ghost.configurations.get(change.before.id).is_joint() {
@@ -101,10 +103,14 @@ fn permitted(ghost: &Ghost, change: &PendingChange) -> PropertyResult {
         before,
     } = *change;
     let commit = ghost.node(step.node).commit;
+    let missing = match rule {
+        BEFORE_OWN_TERM => "an entry of its own term".to_owned(),
+        _ => format!("the configuration at entry {}", before.index),
+    };
     let message = format!(
-        "node {}, leader of term {term}, appended a configuration at entry {index}, after the one at entry {}; its commit \
-         index is {commit}.",
-        step.node, before.index
+        "n{}, leader of term {term}, appended a configuration at entry {index} before it had committed {missing}; its \
+         commit index is {commit}.",
+        step.node
     );
     let violation = step.broken(INFO.name, rule, message).in_term(term);
     Err(violation.at_index(index).about_entries([before.index]))

@@ -31,7 +31,7 @@ impl OneDurableVote {
             return Ok(());
         }
         let message = format!(
-            "node {} sent its vote of term {term} for node {candidate} while its disk held term {} and {}.",
+            "n{} voted for n{candidate} in term {term} before that was durable: its disk held term {} and {}.",
             step.node,
             durable.term,
             named(durable.voted_for)
@@ -62,7 +62,7 @@ impl OneDurableVote {
         let before = ghost.node(step.node).durable;
         if before.term == term && before.voted_for.is_some() && before.voted_for != voted_for {
             let message = format!(
-                "the disk of node {} held {} in term {term}, and now holds {}.",
+                "the disk of n{} held {} in term {term}, and now holds {}.",
                 step.node,
                 named(before.voted_for),
                 named(voted_for)
@@ -98,15 +98,12 @@ impl OneDurableVote {
         if first == candidate {
             return Ok(());
         }
-        let message = format!("node {node} voted for node {candidate} in term {term}, after voting for node {first}.");
+        let message = format!("n{node} voted for n{candidate} in term {term}, after voting for n{first}.");
         let violation = step.broken(INFO.name, rule, message);
         Err(violation.in_term(term).with_nodes([candidate, first]))
     }
 }
 
 fn named(voted_for: Option<u32>) -> String {
-    voted_for.map_or_else(
-        || "no vote".to_owned(),
-        |candidate| format!("a vote for node {candidate}"),
-    )
+    voted_for.map_or_else(|| "no vote".to_owned(), |candidate| format!("a vote for n{candidate}"))
 }

@@ -19,16 +19,16 @@ pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, 
     let leader = ghost.node(step.node);
     let last = leader.log.last();
     let (rule, what) = if leader.commit < last {
-        let what = format!("has committed its log up to entry {} of {last}", leader.commit);
+        let what = format!("it had committed only up to entry {} of {last}", leader.commit);
         ("uncommitted", what)
     } else if !progress.holds(ghost, step, member, last) {
-        let what = format!("has a member, node {member}, whose disk does not hold its log up to entry {last}");
+        let what = format!("the disk of n{member} did not hold its log up to entry {last}");
         ("member-behind", what)
     } else {
         return Ok(());
     };
     let message = format!(
-        "node {}, leader of term {term}, let the group go quiet and {what}.",
+        "n{}, leader of term {term}, let the group go quiet although {what}.",
         step.node
     );
     let violation = step.broken(INFO.name, rule, message);

@@ -86,7 +86,7 @@ impl QuorumOverlap {
             );
             if !old.overlaps(new) {
                 let message = format!(
-                    "the {what} by node {} in term {} was decided under {}, and the decision before it, in term {}, \
+                    "the {what} by n{} in term {} was decided under {}, and the decision before it, in term {}, \
                      under {}: their quorums need not share a node.",
                     step.node,
                     decision.term,

@@ -60,13 +60,16 @@ impl ReadFreshness {
             None => (
                 "never-asked",
                 0,
-                format!("node {} answered a read that it was not asked.", step.node),
+                format!(
+                    "n{} answered a read with read index {index}, but no such read had reached it.",
+                    step.node
+                ),
             ),
             Some(floor) if index < floor => (
                 "stale-read",
                 floor,
                 format!(
-                    "node {} answered a read with read index {index}; {floor} {} committed when the read reached it.",
+                    "n{} answered a read with read index {index}; {floor} {} committed when the read reached it.",
                     step.node,
                     if floor == 1 { "entry was" } else { "entries were" }
                 ),
@@ -75,7 +78,7 @@ impl ReadFreshness {
                 "read-ahead-of-applied",
                 applied,
                 format!(
-                    "node {} answered a read with read index {index}; it has applied {applied} entries.",
+                    "n{} answered a read with read index {index}, but has applied only up to entry {applied}.",
                     step.node
                 ),
             ),

@@ -49,10 +49,19 @@ impl StateDeterminism {
         if first.state_hash == state_hash {
             return Ok(());
         }
-        let message = format!(
-            "after entry {index} node {} has state {state_hash:016x}, and node {} had {:016x}.",
-            step.node, first.node, first.state_hash
-        );
+        let message = match first.node {
+            // The node has applied the entry before, and restarted since.
+            same if same == step.node => format!(
+                "after applying entry {index} again, n{same} has a different state than the first time (hash \
+                 {state_hash:#018x} against {:#018x}).",
+                first.state_hash
+            ),
+            other => format!(
+                "after entry {index}, n{} has a different state than n{other} had (hash {state_hash:#018x} against \
+                 {:#018x}).",
+                step.node, first.state_hash
+            ),
+        };
         let other = first.node;
         let violation = step.broken(INFO.name, "state-differs", message);
         Err(violation.at_index(index).with_nodes([other]))

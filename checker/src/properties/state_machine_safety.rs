@@ -5,6 +5,7 @@
 
 use super::PropertyInfo;
 use super::ghost::{Ghost, chain_next};
+use super::names::{describe_entry, name_holders};
 use super::observation::EntryMark;
 use super::violation::{PropertyResult, Step};
 
@@ -25,12 +26,13 @@ pub fn committed(ghost: &Ghost, step: Step, index: u64) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {} committed up to entry {index}, and its log up to entry {shared} (ending in term {}) differs from what was \
-         committed before (ending in term {}, by the leader of term {}).",
+        "n{} committed up to entry {index}, but its log {}, where the leader of term {} had committed an entry of term \
+         {}{}.",
         step.node,
-        log.mark(shared).map_or(0, |mark| mark.term),
+        describe_entry(log, shared, first.mark),
+        first.leader_term,
         first.mark.term,
-        first.leader_term
+        name_holders(ghost, shared, first.mark)
     );
     Err(step
         .broken(INFO.name, "committed-another-entry", message)
@@ -51,8 +53,11 @@ pub fn applied(ghost: &Ghost, step: Step, entry: &EntryMark) -> PropertyResult {
         return Ok(());
     }
     let message = format!(
-        "node {} applied entry {index} of term {} with digest {:016x}; what was committed there, an entry of term {}, is different.",
-        step.node, entry.term, entry.digest, first.mark.term
+        "n{} applied an entry {index} of term {} that is not the committed entry {index} of term {}{}.",
+        step.node,
+        entry.term,
+        first.mark.term,
+        name_holders(ghost, index, first.mark)
     );
     Err(step
         .broken(INFO.name, "applied-another-entry", message)
@@ -69,7 +74,7 @@ pub fn installed(ghost: &Ghost, step: Step, index: u64, term: u64) -> PropertyRe
         return Ok(());
     }
     let message = format!(
-        "node {} installed a snapshot up to entry {index} of term {term}; what was committed there is of term {}.",
+        "n{} installed a snapshot up to entry {index} of term {term}, but the committed entry {index} is of term {}.",
         step.node, first.term
     );
     Err(step

@@ -52,14 +52,14 @@ impl Feed {
     /// Feeds an observation that breaks nothing.
     fn ok(&mut self, node: u32, observation: Observation<'_>) {
         if let Err(violation) = self.observe(node, observation) {
-            panic!("{observation:?} on node {node} should be fine: {violation}");
+            panic!("{observation:?} on n{node} should be fine: {violation}");
         }
     }
 
     /// Feeds a valid observation as part of the current event.
     fn also(&mut self, node: u32, observation: Observation<'_>) {
         if let Err(violation) = self.observe_in_event(node, observation) {
-            panic!("{observation:?} on node {node} should be fine: {violation}");
+            panic!("{observation:?} on n{node} should be fine: {violation}");
         }
     }
 

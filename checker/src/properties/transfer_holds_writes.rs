@@ -73,7 +73,7 @@ impl TransferHoldsWrites {
             return Ok(());
         };
         let message = format!(
-            "node {}, leader of term {term}, appended a command at entry {index} during a leadership transfer.",
+            "n{}, leader of term {term}, appended a command at entry {index} during a leadership transfer.",
             step.node
         );
         let violation = step.broken(INFO.name, "command-during-a-transfer", message);

@@ -20,13 +20,14 @@ pub fn ordered(ghost: &Ghost, progress: &LeaderProgress, step: Step, term: u64, 
     let last = leader.log.last();
     let (rule, message) = if !leader.leads() || leader.role_term != term {
         let message = format!(
-            "node {}, which does not lead term {term}, told node {member} to campaign.",
+            "n{}, which does not lead term {term}, told n{member} to campaign.",
             step.node
         );
         ("not-the-leader", message)
     } else if !progress.holds(ghost, step, member, last) {
         let message = format!(
-            "node {}, leader of term {term}, told node {member} to campaign, but that node's disk does not hold the leader's log up to entry {last}.",
+            "n{}, leader of term {term}, told n{member} to campaign before the disk of n{member} held the \
+             leader's log up to entry {last}.",
             step.node
         );
         ("told-too-early", message)

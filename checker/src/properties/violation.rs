@@ -11,7 +11,7 @@ pub type PropertyResult = Result<(), Box<Violation>>;
 
 /// A violation of a property, and where it occurred.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error, Hash)]
-#[error("{property} violated on node {node} at event {}: {message}", at.event)]
+#[error("{property} violated on n{node} at event {}: {message}", at.event)]
 pub struct Violation {
     /// Name of the property, in kebab-case, as listed in [`PROPERTIES`](super::PROPERTIES).
     pub property: &'static str,

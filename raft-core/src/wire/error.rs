@@ -85,7 +85,7 @@ pub enum WireError {
         reason: &'static str,
     },
     /// The frame holds a different kind of value than the caller asked for.
-    #[error("the frame holds a {found:?}, but a {wanted:?} was expected")]
+    #[error("the frame holds {}, but {} was expected", found.describe(), wanted.describe())]
     WrongKind {
         /// The kind that the caller asked for.
         wanted: Kind,
@@ -144,6 +144,17 @@ impl WireError {
             | Self::TooManyItems { .. }
             | Self::Missing { .. }
             | Self::TooManyVoters { .. } => false,
+        }
+    }
+}
+
+impl Kind {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Message => "a message",
+            Self::Entry => "an entry",
+            Self::Snapshot => "a snapshot",
+            Self::HardState => "a term and vote",
         }
     }
 }

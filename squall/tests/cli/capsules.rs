@@ -244,7 +244,7 @@ fn what_was_shrunk_is_written_as_a_scenario_that_fails_by_itself_and_as_a_test()
     for part in [
         "fn read_freshness_stale_read_is_gone()",
         "include_str!(\"small.capsule.json\")",
-        "assert_eq!(report.failure, None)",
+        "if let Some(failure) = report.failure {",
     ] {
         assert!(test.contains(part), "{test}");
     }

@@ -33,12 +33,24 @@ impl Property<Replica> for TagsGrow {
             let before = self.0.insert((node, *key), kept.tag).unwrap_or_default();
             if kept.tag < before {
                 let message = format!(
-                    "{node} had {before:?} of register {key} and replaces it by {:?}",
-                    kept.tag
+                    "{node} replaces {} in k{key} by the older {}",
+                    describe(before),
+                    describe(kept.tag)
                 );
                 return Err(Broken::new("older", message).of(node));
             }
         }
         Ok(())
     }
+}
+
+/// Names the write that a tag stands for, with all that orders it.
+fn describe(tag: Tag) -> String {
+    let Tag {
+        number,
+        node,
+        boot,
+        operation,
+    } = tag;
+    format!("version {number} (operation {operation} of n{node} in its boot {boot})")
 }

@@ -75,15 +75,17 @@ impl Property<Node> for AnsweredIsKept {
         }
         self.0.insert(view, (id, began, answered));
         if let Some((earlier, (other, _, most))) = self.0.range(..view).find(|(_, (_, _, most))| *most > began) {
-            let message =
-                format!("{id} begins view {view} with {began} operations, and view {earlier} has answered {most}");
+            let message = format!(
+                "{id} begins view {view} with {began} operations, but {other} has answered {most} in view {earlier}"
+            );
             return Err(Broken::new("lost", message).of(id).of(*other));
         }
         // An operation in flight when a later view began may still be answered, provided that view includes it.
         if let Some((later, (other, began, _))) = self.0.range(view + 1..).find(|(_, (_, began, _))| *began < answered)
         {
-            let message =
-                format!("{id} answers operation {answered} in view {view}, and view {later} began with {began}");
+            let message = format!(
+                "{id} answers operation {answered} in view {view}, but {other} began view {later} with {began}"
+            );
             return Err(Broken::new("two-views", message).of(id).of(*other));
         }
         Ok(())

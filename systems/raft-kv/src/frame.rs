@@ -1,8 +1,8 @@
-//! Models a message as a wire frame: its size, and the effect of corruption on it.
-//!
-//! A frame is only built to be corrupted, or if the node's settings name a codec. Otherwise messages travel as values.
+//! Models a message as a wire frame: its size, and the effect of corruption on it. A frame is only built to be
+//! corrupted, or if the node's settings name a codec. Otherwise messages travel as values.
 
 use super::config::Codec;
+use super::sound::sound;
 use raft_core::wire::{Compression, Decoder, Encoder, Limits};
 use raft_core::{Body, Content, Message};
 use simulator::Stream;
@@ -42,15 +42,15 @@ pub fn round_trip(message: &Message, codec: Codec) -> (Message, usize) {
     let frame = encoded(message, compression);
     decoder.push(&frame);
     let read = decoder.next().expect("the frame is whole");
-    (read.expect("a frame that nobody damaged is sound"), frame.len())
+    (sound(read, "a frame that nobody damaged is sound"), frame.len())
 }
 
 fn encoded(message: &Message, compression: Compression) -> Vec<u8> {
     let mut frame = Vec::new();
-    Encoder::new(Limits::default())
+    let written = Encoder::new(Limits::default())
         .compress(compression, 0)
-        .encode(message, &mut frame)
-        .expect("a message of this service fits into a frame");
+        .encode(message, &mut frame);
+    sound(written, "a message of this service fits into a frame");
     frame
 }
 

@@ -23,6 +23,7 @@ pub mod protocol;
 mod recovery;
 mod scenarios;
 pub mod scope;
+mod sound;
 pub mod storage;
 pub mod store;
 pub mod system;

@@ -1,5 +1,4 @@
-//! One server of the key-value service: the driver around the core. It feeds inputs to the core and executes its
-//! outputs in order.
+//! One server of the key-value service: the driver that feeds inputs to the core and executes its outputs in order.
 
 use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
@@ -10,6 +9,7 @@ use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
 use super::observe::Observer;
 use super::protocol::{RaftMessage, Request, Response};
+use super::sound::sound;
 use super::storage::Storage;
 use super::store::{Command, Store};
 use super::traced;
@@ -91,10 +91,10 @@ impl Process for KvNode {
         let mut observer = Observer::new(config.observe, raft.pre_vote, &recovered.state);
         let snapshot = recovered.state.snapshot.as_ref();
         let applied = snapshot.map_or(0, |snapshot| snapshot.last.index);
-        let store = snapshot.map(|snapshot| Store::decode(&snapshot.data).expect("what a node of this service wrote"));
+        let store = snapshot.map(|snapshot| sound(Store::decode(&snapshot.data), "what a node of this service wrote"));
         let fence = recovered.state.fence;
         let raft = restore_core(raft, recovered.state, now(ctx), bug);
-        let raft = raft.expect("the configuration was checked with the scenario");
+        let raft = sound(raft, "the configuration was checked with the scenario");
         observer.clock(now(ctx).0);
         found(&mut observer, recovered.torn, recovered.rewritten);
         observer.booted(&raft);
@@ -131,10 +131,10 @@ impl Process for KvNode {
 
     fn on_message(&mut self, _from: simulator::NodeId, message: RaftMessage, ctx: &mut Ctx<'_>) {
         // The core would drop it, which would look like a loss in the network.
-        assert_eq!(
-            message.0.to.0,
-            u64::from(ctx.id().0),
-            "a message reaches the node that it is for"
+        assert!(
+            message.0.to.0 == u64::from(ctx.id().0),
+            "a message reaches the node that it is for: this one is for {}",
+            message.0.to
         );
         self.observer.clock(now(ctx).0);
         self.observer.received(&message.0, &self.raft);
@@ -417,7 +417,7 @@ impl KvNode {
     pub(super) fn apply(&mut self, entry: &raft_core::Entry, ctx: &mut Ctx<'_>) -> u64 {
         self.applied = entry.index;
         if let Content::Command(bytes) = &entry.content {
-            let command = Command::decode(bytes).expect("what is committed was proposed by a node of this service");
+            let command = sound(Command::decode(bytes), PROPOSED_HERE);
             self.store.mutant_clock = ctx.now().0;
             let applied = self.store.apply(&command, entry.index);
             self.observer.applied(entry, self.store.hash());
@@ -437,7 +437,7 @@ impl KvNode {
     /// Restores the state machine from a snapshot and returns its index.
     #[cold]
     fn restore(&mut self, snapshot: &Snapshot) -> u64 {
-        let store = Store::decode(&snapshot.data).expect("what a node of this service sent");
+        let store = sound(Store::decode(&snapshot.data), "what a node of this service sent");
         self.store = store.with_bug(self.mutant.bug);
         let index = snapshot.last.index;
         self.applied = index;
@@ -525,3 +525,6 @@ fn local(time: Time) -> LocalTime {
 fn node_number(id: NodeId) -> u16 {
     u16::try_from(id.0).expect("nodes are numbered from 0 by the world")
 }
+
+/// Why a committed command can be decoded.
+const PROPOSED_HERE: &str = "what is committed was proposed by a node of this service";

@@ -126,8 +126,8 @@ fn unlike(node: NodeId, have: &Status, leader: NodeId, want: &Status) -> Option<
     let same = (have.term, have.last_index, have.applied) == (want.term, want.last_index, want.applied);
     (!same).then(|| {
         let message = format!(
-            "{node} is in term {} with {} entries, {} applied; leader {leader} is in term {} with {}, {} applied",
-            have.term, have.last_index, have.applied, want.term, want.last_index, want.applied
+            "{node} has applied {1} of {2} entries in term {0}, and the leader {leader} {4} of {5} in term {3}",
+            have.term, have.applied, have.last_index, want.term, want.applied, want.last_index
         );
         ("not-converged", message)
     })

@@ -12,6 +12,9 @@ use crate::logbook::digest;
 use crate::system::{Broken, Moment, Property};
 use simulator::{NodeId, Process};
 use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
 
 /// A node's decided log prefix, stored as a hash chain.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +23,45 @@ pub struct Decided {
     start: u64,
     /// The digest of the log up to each entry. The first element is the snapshot's digest.
     chain: Vec<u64>,
+    /// The entries after the snapshot, for messages.
+    entries: Vec<Entry>,
+}
+
+/// The most bytes of an entry that are kept for messages.
+const HEAD_BYTES: usize = 40;
+
+/// What a message can say of an entry. Nothing is formatted until then.
+#[derive(Clone)]
+enum Entry {
+    Bytes { len: usize, head: [u8; HEAD_BYTES] },
+    Named(Arc<dyn Display + Send + Sync + RefUnwindSafe>),
+}
+
+impl Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (len, head) = match self {
+            Self::Named(name) => return name.fmt(f),
+            Self::Bytes { len: 0, .. } => return f.write_str("an empty entry"),
+            Self::Bytes { len, head } => (*len, &head[..HEAD_BYTES.min(*len)]),
+        };
+        match str::from_utf8(head) {
+            Ok(text) if !text.contains(char::is_control) => write!(f, "\"{text}\"")?,
+            _ => {
+                f.write_str("0x")?;
+                head.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
+            }
+        }
+        if len > HEAD_BYTES {
+            write!(f, "… ({len} bytes)")?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(self, f)
+    }
 }
 
 /// For [`System::inspect`](crate::system::System::inspect): the number of decided entries.
@@ -45,8 +87,22 @@ impl Decided {
         self.chain.last().copied().unwrap_or_default()
     }
 
-    /// Records the content of the next decided entry.
+    /// Records the content of the next decided entry. A failure shows its first bytes, as text if they are text.
     pub fn push(&mut self, content: &[u8]) {
+        let (len, mut head) = (content.len(), [0; HEAD_BYTES]);
+        let kept = len.min(HEAD_BYTES);
+        head[..kept].copy_from_slice(&content[..kept]);
+        self.add(content, Entry::Bytes { len, head });
+    }
+
+    /// Like [`push`](Self::push), but a failure calls the entry `name`, which may be its
+    /// [`Command`](crate::operation::Command). Only `content` is compared.
+    pub fn push_named(&mut self, content: &[u8], name: impl Display + Send + Sync + RefUnwindSafe + 'static) {
+        self.add(content, Entry::Named(Arc::new(name)));
+    }
+
+    fn add(&mut self, content: &[u8], entry: Entry) {
+        self.entries.push(entry);
         if self.chain.is_empty() {
             self.chain.push(0);
         }
@@ -56,15 +112,58 @@ impl Decided {
     /// Replaces the log with a snapshot that covers `len` entries whose digest is `hash`.
     pub fn install(&mut self, len: u64, hash: u64) {
         (self.start, self.chain) = (len, vec![hash]);
+        self.entries.clear();
+    }
+
+    /// Returns the last entry of the first `len`, unless a snapshot covers it.
+    fn last_of(&self, len: u64) -> Option<&Entry> {
+        self.entries.get(len.checked_sub(self.start + 1)? as usize)
     }
 }
 
 /// The agreement property. For each log length, it remembers the digest from the first node that decided that far.
 #[derive(Clone, Debug, Default)]
 pub struct DecidedAgrees {
-    first: BTreeMap<u64, u64>,
+    first: BTreeMap<u64, Decision>,
     /// The log length up to which each node has been checked.
     compared: BTreeMap<NodeId, u64>,
+}
+
+/// A node's log up to some length.
+#[derive(Clone, Debug)]
+struct Decision {
+    node: NodeId,
+    hash: u64,
+    /// Its last entry, or `None` if the node has it only in a snapshot.
+    last: Option<Entry>,
+}
+
+impl Decision {
+    /// Returns the violation of deciding this after `first`. Both have `len` entries.
+    #[cold]
+    fn contradict(&self, first: &Self, len: u64) -> Broken {
+        let (node, index) = (self.node, len.saturating_sub(1));
+        let other = match first.node {
+            same if same == node => "it had itself".to_owned(),
+            other => format!("{other} had"),
+        };
+        let message = match (&self.last, &first.last) {
+            (Some(own), Some(its)) => format!("{node} decides {own} at index {index}, where {other} decided {its}"),
+            (Some(own), None) => format!(
+                "{node} decides {own} at index {index}, which makes its log differ from the snapshot that {other} \
+                 installed up to there"
+            ),
+            (None, _) => {
+                format!("{node} installs a snapshot up to index {index} that differs from what {other} decided")
+            }
+        };
+        let broken = Broken::new("another-entry", message).of(node);
+        if first.node == node {
+            broken
+        } else {
+            broken.of(first.node)
+        }
+    }
 }
 
 impl DecidedAgrees {
@@ -72,6 +171,29 @@ impl DecidedAgrees {
     pub const NAME: &'static str = "decided-agrees";
     /// The property's one-line description.
     pub const ABOUT: &'static str = "all nodes decide the same entry at each index, and no decision is undone";
+
+    /// Compares what `node` has decided since it was last compared with what was decided first.
+    fn compare(&mut self, node: NodeId, decided: &Decided) -> Result<(), Broken> {
+        let (now, compared) = (decided.len(), self.compared.entry(node).or_default());
+        if now < *compared {
+            let message = format!("{node} had decided {compared} entries, but has undone those from index {now} on");
+            return Err(Broken::new("moved-back", message).of(node));
+        }
+        let from = (*compared).max(decided.start);
+        for (len, hash) in (from..).zip(&decided.chain[(from - decided.start) as usize..]) {
+            let decision = || Decision {
+                node,
+                hash: *hash,
+                last: decided.last_of(len).cloned(),
+            };
+            let first = self.first.entry(len).or_insert_with(decision);
+            if first.hash != *hash {
+                return Err(decision().contradict(first, len));
+            }
+        }
+        *compared = now;
+        Ok(())
+    }
 }
 
 impl<P: Process + AsRef<Decided>> Property<P> for DecidedAgrees {
@@ -79,27 +201,10 @@ impl<P: Process + AsRef<Decided>> Property<P> for DecidedAgrees {
         let Some((node, process)) = moment.node() else {
             return Ok(());
         };
-        let decided = process.as_ref();
-        let (now, compared) = (decided.len(), self.compared.entry(node).or_default());
         if moment.has_restarted() {
-            *compared = 0;
+            self.compared.remove(&node);
         }
-        if now < *compared {
-            let message = format!("{node} knew {compared} entries to be decided, and now {now}");
-            return Err(Broken::new("moved-back", message).of(node));
-        }
-        let from = (*compared).max(decided.start);
-        for (len, hash) in (from..).zip(&decided.chain[(from - decided.start) as usize..]) {
-            if *self.first.entry(len).or_insert(*hash) != *hash {
-                let message = format!(
-                    "{node} takes another entry for decided at index {} than was decided there first",
-                    len.saturating_sub(1)
-                );
-                return Err(Broken::new("another-entry", message).of(node));
-            }
-        }
-        *compared = now;
-        Ok(())
+        self.compare(node, process.as_ref())
     }
 }
 
@@ -118,5 +223,29 @@ mod tests {
         other.push(b"c");
         assert_eq!((one.len(), one.hash()), (3, other.hash()));
         assert_eq!(other.len(), 3);
+    }
+
+    #[test]
+    fn a_disagreement_names_both_nodes_and_both_entries() {
+        let disagree = |second: &Decided| {
+            let (mut first, mut property) = (Decided::default(), DecidedAgrees::default());
+            first.push(b"x = 1");
+            property.compare(NodeId(1), &first).unwrap();
+            let broken = property.compare(NodeId(3), second).unwrap_err();
+            assert_eq!(broken.nodes, [NodeId(3), NodeId(1)]);
+            broken.message
+        };
+        let [mut bytes, mut named, mut snapshot] = std::array::from_fn(|_| Decided::default());
+        bytes.push(&[0, 255]);
+        named.push_named(&[7], "a no-op");
+        snapshot.install(1, 7);
+        assert_eq!(
+            [&bytes, &named, &snapshot].map(disagree),
+            [
+                "n3 decides 0x00ff at index 0, where n1 had decided \"x = 1\"",
+                "n3 decides a no-op at index 0, where n1 had decided \"x = 1\"",
+                "n3 installs a snapshot up to index 0 that differs from what n1 had decided",
+            ]
+        );
     }
 }

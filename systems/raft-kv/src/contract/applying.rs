@@ -35,7 +35,7 @@ impl Applying {
                     require!(
                         entry.index <= limit,
                         "too-many-unapplied",
-                        "hands out entry {}, and may only up to {limit}",
+                        "hands out entry {}, although its limit on unapplied entries ends at entry {limit}",
                         entry.index
                     );
                     self.handed_out = entry.index;
@@ -67,7 +67,9 @@ impl Applying {
                 require!(
                     requests == is_due,
                     "snapshot-threshold",
-                    "has applied {since} entries since its snapshot, with a threshold of {threshold:?}; asks for one: {requests}"
+                    "{} a snapshot after {since} entries since the last one, with {}",
+                    if requests { "asks for" } else { "does not ask for" },
+                    threshold.map_or_else(|| "no threshold".to_owned(), |at| format!("a threshold of {at}"))
                 );
                 self.is_snapshot_requested |= requests;
             }
@@ -75,7 +77,7 @@ impl Applying {
                 require!(
                     turn.after.snapshot_index == index.max(turn.before.snapshot_index),
                     "snapshot-dropped",
-                    "does not keep the later of its last snapshot and the one at {index}"
+                    "does not keep the later of its last snapshot and the one at entry {index}"
                 );
                 turn.reach_if(index < turn.before.snapshot_index, benefits::SNAPSHOT_OVERTAKEN);
                 self.is_snapshot_requested = false;
@@ -106,7 +108,7 @@ impl Applying {
             require!(
                 persist.start.is_none_or(|start| start.index >= self.written_first),
                 "compaction-needless",
-                "tells its disk again that the log begins at {first}"
+                "tells its disk again that the log begins at entry {first}"
             );
             self.snapshot_write = persist.snapshot.as_ref().map(|_| persist.id).or(self.snapshot_write);
             self.written_first = persist.start.map_or(self.written_first, |start| start.index + 1);
@@ -114,7 +116,7 @@ impl Applying {
         require!(
             self.written_first == first || after.failed,
             "compaction-not-written",
-            "has not told its disk that the log begins at {first}"
+            "has not told its disk that the log begins at entry {first}"
         );
         Ok(())
     }

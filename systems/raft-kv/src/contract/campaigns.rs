@@ -4,8 +4,10 @@
 
 use super::super::benefits;
 use super::turn::remembers;
+use super::words::{Words, describe_deadline, name_nodes};
 use super::{Turn, Verdict};
 use raft_core::{Body, Config, Content, Input, NodeId, Role};
+use simulator::Duration;
 use std::ops::RangeInclusive;
 
 /// In a range of this many nanoseconds, a timeout comes [`REPEATS_MAX`] times again with odds of one in 10^24.
@@ -103,10 +105,19 @@ impl Campaigns {
         require!(
             role == due || begins && !has_won,
             "tally",
-            "is {role:?} instead of {due:?} after the votes {:?}",
-            self.votes
+            "is {} instead of {} in term {}, with votes from {} and refusals from {}",
+            role.words(),
+            due.words(),
+            turn.after.term,
+            self.name_voters(true),
+            self.name_voters(false)
         );
         Ok(has_won)
+    }
+
+    #[cold]
+    fn name_voters(&self, granted: bool) -> String {
+        name_nodes(self.votes.iter().filter(|vote| vote.1 == granted).map(|vote| vote.0))
     }
 
     fn check_reason(&mut self, turn: &Turn<'_>, begins: bool, has_won: bool) -> Verdict {
@@ -136,7 +147,8 @@ impl Campaigns {
             require!(
                 is_ordered || left == 0 && !before.quiet,
                 "campaign-early",
-                "campaigns {left} ns before its election timeout can end"
+                "campaigns {} before its election timeout can end",
+                Duration(left)
             );
             self.failures += 1;
         }
@@ -153,9 +165,10 @@ impl Campaigns {
         require!(
             turn.awaits(*self.timeout.end()) && !is_early,
             "election-timeout",
-            "ends its election timeout at {:?} instead of in {:?}",
-            turn.deadline,
-            self.timeout
+            "has an election timeout that ends {}; it must end {} at the earliest and {} at the latest",
+            describe_deadline(turn.deadline, turn.now),
+            describe_deadline(Some(*self.timeout.start()), turn.now),
+            describe_deadline(Some(*self.timeout.end()), turn.now)
         );
         let is_drawn = turn.hears_leader()
             && turn.after.reads_pending == 0
@@ -219,7 +232,13 @@ fn check_requests(turn: &Turn<'_>, takes_over: bool) -> Verdict {
     require!(
         asked.map(|sent| sent.to).eq(others),
         "voters-asked",
-        "does not ask exactly the other voters, with transfer = {takes_over}"
+        "has {}, and does not send exactly the other voters the requests of {}",
+        members.words(),
+        if takes_over {
+            "a leadership transfer"
+        } else {
+            "an ordinary election"
+        }
     );
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! A change of members takes no more steps than it needs, ends with the members that were asked for, and is answered
 //! then (thesis, chapter 4).
 
+use super::words::Words;
 use super::{Turn, Verdict};
 use raft_core::{Configuration, Content, Index, Input, Members, NodeId, Outcome, Raft, Refusal, RequestId};
 use std::collections::BTreeSet;
@@ -50,14 +51,16 @@ impl Changes {
             require!(
                 after.configuration_index > turn.before.last_index,
                 "change-not-begun",
-                "does not begin a valid change to {members:?}"
+                "does not begin a valid change to {}",
+                members.words()
             );
             let differing = self.voters.symmetric_difference(&set(&members.voters)).count();
             require!(
                 after.joint == (differing > 1),
                 "change-steps",
-                "changes {differing} voters with joint = {}",
-                after.joint
+                "changes to {} {} a joint configuration, although the voters differ in {differing} of the nodes",
+                members.words(),
+                if after.joint { "through" } else { "without" }
             );
             self.pending = Some((*id, members.clone()));
         }
@@ -67,7 +70,8 @@ impl Changes {
             require!(
                 !turn.is_of_term(after.commit),
                 "change-stuck",
-                "goes on leading under a committed configuration that is joint or excludes it"
+                "goes on leading although the committed configuration at entry {} is joint or excludes it",
+                after.configuration_index
             );
         }
         let Some((id, members)) = &self.pending else {
@@ -86,7 +90,10 @@ impl Changes {
         require!(
             is_right,
             "change-outcome",
-            "answers the change to {members:?} with {outcome:?} under {active:?}"
+            "answers the change to {} with {}, while it has {}",
+            members.words(),
+            outcome.words(),
+            active.words()
         );
         self.pending.take_if(|_| outcome.is_some());
         Ok(())
@@ -118,7 +125,9 @@ fn check_active(turn: &Turn<'_>) -> Verdict {
         require!(
             due == Some(active),
             "members-not-in-log",
-            "acts under {active:?}, and its log says {due:?}"
+            "acts under {}, but its log has {}",
+            active.words(),
+            due.words()
         );
     }
     Ok(())

@@ -2,8 +2,9 @@
 //! timer. Only entries and their answers wait for the state machine, and only if it is slow.
 
 use super::Verdict;
+use super::words::Words;
 use raft_core::{Answer, Index, Outcome, Refusal};
-use simulator::LocalTime;
+use simulator::{Duration, LocalTime};
 use squall::operation::{Operation, Reply};
 
 /// The driver at the end of an event.
@@ -69,7 +70,12 @@ impl Duties {
             _ if is_order => *reply == Reply::Refused,
             _ => *reply == Reply::NotLeader { leader: None },
         };
-        require!(is_right, "refusal-garbled", "passes on {refusal:?} as {reply:?}");
+        require!(
+            is_right,
+            "refusal-garbled",
+            "passes on {} as \"{reply}\"",
+            refusal.words()
+        );
         Ok(())
     }
 
@@ -87,13 +93,13 @@ impl Duties {
         require!(
             applied == told && (has_backlog || applied == given),
             "applied-index",
-            "has applied {applied} of {given} entries, and told its core of {told}"
+            "has applied {applied} of {given} entries, but told its core of {told}"
         );
         let waiting = self.unanswered;
         require!(
             self.urgent == 0 && (has_backlog || pending == waiting),
             "answer-not-passed-on",
-            "keeps {pending} clients waiting, and its core only {waiting}"
+            "has not passed on every answer: {pending} of its clients wait, and its core owes answers to {waiting}"
         );
         require!(
             replies == 0,
@@ -104,8 +110,12 @@ impl Duties {
             self.deadline
                 .is_none_or(|deadline| timer.is_some_and(|timer| timer.0 <= deadline)),
             "timer-not-set",
-            "has its timer at {timer:?}, and its core a deadline at {:?}",
-            self.deadline
+            "has {}, although its core has a deadline at {} on its clock",
+            timer.map_or_else(
+                || "no timer".to_owned(),
+                |timer| format!("its timer at {}", Duration(timer.0))
+            ),
+            Duration(self.deadline.unwrap_or_default())
         );
         let (before, given_before) = std::mem::replace(&mut self.before, (driver, given));
         let has_work = std::mem::take(&mut self.has_committed) || given > given_before;

@@ -1,11 +1,12 @@
-//! Flow control towards one follower (thesis, section 10.2.2; [`ProgressState`]). Batches, windows and chunks stay
-//! within their limits and are filled up to them. Nothing is sent twice without a rejection or a timeout, and a
-//! snapshot only when the log no longer serves.
+//! Flow control towards one follower (thesis, section 10.2.2; [`raft_core::ProgressState`]). Batches, windows and
+//! chunks stay within their limits and are filled up to them. Nothing is sent twice without a rejection or a timeout,
+//! and a snapshot only when the log no longer serves.
 
 use super::super::benefits;
 use super::refusals::size;
+use super::words::Words;
 use super::{Turn, Verdict};
-use raft_core::{Body, Entry, EntryId, Index, Progress, ProgressState};
+use raft_core::{Body, Entry, EntryId, Index, NodeId, Progress};
 use std::collections::VecDeque;
 
 #[derive(Clone, Debug, Default)]
@@ -112,9 +113,10 @@ impl Flow {
             require!(
                 !may_agree,
                 "backed-up-too-far",
-                "probes n{} at entry {}, and their logs may agree up to {hint:?}",
+                "probes n{} at entry {}, although their logs may agree up to {}",
                 peer.id.0,
-                self.next
+                self.next,
+                hint.words()
             );
         }
         if self.next < turn.after.first_index
@@ -166,14 +168,14 @@ impl Flow {
 
     /// Checks a message with entries or with a chunk.
     #[inline(never)]
-    pub fn sent(&mut self, turn: &Turn<'_>, body: &Body) -> Verdict {
+    pub fn sent(&mut self, turn: &Turn<'_>, to: NodeId, body: &Body) -> Verdict {
         require!(
             self.is_open(turn),
             "window-exceeded",
-            "sends {} in {:?} with {:?} in flight",
-            body.name(),
-            self.mode,
-            self.window
+            "sends {to} {} although it should {}, and has {} in flight",
+            body.words(),
+            self.describe_duty(),
+            self.describe_window()
         );
         let is_next = match (body, &mut self.mode) {
             (
@@ -189,7 +191,7 @@ impl Flow {
                 require!(
                     chunk.len() as u64 == due || offset != sent,
                     "chunk-size",
-                    "sends a chunk of {} bytes instead of {due}",
+                    "sends {to} a chunk of {} bytes instead of {due}",
                     chunk.len()
                 );
                 std::mem::replace(sent, *sent + due) == *offset && of == last
@@ -197,29 +199,28 @@ impl Flow {
             (Body::AppendEntries { prev, entries, .. }, Mode::ProbeDue | Mode::Replicate)
                 if prev.index + 1 == self.next =>
             {
-                return self.sent_entries(turn, entries);
+                return self.sent_entries(turn, to, entries);
             }
             _ => false,
         };
         require!(
             is_next,
             "out-of-sequence",
-            "sends {} that does not continue {:?} at entry {}",
-            body.name(),
-            self.mode,
-            self.next
+            "sends {to} {} although it should {}",
+            body.words(),
+            self.describe_duty()
         );
         Ok(())
     }
 
-    fn sent_entries(&mut self, turn: &Turn<'_>, entries: &[Entry]) -> Verdict {
+    fn sent_entries(&mut self, turn: &Turn<'_>, to: NodeId, entries: &[Entry]) -> Verdict {
         let (count, bytes) = (entries.len(), entries.iter().map(size).sum());
         let fits =
             |count, bytes| count <= turn.config.max_entries_per_append && bytes <= turn.config.max_bytes_per_append;
         require!(
             count == 1 || fits(count, bytes),
             "batch-too-large",
-            "sends {count} entries of {bytes} bytes in one message"
+            "sends {to} {count} entries of {bytes} bytes in one message"
         );
         let end = self.next + count as Index;
         let has_room = turn
@@ -230,7 +231,7 @@ impl Flow {
         require!(
             !has_room,
             "batch-too-small",
-            "leaves entry {end} out of a message that has room for it"
+            "leaves entry {end} out of a message to {to} that has room for it"
         );
         turn.reach_if(self.next <= turn.after.snapshot_index, benefits::SERVED_FROM_TAIL);
         if self.mode == Mode::Replicate {
@@ -242,20 +243,46 @@ impl Flow {
         Ok(())
     }
 
+    /// Says what the leader has to do for the follower.
+    #[cold]
+    fn describe_duty(&self) -> String {
+        match self.mode {
+            Mode::ProbeDue => format!("probe at entry {}", self.next),
+            Mode::ProbeSent => format!("wait for the reply to its probe at entry {}", self.next),
+            Mode::Replicate => format!("replicate from entry {} within its limits", self.next),
+            Mode::Snapshot { last, sent, total, .. } => {
+                format!("go on at byte {sent} of {total} of the snapshot up to {}", last.words())
+            }
+        }
+    }
+
+    #[cold]
+    fn describe_window(&self) -> String {
+        let bytes: usize = self.window.iter().map(|(_, bytes)| bytes).sum();
+        match (self.mode, self.window.len()) {
+            (Mode::Snapshot { received, sent, .. }, _) => format!("{} bytes", sent.saturating_sub(received)),
+            (Mode::ProbeSent, _) => "that probe".to_owned(),
+            (_, 0) => "nothing".to_owned(),
+            (_, 1) => format!("one append of {bytes} bytes"),
+            (_, appends) => format!("{appends} appends of {bytes} bytes"),
+        }
+    }
+
     #[inline]
     pub fn end_turn(&mut self, turn: &Turn<'_>, peer: &Progress) -> Verdict {
         self.has_replied = false;
-        let (id, state): (u64, ProgressState) = (peer.id.0, peer.state());
+        let id = peer.id.0;
         require!(
             !self.is_open(turn),
             "window-unused",
-            "holds back what n{id} needs, in {state:?} instead of {:?}",
-            self.mode
+            "sends n{id} nothing more although it should {}, and has {} in flight",
+            self.describe_duty(),
+            self.describe_window()
         );
         require!(
             peer.match_index() == self.acknowledged,
             "match-index",
-            "has the match index {} for n{id}, which has acknowledged {}",
+            "has the match index {} for n{id}, which has acknowledged up to entry {}",
             peer.match_index(),
             self.acknowledged
         );

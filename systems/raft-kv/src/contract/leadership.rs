@@ -216,12 +216,12 @@ impl Leadership {
             require!(
                 commit >= held || !turn.is_of_term(held),
                 "commit-late",
-                "has committed up to {commit}, and a quorum holds {held}"
+                "has committed only up to entry {commit}, although a quorum holds entry {held}"
             );
             require!(
                 commit <= held.max(before),
                 "commit-early",
-                "has committed up to {commit}, and a quorum vouches for {held}"
+                "has committed entry {commit}, although a quorum vouches only for entry {held}"
             );
         }
         let left = self
@@ -231,7 +231,8 @@ impl Leadership {
         require!(
             left.is_none(),
             "former-member-kept",
-            "goes on replicating to a node that knows of its removal"
+            "goes on replicating to {}, which knows of its removal",
+            super::words::name_nodes(left.map(|follower| follower.id))
         );
         Ok(())
     }
@@ -286,7 +287,7 @@ impl Follower {
             self.sent_at = turn.now;
             match &sent.body {
                 Body::AppendEntries { entries, .. } if entries.is_empty() => heartbeats += 1,
-                body => self.flow.sent(turn, body)?,
+                body => self.flow.sent(turn, peer.id, body)?,
             }
         }
         // A reply that wakes the leader comes after the heartbeat with which it wakes.

@@ -26,9 +26,9 @@ impl Recorded {
         require!(
             is_fence_right && metadata.amnesia == status.amnesia,
             "loss-misrecorded",
-            "records {metadata:?}, and has fenced = {}, amnesia = {}",
-            status.fenced,
-            status.amnesia
+            "records that it has {}, but it has {}",
+            describe_loss(metadata.fence.is_some(), metadata.amnesia),
+            describe_loss(status.fenced, status.amnesia)
         );
         if let Some(last) = last {
             require!(
@@ -40,5 +40,14 @@ impl Recorded {
             self.has_agreed = metadata.last == last;
         }
         Ok(())
+    }
+}
+
+fn describe_loss(is_fenced: bool, has_amnesia: bool) -> &'static str {
+    match (is_fenced, has_amnesia) {
+        (false, false) => "lost nothing",
+        (true, false) => "lost entries",
+        (false, true) => "lost its term or vote",
+        (true, true) => "lost entries and its term or vote",
     }
 }

@@ -35,6 +35,7 @@ mod state;
 mod tests;
 mod transfers;
 mod turn;
+mod words;
 mod writes;
 
 pub(super) use file::FileUse;

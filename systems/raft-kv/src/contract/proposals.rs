@@ -1,5 +1,6 @@
 //! A proposal is answered as soon as its fate is known or can no longer be learnt, and truthfully (Raft section 8).
 
+use super::words::Words;
 use super::{Turn, Verdict};
 use raft_core::{EntryId, Index, Input, Outcome, RequestId};
 use std::collections::VecDeque;
@@ -37,8 +38,9 @@ impl Proposals {
                 require!(
                     answer.outcome == due,
                     "proposal-outcome",
-                    "answers the proposal for entry {index} with {:?}",
-                    answer.outcome
+                    "answers the proposal for entry {index} with {} instead of {}",
+                    answer.outcome.words(),
+                    due.words()
                 );
             }
         }
@@ -54,7 +56,7 @@ impl Proposals {
         require!(
             counted == pending,
             "proposal-unanswered",
-            "knows of {counted} proposals, and {pending} wait"
+            "counts {counted} unanswered proposals instead of {pending}"
         );
         Ok(())
     }

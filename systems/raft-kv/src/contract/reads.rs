@@ -7,6 +7,7 @@
 use super::super::benefits;
 use super::leadership::Leadership;
 use super::transfers::Transfers;
+use super::words::Words;
 use super::{Turn, Verdict};
 use raft_core::{Body, Index, Input, Message, NodeId, Outcome, Refusal, RequestId};
 
@@ -89,7 +90,7 @@ impl Reads {
         require!(
             counted == pending,
             "read-unanswered",
-            "knows of {counted} reads, and {pending} wait"
+            "counts {counted} unanswered reads instead of {pending}"
         );
         Ok(())
     }
@@ -146,8 +147,9 @@ impl Reads {
             require!(
                 is_right,
                 "read-outcome",
-                "answers {:?} to a read that waits for {wait:?}",
-                answer.outcome
+                "answers {} to a read that {}",
+                answer.outcome.words(),
+                wait.describe()
             );
         }
         for sent in turn.outgoing() {
@@ -168,7 +170,28 @@ impl Reads {
     }
 }
 
+impl Words for Reader {
+    fn words(&self) -> String {
+        match self {
+            Self::Client(_) => "a client's read".to_owned(),
+            Self::Node(node, _) => format!("a read forwarded by {node}"),
+        }
+    }
+}
+
 impl Wait {
+    /// Says what is due to a read with this wait.
+    fn describe(self) -> String {
+        match self {
+            Self::Commit => "needs only the leader's first commit".to_owned(),
+            Self::EarlierRound(round) => format!("needs only round {round} of heartbeats and the next"),
+            Self::Round(round) => format!("needs only round {round} of heartbeats"),
+            Self::Leader { .. } => "may wait only an election timeout for the leader's reply".to_owned(),
+            Self::Applied(index) => format!("needs only entry {index} to be applied"),
+            Self::Refusal => "it must refuse".to_owned(),
+        }
+    }
+
     /// Returns what is left to wait for after a turn.
     fn after(self, turn: &Turn<'_>, leadership: &Leadership) -> Self {
         match self {
@@ -208,7 +231,9 @@ fn check_waiting(turn: &Turn<'_>, leadership: &Leadership, reader: Reader, wait:
     require!(
         may_wait,
         "read-unanswered",
-        "keeps a read waiting that needed only {wait:?}"
+        "keeps {} waiting, which {}",
+        reader.words(),
+        wait.describe()
     );
     Ok(())
 }

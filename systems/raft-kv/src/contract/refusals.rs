@@ -4,6 +4,7 @@
 use super::super::limits;
 use super::changes::Changes;
 use super::transfers::Transfers;
+use super::words::Words;
 use super::{Turn, Verdict};
 use raft_core::{Content, Entry, Input, Outcome, Output, Refusal};
 
@@ -25,7 +26,7 @@ impl Refusals {
         require!(
             counted == bytes,
             "uncommitted-bytes",
-            "counts {counted} bytes as uncommitted, and {bytes} are"
+            "counts {counted} bytes as uncommitted instead of {bytes}"
         );
         let Some((Some(reason), outcome)) = request else {
             // The clause for the request judges any other outcome.
@@ -34,7 +35,10 @@ impl Refusals {
         require!(
             outcome == Some(Outcome::Refused(reason)),
             "not-refused",
-            "must refuse a request with {reason:?}, and answers {outcome:?}"
+            "answers {} with {} instead of {}",
+            describe_request(turn.input),
+            outcome.words(),
+            reason.words()
         );
         turn.reach_if(reason == Refusal::TooLarge, limits::COMMAND_TOO_LARGE);
         turn.reach_if(reason == Refusal::TooManyUnapplied, limits::TOO_MANY_UNAPPLIED);
@@ -83,6 +87,16 @@ impl Refusals {
                 self.uncommitted = self.uncommitted.saturating_sub(size(entry));
             }
         }
+    }
+}
+
+#[cold]
+fn describe_request(input: &Input) -> String {
+    match input {
+        Input::Propose { payload, .. } => format!("a proposal of {} bytes", payload.len()),
+        Input::ChangeMembership { members, .. } => format!("the change to {}", members.words()),
+        Input::Transfer { to, .. } => format!("the transfer to {to}"),
+        _ => "a read".to_owned(),
     }
 }
 

@@ -5,6 +5,7 @@
 
 use super::super::benefits;
 use super::turn::remembers;
+use super::words::Words;
 use super::{Turn, Verdict};
 use raft_core::{Body, EntryId, Index, Message, RequestStamp};
 
@@ -54,7 +55,9 @@ impl Replies {
                 require!(
                     has == got,
                     "partial-snapshot",
-                    "holds {has:?} of a snapshot, and has received {got:?}"
+                    "holds {}, but has received {}",
+                    describe_part(has),
+                    describe_part(got)
                 );
                 expect(turn, request, Some(&due))
             }
@@ -63,7 +66,8 @@ impl Replies {
                 require!(
                     turn.outgoing().any(|reply| reply.body == refusal),
                     "read-unanswered",
-                    "drops a forwarded read that it cannot serve"
+                    "drops a read forwarded by {} instead of refusing it",
+                    request.from
                 );
                 Ok(())
             }
@@ -111,13 +115,22 @@ fn expect(turn: &Turn<'_>, request: &Message, due: Option<&Body>) -> Verdict {
     require!(
         replies().eq(due),
         "wrong-reply",
-        "answers a request of n{} in term {} with {:?} instead of {:?}",
-        request.from.0,
+        "answers {} from {} in term {} with {} instead of {}",
+        request.body.words(),
+        request.from,
         request.term,
-        replies().collect::<Vec<_>>(),
-        due.as_slice()
+        replies().collect::<Vec<_>>().words(),
+        due.words()
     );
     Ok(())
+}
+
+#[cold]
+fn describe_part(part: Option<(Index, u64)>) -> String {
+    match part {
+        Some((last, bytes)) => format!("{bytes} bytes of the snapshot up to entry {last}"),
+        None => "no part of a snapshot".to_owned(),
+    }
 }
 
 fn echo(turn: &Turn<'_>, stamp: RequestStamp) -> RequestStamp {

@@ -44,7 +44,8 @@ impl Sessions {
             require!(
                 has_expired == (age > lifetime),
                 "session-lifetime",
-                "has expired = {has_expired} for session {session} after {age} of {lifetime} entries"
+                "{} session {session} at entry {index}, {age} entries after its last use; sessions last {lifetime}",
+                if has_expired { "has expired" } else { "still has" }
             );
             if has_expired {
                 reach(reached, limits::SESSION_EXPIRED);

@@ -57,7 +57,7 @@ impl State {
             require!(
                 one == next || code(one) != code(next),
                 "hash-blind",
-                "has one code for the replies {one:?} and {next:?}"
+                "has one code for the replies \"{one}\" and \"{next}\""
             );
         }
         Ok(())

@@ -2,6 +2,7 @@
 //! then on. The operator gets an answer within an election timeout (thesis, sections 3.10 and 6.4.1).
 
 use super::leadership::Leadership;
+use super::words::{Words, describe_deadline, name_nodes};
 use super::{Turn, Verdict};
 use raft_core::{Body, Input, NodeId, Outcome, Refusal, RequestId, Term};
 
@@ -59,9 +60,10 @@ impl Transfers {
         require!(
             is_right,
             "transfer-outcome",
-            "answers {outcome:?} to a transfer with {} ns left, as {:?}",
-            deadline.saturating_sub(turn.now),
-            turn.after.role
+            "is {} and answers {} to a transfer whose time is up {}",
+            turn.after.role.words(),
+            outcome.words(),
+            describe_deadline(Some(deadline), turn.now)
         );
         self.pending.take_if(|_| outcome.is_some());
         Ok(())
@@ -83,8 +85,9 @@ impl Transfers {
         require!(
             told().eq(due),
             "transfer-order",
-            "tells {:?} to campaign instead of {due:?}",
-            told().next()
+            "tells {} to campaign instead of {}",
+            name_nodes(told()),
+            name_nodes(due)
         );
         if due.is_some() {
             self.ordered_in = Some(turn.after.term);

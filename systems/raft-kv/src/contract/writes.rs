@@ -44,9 +44,11 @@ impl Writes {
         require!(
             turn.before.fenced == self.fence.is_some(),
             "fence",
-            "has fenced = {}, and misses entries up to {:?}",
-            turn.before.fenced,
-            self.fence
+            "{}",
+            match self.fence {
+                Some(fence) => format!("is not fenced although it still misses lost entries up to {fence}"),
+                None => "is fenced although it misses no lost entry".to_owned(),
+            }
         );
         match *turn.input {
             Input::Persisted(id) => self.completed(turn, id)?,
@@ -62,13 +64,14 @@ impl Writes {
         require!(
             counted == self.durable,
             "durable-index",
-            "counts {counted} entries as durable, and {} are",
+            "counts {counted} entries as durable instead of {}",
             self.durable
         );
         require!(
             turn.led() || !turn.leads() || self.hard_state == turn.raft.hard_state(),
             "own-vote-not-durable",
-            "leads before its vote for itself is durable"
+            "leads term {} before its vote for itself is durable",
+            turn.after.term
         );
         self.follow_fence(turn);
         self.check_failure(turn)?;
@@ -135,9 +138,11 @@ impl Writes {
         require!(
             after.failed == self.failed.is_some(),
             "failed-write",
-            "has failed = {}, and the failed write is {:?}",
-            after.failed,
-            self.failed
+            "{}",
+            match self.failed {
+                Some(WriteId(write)) => format!("goes on as if its write {write} had not failed"),
+                None => "stands still for a failed write although none is outstanding".to_owned(),
+            }
         );
         if after.failed {
             std::hint::cold_path();
@@ -166,13 +171,18 @@ impl Writes {
             require!(
                 turn.sent().filter_map(acknowledged).all(is_durable),
                 "acknowledged-early",
-                "acknowledges what is not durable"
+                "acknowledges entry {} in term {} while its disk holds {} entries and term {}",
+                turn.sent().filter_map(acknowledged).max().unwrap_or_default(),
+                turn.after.term,
+                self.durable,
+                self.hard_state.term
             );
             let mut held = turn.held().iter().filter_map(acknowledged);
             require!(
                 !held.any(is_durable),
                 "acknowledged-late",
-                "waits for its disk to acknowledge what is durable"
+                "waits for its disk before it acknowledges entries up to {}, which are durable",
+                self.durable
             );
         }
         Ok(())

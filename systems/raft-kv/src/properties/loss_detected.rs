@@ -31,9 +31,12 @@ impl fmt::Display for Disk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let HardState { term, voted_for } = self.hard_state;
         let vote = voted_for.map_or_else(|| "no vote".to_owned(), |node| format!("a vote for n{}", node.0));
-        write!(f, "term {term}, {vote} and a log up to {}", self.last)?;
+        match self.last {
+            0 => write!(f, "term {term}, {vote} and an empty log")?,
+            last => write!(f, "term {term}, {vote} and a log up to entry {last}")?,
+        }
         if let Some(fence) = self.fence {
-            write!(f, " (known to have reached {fence})")?;
+            write!(f, " (known to have reached entry {fence})")?;
         }
         if self.amnesia {
             write!(f, " (known to have lost its promises)")?;
@@ -89,7 +92,11 @@ impl Property<KvNode> for LossDetected {
         if (moment.has_restarted() || found.amnesia)
             && let Some(rule) = promised.broken_by(&found, *is_damageable && self.has_restarts)
         {
-            return Err(Broken::new(rule, format!("{id} restarts with {found}, and had {promised}.")).of(id));
+            return Err(Broken::new(
+                rule,
+                format!("{id} restarts with {found}, but its disk had held {promised}."),
+            )
+            .of(id));
         }
         if found.amnesia {
             promised.amnesia |= !status.failed

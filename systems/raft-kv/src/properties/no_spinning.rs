@@ -2,7 +2,7 @@
 //! livelock only after 16 million events, and never if a nanosecond passes each time.
 
 use super::KvNode;
-use simulator::StepKind;
+use simulator::{NodeId, StepKind};
 use squall::system::{Broken, Moment, Property};
 
 /// The most timers that all nodes together may fire in one millisecond, which is the shortest heartbeat interval.
@@ -15,7 +15,7 @@ pub struct NoSpinning {
 }
 
 impl NoSpinning {
-    fn fired(&mut self, nanoseconds: u64) -> Result<(), Broken> {
+    fn fired(&mut self, node: NodeId, nanoseconds: u64) -> Result<(), Broken> {
         let millisecond = nanoseconds / 1_000_000;
         let timers = if millisecond == self.millisecond {
             self.timers + 1
@@ -26,8 +26,9 @@ impl NoSpinning {
         if timers > TIMERS_MAX {
             return Err(Broken::new(
                 "timer",
-                format!("{timers} timers fired within a millisecond."),
-            ));
+                format!("{timers} timers fired within a millisecond, the last of them on {node}."),
+            )
+            .of(node));
         }
         Ok(())
     }
@@ -41,7 +42,7 @@ impl Property<KvNode> for NoSpinning {
             .filter(|step| matches!(step.kind, StepKind::Timer))
             .and_then(|step| step.node)
         {
-            Some(node) => self.fired(moment.now().0).map_err(|broken| broken.of(node)),
+            Some(node) => self.fired(node, moment.now().0),
             None => Ok(()),
         }
     }
@@ -49,13 +50,13 @@ impl Property<KvNode> for NoSpinning {
 
 #[cfg(test)]
 mod tests {
-    use super::NoSpinning;
+    use super::{NoSpinning, NodeId};
 
     #[test]
     fn timers_may_be_many_but_not_dense() {
         let passes = |pause: u64| {
             let mut property = NoSpinning::default();
-            (0..10_000).all(|timer| property.fired(timer * pause).is_ok())
+            (0..10_000).all(|timer| property.fired(NodeId(0), timer * pause).is_ok())
         };
         assert!(passes(10_000) && !passes(1_000));
     }

@@ -36,23 +36,23 @@ fn sentence(step: &PathStep<'_, Scope>, is_repeated: bool) -> String {
 fn cause(step: &PathStep<'_, Scope>) -> String {
     let node = step.node;
     match &step.cause {
-        StepCause::Arrival(message) => format!("node {node} receives {}", named(message)),
+        StepCause::Arrival(message) => format!("n{node} receives {}", named(message)),
         StepCause::Act(Act::Timer) if step.before.raft().role() == Role::Leader => {
-            format!("node {node}'s heartbeat timer fires")
+            format!("n{node}'s heartbeat timer fires")
         }
-        StepCause::Act(Act::Timer) => format!("node {node}'s election timer fires"),
+        StepCause::Act(Act::Timer) => format!("n{node}'s election timer fires"),
         StepCause::Act(Act::Miss) => {
-            format!("node {node} has not heard from a leader for the minimum election timeout")
+            format!("n{node} has not heard from a leader for the minimum election timeout")
         }
-        StepCause::Act(Act::Written) => format!("node {node} persists {}", oldest_write(step.before)),
-        StepCause::Act(Act::WriteError) => format!("node {node} fails to persist {}", oldest_write(step.before)),
+        StepCause::Act(Act::Written) => format!("n{node} persists {}", oldest_write(step.before)),
+        StepCause::Act(Act::WriteError) => format!("n{node} fails to persist {}", oldest_write(step.before)),
         StepCause::Act(Act::Change { voters, learners }) => {
             let learners = match learners.ids()[..] {
                 [] => String::new(),
                 ref ids => format!(", with {}", members("learner", ids)),
             };
             format!(
-                "an operator asks node {node} for a configuration of {}{learners}",
+                "an operator asks n{node} for a configuration of {}{learners}",
                 members("voter", &voters.ids())
             )
         }
@@ -63,11 +63,11 @@ fn cause(step: &PathStep<'_, Scope>) -> String {
                 (lost, 0) => format!(" and loses {lost} {}", plural("write", lost)),
                 (lost, kept) => format!(" and loses {lost} of {} writes", lost + usize::from(*kept)),
             };
-            format!("node {node} crashes{writes}, and restarts")
+            format!("n{node} crashes{writes}, and restarts")
         }
-        StepCause::Act(Act::Propose) => format!("a client proposes a command to node {node}"),
-        StepCause::Act(Act::Read) => format!("a client reads from node {node}"),
-        StepCause::Act(Act::Transfer { to }) => format!("an operator tells node {node} to hand over to node {to}"),
+        StepCause::Act(Act::Propose) => format!("a client proposes a command to n{node}"),
+        StepCause::Act(Act::Read) => format!("a client reads from n{node}"),
+        StepCause::Act(Act::Transfer { to }) => format!("an operator tells n{node} to hand over to n{to}"),
     }
 }
 
@@ -75,7 +75,7 @@ fn cause(step: &PathStep<'_, Scope>) -> String {
 fn oldest_write(node: &Node) -> String {
     let held = node.writes().next().map_or_else(Vec::new, |write| {
         let hard_state = write.hard_state.map(|state| match state.voted_for {
-            Some(candidate) => format!("term {} with the vote for node {}", state.term, candidate.0),
+            Some(candidate) => format!("term {} with the vote for n{}", state.term, candidate.0),
             None => format!("term {}", state.term),
         });
         let snapshot = write.snapshot.as_ref();
@@ -112,7 +112,7 @@ fn named(message: &Message) -> String {
         Body::ReadIndex { .. } => "read index request".to_owned(),
         Body::ReadIndexReply { .. } => "read index reply".to_owned(),
     };
-    format!("node {from}'s {what} (term {term})")
+    format!("n{from}'s {what} (term {term})")
 }
 
 /// Describes how a step changed a node.
@@ -171,15 +171,15 @@ fn sent(step: &PathStep<'_, Scope>) -> Vec<String> {
     }
     let sentence = |(kind, to): (&str, Vec<usize>)| {
         let verb = if kind.starts_with("for ") { "asks" } else { "sends" };
-        let nodes: Vec<String> = to.iter().map(ToString::to_string).collect();
-        format!("{verb} {kind} {} {}", plural("node", to.len()), listed(&nodes))
+        let nodes: Vec<String> = to.iter().map(|node| format!("n{node}")).collect();
+        format!("{verb} {kind} {}", listed(&nodes))
     };
     kinds.into_iter().map(sentence).collect()
 }
 
 fn members(role: &str, ids: &[NodeId]) -> String {
-    let numbers: Vec<String> = ids.iter().map(|id| id.0.to_string()).collect();
-    format!("{} {}", plural(role, ids.len()), listed(&numbers))
+    let names: Vec<String> = ids.iter().map(NodeId::to_string).collect();
+    format!("{} {}", plural(role, ids.len()), listed(&names))
 }
 
 fn entries(entries: &[Entry]) -> String {

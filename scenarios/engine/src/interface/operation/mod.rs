@@ -3,6 +3,7 @@
 
 pub mod objects;
 mod store;
+mod words;
 
 use objects::{Call, CallResult};
 use serde::{Deserialize, Serialize};

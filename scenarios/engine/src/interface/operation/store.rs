@@ -63,7 +63,7 @@ mod compact {
             Operation::Call { key, call } => Compact::Call(key, call),
             order => {
                 return Err(serde::ser::Error::custom(format!(
-                    "{order:?} is not a client operation"
+                    "\"{order}\" is an operator's command, not a client operation"
                 )));
             }
         };

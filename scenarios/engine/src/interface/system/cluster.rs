@@ -69,7 +69,7 @@ impl Cluster<'_> {
     pub fn flag(&self, name: &str) -> bool {
         match self.value(name) {
             SettingValue::Flag(flag) => flag,
-            value => panic!("the setting `{name}` is not a flag: it is {value:?}"),
+            _ => panic!("the setting `{name}` is not a flag: read it with `number`, `number_or_off` or `word`"),
         }
     }
 
@@ -81,7 +81,8 @@ impl Cluster<'_> {
     pub fn number(&self, name: &str) -> u64 {
         match self.value(name) {
             SettingValue::Number(number) => number,
-            value => panic!("the setting `{name}` is not a number: it is {value:?}"),
+            SettingValue::Off => panic!("the setting `{name}` is off: read it with `number_or_off`"),
+            _ => panic!("the setting `{name}` is not a number: read it with `flag` or `word`"),
         }
     }
 
@@ -105,7 +106,7 @@ impl Cluster<'_> {
     pub fn word(&self, name: &str) -> &'static str {
         match self.value(name) {
             SettingValue::Word(word) => word,
-            value => panic!("the setting `{name}` is not a word: it is {value:?}"),
+            _ => panic!("the setting `{name}` is not a word: read it with `flag`, `number` or `number_or_off`"),
         }
     }
 

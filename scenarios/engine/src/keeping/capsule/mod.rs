@@ -315,14 +315,25 @@ impl Recorded {
         }
     }
 
-    /// Returns whether both runs pass, or fail in the same way. A panic may have moved to another line of its file.
+    /// Returns whether both runs pass, or fail in the same way. A panic may have moved to another line of its file,
+    /// and may word its values differently.
     pub(crate) fn ends_like(&self, other: &Self) -> bool {
         self.signature == other.signature || self.panic().is_some_and(|panic| Some(panic) == other.panic())
     }
 
     fn panic(&self) -> Option<(&str, &str)> {
-        panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)
+        let (file, text) = panics::file_and_text(self.signature.as_deref()?, self.message.as_deref()?)?;
+        Some((file, find_statement(text).unwrap_or(text)))
     }
+}
+
+/// Returns what an assertion or an `expect` says in its author's words, without the values that follow. Returns `None`
+/// if that is too little to tell it from the other panics of its file, as in the standard library's messages.
+fn find_statement(text: &str) -> Option<&str> {
+    const WORDS_LEAST: usize = 5;
+    let text = text.strip_prefix("assertion `left == right` failed: ").unwrap_or(text);
+    let statement = text.lines().next()?.split(": ").next()?;
+    (statement.split(' ').count() >= WORDS_LEAST && !statement.contains('`')).then_some(statement)
 }
 
 /// Returns whether two hexadecimal digests stand for the same events. A run that failed before its first event has
@@ -347,4 +358,26 @@ pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     scenario.expect.fired = None;
     scenario.expect.reach.clear();
     scenario
+}
+
+#[cfg(test)]
+mod tests {
+    use super::find_statement;
+
+    #[test]
+    fn a_panic_is_known_by_its_statement_however_it_words_its_values() {
+        let old = "assertion `left == right` failed: an entry follows on the last one\n  left: 58\n right: 56";
+        let new = "an entry follows on the last one: entry 58 was appended after entry 55";
+        assert_eq!(
+            [old, new].map(find_statement),
+            [Some("an entry follows on the last one"); 2]
+        );
+        let general = [
+            "called `Result::unwrap()` on an `Err` value: Full",
+            "assertion `left == right` failed\n  left: 1\n right: 2",
+            "index out of bounds: the len is 3 but the index is 7",
+            "assertion failed: commit <= last",
+        ];
+        assert_eq!(general.map(find_statement), [None; 4]);
+    }
 }

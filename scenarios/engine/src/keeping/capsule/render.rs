@@ -38,12 +38,12 @@ pub fn to_scenario(capsule: &Capsule) -> String {
     }
     for (client, tasks) in capsule.run_plan.clients.iter().enumerate() {
         for task in &tasks.tasks {
-            let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
+            let operation = task.operation.to_string();
             let _ = writeln!(text, "# c{client} after {}: {}", task.pause, plain::line(&operation));
         }
     }
     for task in capsule.run_plan.orders.iter().flat_map(|orders| &orders.tasks) {
-        let operation = serde_json::to_string(&task.operation).expect("operations are JSON");
+        let operation = task.operation.to_string();
         let _ = writeln!(text, "# operator after {}: {}", task.pause, plain::line(&operation));
     }
     text + &scenario
@@ -192,7 +192,9 @@ pub fn to_rust_test(capsule: &Capsule, path: &Path) -> String {
          #[test]\nfn {name}_is_gone() {{\n    \
              let capsule = Capsule::parse({file:?}, include_str!({file:?})).unwrap_or_else(|error| panic!(\"{{error}}\"));\n    \
              let report = capsule.run(RunOptions::default());\n    \
-             assert_eq!(report.failure, None);\n}}\n",
+             if let Some(failure) = report.failure {{\n        \
+                 panic!(\"{{failure}}\\n{{}}\\n{{}}\", failure.message, failure.details);\n    \
+             }}\n}}\n",
         plain::line(&capsule.origin.scenario),
         plain::line(&capsule.origin.qualified(&capsule.origin.seed)),
     )

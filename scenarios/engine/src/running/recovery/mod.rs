@@ -35,7 +35,10 @@ pub fn why_not<S: System>(
     let waits = |client| Some((client, world.client(client).client()?.waits_for()?));
     let unserved = || {
         let (client, operation) = world.clients().find_map(waits)?;
-        Some(("not-served", format!("{client} still waits for {operation:?}")))
+        Some((
+            "not-served",
+            format!("{client} still waits for an answer to its request to {operation}"),
+        ))
     };
     let of_clients = matches!(milestone, Milestone::Serve | Milestone::Durable);
     let survivors = Survivors::of(world, lost);
@@ -60,12 +63,12 @@ pub fn why_not<S: System>(
         let client = world.clients().find(has_work)?;
         Some((
             "not-served",
-            format!("{client} has operations left, and has not begun the next"),
+            format!("{client} has operations left but has not begun the next"),
         ))
     };
     let Some((place, reason)) = obstacle.or_else(between_operations) else {
         let message = format!(
-            "the deadline for `{}` has passed, and nothing is seen to be missing",
+            "the deadline for `{}` has passed, but nothing seems to be missing",
             milestone.name()
         );
         return Failure::new(FailureKind::Inconclusive, RECOVERS, "unexplained", message);

@@ -306,11 +306,7 @@ impl<S: System> Run<'_, S> {
             .collect();
         let told = differing.iter().take(SHOWN_MAX).map(|name| {
             let held = |state: &BTreeMap<String, String>| state.get(*name).map_or("nothing", String::as_str).to_owned();
-            format!(
-                "{name} is {} on node {one} and {} on node {other}",
-                held(&first),
-                held(&second)
-            )
+            format!("{name} is {} on n{one} and {} on n{other}", held(&first), held(&second))
         });
         let told: Vec<String> = told.collect();
         let more = match differing.len().saturating_sub(SHOWN_MAX) {
