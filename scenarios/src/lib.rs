@@ -95,6 +95,9 @@ pub use squall_base::TOOL;
 #[cfg(feature = "cli")]
 #[doc(inline)]
 pub use squall_commands::command;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub use squall_commands::wording;
 #[doc(inline)]
 pub use squall_engine::{
     Registered, check, check_seeds, decided, logbook, logs, operation, planted_bugs, prelude, records, register, run,

@@ -22,6 +22,7 @@ use squall_engine::scenario::Scenario;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{self, Orders, PROCESS, Unfinished};
 use squall_report::cut::UnfinishedRow;
+use squall_report::unchecked::Unchecked;
 use squall_search::error::LoadError;
 use squall_search::explore::{
     Candidate, Exploration, ExplorationFailure, ExplorationProgress, ExplorationReport, Strategy,
@@ -225,6 +226,9 @@ struct ExploreResult {
     /// The warnings that were printed before the first run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// The properties that at least one scenario left out.
+    #[serde(skip_serializing_if = "Unchecked::is_empty")]
+    unchecked: Unchecked,
 }
 
 /// All failures of one signature.
@@ -302,6 +306,7 @@ impl ExploreResult {
         Self {
             schema: "squall-explore/2",
             warnings: Vec::new(),
+            unchecked: Unchecked::new(exploration.scenarios),
             tool: TOOL,
             exit_code: match gravest {
                 _ if report.interrupted => signals::exit_code(),
@@ -366,6 +371,6 @@ impl ExploreResult {
             _ if self.failed == 0 => format!("{BAD}INCOMPLETE{BAD:#} {runs}, none failed"),
             _ => format!("{BAD}FAIL{BAD:#} {failed} of {runs} failed"),
         };
-        verdict + &UnfinishedRow::summarize(&self.unfinished)
+        verdict + &self.unchecked.clause() + &UnfinishedRow::summarize(&self.unfinished)
     }
 }

@@ -17,6 +17,7 @@ mod explain;
 mod explore;
 mod export;
 mod fleet;
+mod groups;
 mod help;
 mod list;
 mod manual;
@@ -31,6 +32,9 @@ mod sweep;
 mod terminal;
 mod view;
 mod worker;
+
+#[doc(hidden)]
+pub use squall_report::wording;
 
 use crate::bugs::BugsArgs;
 use crate::campaign::CampaignArgs;
@@ -159,7 +163,8 @@ fn command(system: &Info) -> clap::Command {
         None => command::add_custom(Cli::command(), std::convert::identity),
         Some(_) => command::add_custom(help::adapt(Cli::command(), system), help::adapt_custom),
     };
-    help::fit_examples(command, layout().width.min(HELP_WIDTH))
+    let width = layout().width.min(HELP_WIDTH);
+    groups::group_commands(help::fit_examples(command, width), width)
 }
 
 /// Rejects `--resume` together with `--out`, since a sweep resumes in its own directory. An output directory from the

@@ -58,7 +58,7 @@ pub(crate) fn completions(args: &CompletionsArgs, global: &Global, whole: Comman
     Ok(exit::PASSED)
 }
 
-/// Adds the known scenario, tag, bug and system names as completion candidates.
+/// Adds the known scenario, tag, bug, property and system names as completion candidates.
 pub(crate) fn with_names(command: Command, shell: Shell, system: &'static Info) -> Command {
     let scenarios: Vec<&'static str> = system.scenarios.iter().map(|builtin| builtin.name).collect();
     let bugs: Vec<&'static str> = system.bugs.iter().map(|bug| bug.id).collect();
@@ -72,6 +72,7 @@ pub(crate) fn with_names(command: Command, shell: Shell, system: &'static Info) 
         // Zsh would then offer only these names, but a scenario can also be a file.
         "scenario" | "scenarios" if shell != Shell::Zsh => Some(scenarios.clone()),
         "bug" | "names" => Some(bugs.clone()),
+        "skip_property" => Some(system.known.properties.to_vec()),
         "tag" => Some(tags.iter().copied().collect()),
         "system" => Some(systems.clone()),
         _ => None,

@@ -121,9 +121,9 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
 
 /// Rejects a scenario, `--set` or `--bug` for an input that already defines its run.
 fn reject_overrides(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
-    if args.scenario.is_some() || !args.changes.set.is_empty() || args.changes.bug.is_some() {
+    if args.scenario.is_some() || !args.changes.is_empty() {
         return Err(CliError::Usage(format!(
-            "{what} already defines its run: omit the scenario, --set and --bug, or give its seed instead"
+            "{what} already defines its run: omit the scenario, --skip-property, --set and --bug, or give its seed instead"
         )));
     }
     Ok(())

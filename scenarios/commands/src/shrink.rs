@@ -186,8 +186,9 @@ fn load_capsule(args: &ShrinkArgs, global: &Global) -> Result<Capsule, CliError>
             args.what
         )));
     };
-    if !args.changes.set.is_empty() || args.changes.bug.is_some() {
-        let what = "a capsule already defines its run: omit --set and --bug, or give a scenario and a --seed";
+    if !args.changes.is_empty() {
+        let what =
+            "a capsule already defines its run: omit --skip-property, --set and --bug, or give a scenario and a --seed";
         return Err(CliError::Usage(what.to_owned()));
     }
     Ok(files::parse_capsule(input)?)

@@ -118,6 +118,18 @@ impl Check {
         self
     }
 
+    /// Leaves a property out, as `skip` in the scenario's `[expect]` does.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the system has no such property. The message names the nearest one.
+    #[must_use]
+    pub fn skip_property(mut self, name: &str) -> Self {
+        let skipped = Arc::make_mut(&mut self.scenario).skip_property(name);
+        skipped.unwrap_or_else(|error| panic!("{error}"));
+        self
+    }
+
     /// Sets the directory in which capsules are saved.
     #[must_use]
     pub fn keeping_in(mut self, folder: impl Into<PathBuf>) -> Self {

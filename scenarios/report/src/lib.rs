@@ -20,4 +20,6 @@ pub mod run;
 pub mod schema;
 pub mod shrink;
 pub mod sweep;
+pub mod unchecked;
 pub mod when;
+pub mod wording;

@@ -2,6 +2,7 @@
 
 use crate::ci::{Case, CaseFailure, Suite};
 use crate::counts::{Counts, Recovered};
+use crate::unchecked::Unchecked;
 use serde::Serialize;
 use serde_json::Value;
 use squall_base::seed::format_seed;
@@ -39,6 +40,9 @@ pub struct RunResult {
     /// The failure that makes the run pass, if the scenario expects a violation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<Failure>,
+    /// The properties that were left out.
+    #[serde(skip_serializing_if = "Unchecked::is_empty")]
+    unchecked: Unchecked,
     /// The command line that replays the run.
     pub replay: String,
     /// The warnings that were printed before the run.
@@ -132,6 +136,7 @@ impl RunResult {
             verdict: if failure.is_some() { "fail" } else { "pass" },
             failure,
             expected,
+            unchecked: Unchecked::new([&subject.scenario]),
             replay,
             warnings: subject.warnings.clone(),
             deviations: Vec::new(),
@@ -207,7 +212,12 @@ impl RunResult {
         Suite {
             name,
             of: "scenario",
-            verdict: format!("{word} {}  {}{verdict}", self.seed, self.scenario),
+            verdict: format!(
+                "{word} {}  {}{verdict}{}",
+                self.seed,
+                self.scenario,
+                self.unchecked.clause()
+            ),
             cases,
         }
     }
@@ -220,6 +230,7 @@ impl RunResult {
     /// Renders the verdict and, for a failure, the replay command.
     pub fn head(&self, layout: Layout) -> String {
         let mut text = String::new();
+        let unchecked = self.unchecked.clause();
         let _ = match (&self.failure, &self.expected) {
             (Some(failure), _) => write!(
                 text,
@@ -227,11 +238,11 @@ impl RunResult {
                 render_failure(&self.seed, &self.scenario, failure, layout),
                 indented(&format!("replay: {}", self.replay), 5)
             ),
-            (None, None) => writeln!(text, "{GOOD}PASS{GOOD:#} {}  {}", self.seed, self.scenario),
+            (None, None) => writeln!(text, "{GOOD}PASS{GOOD:#} {}  {}{unchecked}", self.seed, self.scenario),
             (None, Some(failure)) => {
                 writeln!(
                     text,
-                    "{GOOD}PASS{GOOD:#} {}  {}  as expected: {failure}",
+                    "{GOOD}PASS{GOOD:#} {}  {}  as expected: {failure}{unchecked}",
                     self.seed, self.scenario
                 )
             }
@@ -259,6 +270,15 @@ impl RunResult {
             ran.push(format!("{} entries committed", grouped(self.committed)));
         }
         text += &layout.label("ran", &ran);
+        // The line of a pass has said it already.
+        if let Some(clause) = self
+            .unchecked
+            .clause()
+            .strip_prefix("; ")
+            .filter(|_| self.failure.is_some())
+        {
+            text += &layout.fit(&layout.label("properties", &[clause.to_owned()]), 12);
+        }
         text += &layout.label("faults", &self.faults.words(all));
         for deviation in &self.deviations {
             let lines = wrapped(&deviation.to_string(), layout.width - 12);

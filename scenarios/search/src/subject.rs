@@ -24,7 +24,9 @@ pub const DEFAULT: &str = "storm";
 fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
     let expect = &scenario.expect;
     let is_changed = set.iter().any(|(path, _)| path.starts_with("swarm."));
-    let is_said = set.iter().any(|(path, _)| path.starts_with("expect"));
+    let is_said = set
+        .iter()
+        .any(|(path, _)| path.starts_with("expect") && !path.starts_with("expect.skip"));
     let is_empty = expect.reach.is_empty() && expect.fired.iter().flatten().next().is_none();
     (scenario.swarm.is_some() && is_changed && is_empty && !is_said).then(|| {
         format!(
@@ -235,12 +237,20 @@ impl Subject {
     pub fn changes_line(&self) -> String {
         let mut line = String::new();
         for (key, value) in &self.set {
-            let _ = write!(line, " --set {}", quote(&format!("{key}={value}")));
+            line += &format_override(key, value);
         }
         if let Some(bug) = self.bug {
             let _ = write!(line, " --bug {}", bug.id);
         }
         line
+    }
+}
+
+/// Formats an override as the option that gives it, with a leading space.
+pub fn format_override(key: &str, value: &str) -> String {
+    match key {
+        scenario::SKIP_ALSO => format!(" --skip-property {}", quote(value)),
+        _ => format!(" --set {}", quote(&format!("{key}={value}"))),
     }
 }
 

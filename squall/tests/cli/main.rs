@@ -24,6 +24,7 @@ mod queue;
 mod released;
 mod run;
 mod shards;
+mod skip;
 #[cfg(target_os = "linux")]
 mod stop;
 mod sweep;

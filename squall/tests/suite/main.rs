@@ -13,4 +13,6 @@ mod regressions;
 mod scripted;
 mod triggers;
 mod verdicts;
+#[cfg(feature = "bugs")]
+mod wording;
 mod workloads;

@@ -50,6 +50,8 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
         let expected = ["linearizable/register", "tags-grow/older"];
         assert!(expected.contains(&failure.signature.as_str()), "{}: {failure}", bug.id);
         assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);
+        let flaws = squall::wording::find_flaws_of_run(&storm, seed, Some(bug));
+        assert!(flaws.is_empty(), "{}: {}", bug.id, flaws.join("\n"));
     }
 }
 
@@ -126,4 +128,11 @@ fn a_mutant_fails_a_property_test_and_is_kept() {
     let failure = squall::check_seeds!(check, 64).unwrap_err();
     assert!(failure.contains("linearizable/register"), "{failure}");
     assert!(check.kept().unwrap_err().contains("kept from before"));
+}
+
+#[test]
+#[should_panic(expected = "did you mean")]
+fn a_property_test_skips_only_a_property_that_exists() {
+    let check = Check::new(AbdRegister, env!("CARGO_MANIFEST_DIR"), "tests/storm.toml");
+    let _ = check.skip_property("tags-grow").skip_property("tag-grow");
 }

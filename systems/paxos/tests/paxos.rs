@@ -36,5 +36,7 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
         let (seed, failure) = found.unwrap_or_else(|| panic!("`{}` is not found in 300 seeds", bug.id));
         assert_eq!(Some(failure.property.as_str()), bug.breaks, "{}: {failure}", bug.id);
         assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);
+        let flaws = squall::wording::find_flaws_of_run(&storm, seed, Some(bug));
+        assert!(flaws.is_empty(), "{}: {}", bug.id, flaws.join("\n"));
     }
 }

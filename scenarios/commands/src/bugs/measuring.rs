@@ -1,7 +1,7 @@
 //! What all measurements share: their arguments and their progress bar.
 
 use crate::error::CliError;
-use crate::shared::args::processors;
+use crate::shared::args::{Skipped, processors};
 use crate::terminal::options::Global;
 use crate::terminal::progress;
 use clap::Args;
@@ -38,6 +38,8 @@ pub(super) struct MeasurementArgs {
     /// Run this built-in scenario or .toml file; may be repeated (default: all built-in scenarios, weighted by share)
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
+    #[command(flatten)]
+    skipped: Skipped,
 }
 
 impl MeasurementArgs {
@@ -49,7 +51,11 @@ impl MeasurementArgs {
 
     /// Like [`scenarios`](Self::scenarios), with the names that they were given by.
     pub(super) fn subjects(&self, global: &Global) -> Result<Vec<Subject>, CliError> {
-        Ok(Loader::new(global.system()).load_all(&self.scenario)?)
+        let loader = Loader {
+            set: &self.skipped.overrides(),
+            ..Loader::new(global.system())
+        };
+        Ok(loader.load_all(&self.scenario)?)
     }
 
     pub(super) fn jobs(&self) -> usize {

@@ -7,6 +7,7 @@ use crate::terminal::output;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use squall_base::seed::parse_seed;
+use squall_engine::scenario::SKIP_ALSO;
 use squall_engine::shrink::Options;
 use squall_engine::system::PlantedBug;
 use squall_search::explore::Strategy;
@@ -14,6 +15,7 @@ use squall_search::store::failures::file_of;
 use squall_search::subject::Loader;
 use squall_search::sweep::isolate::Limits;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Options that modify a scenario.
@@ -21,10 +23,31 @@ use std::time::Duration;
 pub(crate) struct Changes {
     /// Override a scenario setting by its dotted path, as in `cluster.nodes=5`; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_override)]
-    pub(crate) set: Vec<(String, String)>,
+    set: Vec<(String, String)>,
+    #[command(flatten)]
+    skipped: Skipped,
     /// Enable a planted bug (`squall list bugs`)
     #[arg(long, value_name = "NAME")]
     pub(crate) bug: Option<String>,
+    /// The overrides of `--set` and `--skip-property` in one list, for loaders to borrow.
+    #[arg(skip)]
+    overrides: OnceLock<Vec<(String, String)>>,
+}
+
+/// The properties that are left out.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Skipped {
+    /// Do not check this property (`squall list properties`); may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    skip_property: Vec<String>,
+}
+
+impl Skipped {
+    /// Returns the overrides that leave them out.
+    pub(crate) fn overrides(&self) -> Vec<(String, String)> {
+        let skip = |name: &String| (SKIP_ALSO.to_owned(), name.clone());
+        self.skip_property.iter().map(skip).collect()
+    }
 }
 
 fn parse_override(text: &str) -> Result<(String, String), String> {
@@ -39,9 +62,19 @@ impl Changes {
     pub(crate) fn loader(&self, global: &Global) -> Loader<'_> {
         Loader {
             system: global.system(),
-            set: &self.set,
+            set: self.overrides(),
             bug: self.bug.as_deref(),
         }
+    }
+
+    /// Returns whether the command line changes nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.overrides().is_empty() && self.bug.is_none()
+    }
+
+    fn overrides(&self) -> &[(String, String)] {
+        self.overrides
+            .get_or_init(|| [self.set.clone(), self.skipped.overrides()].concat())
     }
 
     /// Looks up the planted bug.

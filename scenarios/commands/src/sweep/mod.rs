@@ -291,7 +291,7 @@ fn header_from_args(
     global: &Global,
     journal: Option<&Header>,
 ) -> Result<(Vec<Subject>, Header), CliError> {
-    let says_what = !args.scenarios.is_empty() || !args.changes.set.is_empty() || args.changes.bug.is_some();
+    let says_what = !args.scenarios.is_empty() || !args.changes.is_empty();
     let subjects = match journal.filter(|_| !says_what) {
         Some(header) => header.subjects(global.system())?,
         None => Subject::keep_tagged(args.changes.loader(global).load_all(&args.scenarios)?, &args.tag)?,

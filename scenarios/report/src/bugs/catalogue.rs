@@ -1,6 +1,7 @@
 //! The list of a system's bugs.
 
 use serde::Serialize;
+use squall_base::program;
 use squall_base::text::layout::Layout;
 use squall_base::text::table::Table;
 use squall_base::text::wrapped;
@@ -18,6 +19,10 @@ pub struct BugListing {
     about: &'static str,
     /// Whether `--bug` accepts this bug.
     planted: bool,
+    /// Whether it is on the ladder, by which a search is measured.
+    ladder: bool,
+    /// The situations that a run must reach, in this order, before the bug is enabled.
+    after: &'static [&'static str],
     /// The documented bugs that this one is modelled on.
     origin: &'static str,
     /// The property that it breaks; null for a control.
@@ -26,10 +31,15 @@ pub struct BugListing {
     masked_by: &'static str,
 }
 
-/// Lists a system's planted bugs, then those that are not planted.
+/// Lists a system's planted bugs, then its ladder, then the bugs that are not planted.
 pub fn list_bugs(system: &Info) -> Vec<BugListing> {
-    let planted = system.bugs.iter().chain(system.ladder).map(BugListing::planted);
+    let rung = |bug| BugListing {
+        ladder: true,
+        ..BugListing::planted(bug)
+    };
+    let planted = system.bugs.iter().map(BugListing::planted);
     planted
+        .chain(system.ladder.iter().map(rung))
         .chain(system.not_planted.iter().map(BugListing::not_planted))
         .collect()
 }
@@ -41,6 +51,8 @@ impl BugListing {
             title: bug.name,
             about: bug.about,
             planted: true,
+            ladder: false,
+            after: bug.after,
             origin: bug.origin,
             breaks: bug.breaks,
             exposed_by: bug.exposed_by,
@@ -54,6 +66,8 @@ impl BugListing {
             title: bug.name,
             about: bug.reason,
             planted: false,
+            ladder: false,
+            after: &[],
             origin: "",
             breaks: None,
             exposed_by: "",
@@ -62,23 +76,35 @@ impl BugListing {
     }
 }
 
-/// Renders the list for the terminal.
+/// Renders the list for the terminal: the planted bugs, the ladder and the bugs that are not planted, each in a table.
 pub fn render_catalogue(entries: &[BugListing], layout: Layout) -> String {
-    let mut table = Table::new(
-        2,
-        [
-            "bug",
-            "what is wrong, what it breaks, what exposes it and what hides it",
-        ],
-    );
+    let select = |planted: bool, ladder: bool| -> Vec<&BugListing> {
+        let is_wanted = |bug: &&BugListing| (bug.planted, bug.ladder) == (planted, ladder);
+        entries.iter().filter(is_wanted).collect()
+    };
+    let mut text = render_table(&select(true, false), layout);
+    let others = [(LADDER, select(true, true)), (NOT_PLANTED, select(false, false))];
+    for (heading, bugs) in others.iter().filter(|(_, bugs)| !bugs.is_empty()) {
+        let heading = wrapped(&program::named(heading), layout.width).join("\n");
+        let _ = write!(text, "\n{heading}\n\n{}", render_table(bugs, layout));
+    }
+    text
+}
+
+const LADDER: &str = "The ladder: bugs that are enabled only after several rare situations, to measure a search \
+                      (`squall bugs run --ladder`).";
+
+const NOT_PLANTED: &str = "Not planted: documented bugs that --bug does not take.";
+
+fn render_table(entries: &[&BugListing], layout: Layout) -> String {
+    let about = match entries.first() {
+        Some(bug) if !bug.planted => "why it is not planted",
+        _ => "what is wrong, what it breaks, what exposes it and what hides it",
+    };
+    let mut table = Table::new(2, ["bug", about]);
     for bug in entries {
         if !bug.planted {
-            add_rows(
-                &mut table,
-                bug.name,
-                &format!("{}: not planted: {}.", bug.title, bug.about),
-                layout,
-            );
+            add_rows(&mut table, bug.name, &format!("{}: {}.", bug.title, bug.about), layout);
             continue;
         }
         let breaks = bug.breaks.unwrap_or("nothing: a control");

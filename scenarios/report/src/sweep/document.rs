@@ -6,6 +6,7 @@ use crate::cut::UnfinishedRow;
 use crate::shrink::ShrinkSummary;
 use crate::sweep::stored::ReplaySpec;
 use crate::sweep::thin::ScenarioGaps;
+use crate::unchecked::Unchecked;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_base::seed::format_seed;
@@ -58,6 +59,10 @@ pub struct SweepResult {
     /// The warnings that were printed before the first run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// The properties that at least one scenario left out.
+    #[serde(default, skip_serializing_if = "Unchecked::is_empty")]
+    #[schemars(with = "Vec<String>")]
+    pub(super) unchecked: Unchecked,
     /// The totals over all scenarios.
     pub(super) total: ScenarioRow,
     /// How many runs had each feature together with others, with fault classes and with situations.
@@ -207,6 +212,7 @@ impl SweepResult {
             unfinished: Vec::new(),
             missing: Vec::new(),
             warnings: subjects.iter().flat_map(|subject| subject.warnings.clone()).collect(),
+            unchecked: Unchecked::new(subjects.iter().map(|subject| &subject.scenario)),
             verdict: match (report.interrupted, failures.is_empty()) {
                 (true, _) => "interrupted",
                 (false, true) => "pass",

@@ -53,7 +53,11 @@ impl SweepResult {
             false => String::new(),
         };
         let unfinished = UnfinishedRow::summarize(&self.unfinished);
-        format!("{}{unfinished}{late}\n", self.describe_verdict())
+        format!(
+            "{}{}{unfinished}{late}\n",
+            self.describe_verdict(),
+            self.unchecked.clause()
+        )
     }
 
     fn describe_verdict(&self) -> String {

@@ -309,7 +309,12 @@ impl Report {
                     "^".repeat(*width),
                 )
             }
-            Place::Override(given) => format!("{source_name}, --set {given}: {problem}\n  = {remedy}"),
+            Place::Override(given) => match given.split_once('=') {
+                Some((super::SKIP_ALSO, name)) => {
+                    format!("{source_name}, --skip-property {name}: {problem}\n  = {remedy}")
+                }
+                _ => format!("{source_name}, --set {given}: {problem}\n  = {remedy}"),
+            },
             Place::Whole => format!("{source_name}: {problem}\n  = {remedy}"),
         }
     }

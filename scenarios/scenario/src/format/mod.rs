@@ -53,6 +53,7 @@ mod read;
 mod rerated;
 mod schema;
 mod setting;
+mod skip;
 mod spec;
 mod warnings;
 mod write;
@@ -83,6 +84,8 @@ pub use schema::{Form, SchemaKey, json_schema, keys};
 #[doc(hidden)]
 pub use section::numbered;
 pub use setting::{Setting, SettingValue, Settings};
+#[doc(hidden)]
+pub use skip::SKIP_ALSO;
 pub use spec::{
     Budget, Choice, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, OffsetRange, Operator,
     Order, OrderMix, PermanentLoss, Recovery, Scenario, ScriptedOrder, Swarm, Timing, Verdict, Workload,
@@ -213,6 +216,7 @@ pub fn parse(
         if let Some(swarm) = &mut scenario.swarm {
             let last = overrides.iter().filter(|(path, _)| !is_of_swarm(path));
             swarm.overrides = last.cloned().collect();
+            skip::settle_for_swarm(&mut scenario, &mut document);
         }
         if let Some(document) = of_file {
             // If the file's `[swarm]` is only valid with the overrides, its rates have no baseline to scale from.

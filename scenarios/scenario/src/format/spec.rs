@@ -485,6 +485,7 @@ impl OrderMix {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expect {
     /// `properties`: names of the properties to check, in the order written; default: all that the caller knows.
+    /// Those that `skip` names are left out.
     pub properties: Vec<String>,
     /// `fired`: the fault classes that must fire during a sweep, with their minimum rates; `None` if the file lists
     /// none. Everything that the scenario enables must have an effect regardless.

@@ -247,7 +247,10 @@ fn tasks(plan: &Plan<'_>) -> Vec<TrialKey> {
 /// Clients know nothing of elections or convergence, so the only deadline is `time.settle`.
 fn blinded(scenario: &Scenario) -> Scenario {
     let mut blind = scenario.clone();
-    blind.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
+    blind
+        .expect
+        .properties
+        .retain(|name| name == LINEARIZABLE || name == RECOVERS);
     // Clients do not see situations.
     blind.expect.never.clear();
     let recovery = &mut blind.recovery;

@@ -238,7 +238,7 @@ impl Header {
             .flat_map(|swept| &swept.set)
             .take(self.scenarios[0].set.len())
         {
-            line += &format!(" --set {}", quote(&format!("{key}={value}")));
+            line += &subject::format_override(key, value);
         }
         if let Some(bug) = &self.bug {
             line += &format!(" --bug {bug}");

@@ -19,7 +19,10 @@ pub fn observe(binary: &Path, command: &[&str]) -> Facts {
                 facts.add(&name, &format!("exit={}", words[0]));
                 continue;
             }
-            "Commands:" => {
+            // The first page has its commands in groups, each under its own heading.
+            _ if section == "Commands:"
+                || command.is_empty() && !["Options:", "Global options:", "Examples:"].contains(&section) =>
+            {
                 facts.add(&name, words[0]);
                 if words[0] != "help" {
                     facts.0.extend(observe(binary, &[command, &words[..1]].concat()).0);

@@ -172,6 +172,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("swarm.favour", 25, Value::SwarmClasses(5)),
 
     ("expect.properties", 4, Value::Properties),
+    ("expect.skip", 4, Value::Some(&["linearizable", "recovers"])),
     ("expect.fired", 4, Value::FaultClasses),
     ("expect.reach", 4, Value::Situations),
     ("expect.never", 3, Value::Situations),

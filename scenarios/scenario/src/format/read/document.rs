@@ -4,6 +4,7 @@
 //! interpret the keys.
 
 use crate::format::error::{Problem, ReadError, shown};
+use crate::format::skip::{SKIP, SKIP_ALSO};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -130,6 +131,9 @@ const DEEPEST: usize = 8;
 /// Sets the value at a dotted path, such as `cluster.nodes` or `fault.0.every`, creating any missing tables. The value
 /// is parsed as TOML if possible and treated as a string otherwise.
 pub(crate) fn set(document: &mut TomlTable, index: usize, path: &str, value: &str) -> Result<(), ReadError> {
+    if path == SKIP_ALSO {
+        return add_word(document, index, SKIP, value);
+    }
     let mark = SourceMark::Override(index);
     let unfit = |what: String, remedy: &str| Err(ReadError::unfit(mark, what, remedy));
     let segments: Vec<&str> = path.split('.').map(str::trim).collect();
@@ -185,6 +189,23 @@ pub(crate) fn set(document: &mut TomlTable, index: usize, path: &str, value: &st
         };
     }
     *child(table, last, mark) = override_value(value, mark);
+    Ok(())
+}
+
+/// Adds `word` to the list at `path`, unless it is there. Anything but a list is left for the reader to refuse.
+fn add_word(document: &mut TomlTable, index: usize, path: &str, word: &str) -> Result<(), ReadError> {
+    if find(document, path).is_none() {
+        set(document, index, path, "[]")?;
+    }
+    let is_word = |item: &TomlNode| matches!(&item.value, TomlValue::Text(text) if text == word);
+    if let Some(TomlValue::List(items)) = find(document, path).map(|node| &mut node.value)
+        && !items.iter().any(is_word)
+    {
+        items.push(TomlNode {
+            mark: SourceMark::Override(index),
+            value: TomlValue::Text(word.to_owned()),
+        });
+    }
     Ok(())
 }
 

@@ -424,6 +424,7 @@ fn named(section: &Section<'_>, key: &str, known: &[&str], example: &str) -> Res
 fn expect(section: Section<'_>, faults: &[super::Fault], known: &KnownNames) -> Result<Expect> {
     section.only(&[
         "properties",
+        "skip",
         "fired",
         "reach",
         "never",
@@ -446,8 +447,11 @@ fn expect(section: Section<'_>, faults: &[super::Fault], known: &KnownNames) -> 
         ));
     }
     let all = || known.properties.iter().map(|&name| name.to_owned()).collect();
+    let mut properties = named(&section, "properties", known.properties, "[\"election-safety\"]")?.unwrap_or_else(all);
+    let skipped = named(&section, "skip", known.properties, "[\"recovers\"]")?.unwrap_or_default();
+    properties.retain(|name| !skipped.contains(name));
     Ok(Expect {
-        properties: named(&section, "properties", known.properties, "[\"election-safety\"]")?.unwrap_or_else(all),
+        properties,
         fired: section.expected("fired", known.fault_classes, "[\"crash\"]")?,
         reach: section
             .expected("reach", known.situations, "[\"two-leaders\"]")?

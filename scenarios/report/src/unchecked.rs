@@ -1,0 +1,53 @@
+//! The properties that runs left out, which every verdict names.
+
+use serde::{Serialize, Serializer};
+use squall_engine::scenario::Scenario;
+
+/// The properties of a system that at least one of some scenarios does not check. In JSON, their names.
+#[derive(Clone, Debug, Default)]
+pub struct Unchecked {
+    names: Vec<&'static str>,
+    /// The properties that all of the scenarios check.
+    checked: Vec<&'static str>,
+    /// Whether the scenarios differ in what they check.
+    is_mixed: bool,
+}
+
+impl Unchecked {
+    /// Collects what these scenarios leave out.
+    pub fn new<'a>(scenarios: impl IntoIterator<Item = &'a Scenario>) -> Self {
+        let mut all = Self::default();
+        for (number, scenario) in scenarios.into_iter().enumerate() {
+            let names = scenario.unchecked_properties();
+            all.is_mixed |= number > 0 && names != all.names;
+            let new: Vec<_> = names.into_iter().filter(|name| !all.names.contains(name)).collect();
+            all.names.extend(new);
+            let known = scenario.known.properties.iter().copied();
+            all.checked = known.filter(|name| !all.names.contains(name)).collect();
+        }
+        all
+    }
+
+    /// Returns whether every property is checked.
+    pub fn is_empty(&self) -> bool {
+        self.names.is_empty()
+    }
+
+    /// Returns the clause that ends a verdict, with its semicolon, or nothing. It lists the shorter side.
+    pub fn clause(&self) -> String {
+        let (names, checked) = (self.names.join(", "), self.checked.join(", "));
+        match self.names.len() {
+            0 => String::new(),
+            _ if self.is_mixed => format!("; not checked in every scenario: {names}"),
+            _ if self.checked.is_empty() => "; no property checked".to_owned(),
+            count if count > self.checked.len() => format!("; checked only: {checked}"),
+            _ => format!("; not checked: {names}"),
+        }
+    }
+}
+
+impl Serialize for Unchecked {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.names.serialize(serializer)
+    }
+}

@@ -1,0 +1,24 @@
+//! The failure of every planted bug of raft-kv is told in words. The other systems check this where they find theirs.
+
+use squall::scenario::parse;
+use squall::wording::find_flaws_of_run;
+
+#[test]
+fn no_failure_of_a_planted_bug_holds_debug_output_or_an_absurd_number() {
+    let table: Vec<Vec<&str>> = include_str!("wording.txt")
+        .lines()
+        .map(|line| line.split(' ').collect())
+        .collect();
+    let mut flaws = Vec::new();
+    for bug in raft_kv::info().bugs.iter().filter(|bug| bug.is_harmful()) {
+        let rows: Vec<_> = table.iter().filter(|row| row[0] == bug.id).collect();
+        assert!(!rows.is_empty(), "add a failing seed of {} to wording.txt", bug.id);
+        for row in rows {
+            let builtin = raft_kv::find(row[1]).unwrap();
+            let scenario = parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+            let found = find_flaws_of_run(&scenario, row[2].parse().unwrap(), Some(bug));
+            flaws.extend(found.iter().map(|flaw| format!("{}: {flaw}", row.join(" "))));
+        }
+    }
+    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+}
