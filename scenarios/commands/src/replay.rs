@@ -2,6 +2,7 @@
 
 use crate::error::{CliError, Done};
 use crate::shared::args::{self, Changes};
+use crate::shared::breakpoint::Breakpoint;
 use crate::shared::one_run::{self, Outputs};
 use crate::shared::publish::publish;
 use crate::terminal::options::Global;
@@ -37,6 +38,7 @@ Examples:
   squall replay target/squall/failures/linearizable--kv/capsule.json
   squall replay bug.capsule.json --expect pass         is it fixed?
   squall replay target/squall/failures/linearizable--kv/trace.jsonl.zst
+  squall replay bug.capsule.json --break-at 57         stop in a debugger before event 57
   squall replay 0x3f7 leader-isolation";
 
 /// Arguments of `squall replay`.
@@ -49,12 +51,24 @@ pub(crate) struct ReplayArgs {
     /// How a capsule's run must end (default: as recorded in the capsule)
     #[arg(long, value_enum, value_name = "HOW")]
     expect: Option<Expect>,
+    /// Stop in gdb or lldb just before a node handles this event; without a debugger, say how to start one
+    #[arg(long, value_name = "EVENT", conflicts_with = "trace", value_parser = clap::value_parser!(u64).range(1..))]
+    break_at: Option<u64>,
     /// With a seed: a built-in scenario or a path to a .toml file (default: storm)
     scenario: Option<String>,
     #[command(flatten)]
     outputs: Outputs,
     #[command(flatten)]
     changes: Changes,
+}
+
+impl ReplayArgs {
+    fn prepare_outputs(&self) -> Outputs {
+        Outputs {
+            breakpoint: self.break_at.map(Breakpoint::new),
+            ..self.outputs.clone()
+        }
+    }
 }
 
 /// Runs `squall replay`.
@@ -70,7 +84,12 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     }
     if let Ok(seed) = parse_seed(&args.what) {
         let name = args.scenario.as_deref().unwrap_or(subject::DEFAULT);
-        return one_run::run_seed(&args.changes.loader(global).load(name)?, seed, &args.outputs, global);
+        return one_run::run_seed(
+            &args.changes.loader(global).load(name)?,
+            seed,
+            &args.prepare_outputs(),
+            global,
+        );
     }
     let Some(input) = input else {
         let seed = parse_seed(&args.what).expect_err("it is not a seed");
@@ -95,7 +114,7 @@ pub(crate) fn replay(args: &ReplayArgs, global: &Global) -> Done {
     );
     let drafts = args.outputs.reports.drafts(global);
     let digest = DigestAlgorithm::of_recorded(&footer.digest);
-    let (report, mut result) = one_run::run_and_record(&subject, seed, digest, &args.outputs, global)?;
+    let (report, mut result) = one_run::run_and_record(&subject, seed, digest, &args.prepare_outputs(), global)?;
     let same = is_same_digest(&result.digest, &footer.digest);
     result.comparison = Some(ReplayComparison {
         same,
@@ -132,7 +151,7 @@ fn reject_overrides(args: &ReplayArgs, what: &str) -> Result<(), CliError> {
 /// Replays a capsule and reports the outcome.
 fn replay_capsule(capsule: &Capsule, file: &str, args: &ReplayArgs, global: &Global) -> Done {
     let drafts = args.outputs.reports.drafts(global);
-    let (comparison, result) = one_run::replay_and_record(capsule, file, &args.outputs, global)?;
+    let (comparison, result) = one_run::replay_and_record(capsule, file, &args.prepare_outputs(), global)?;
     let expected = args
         .expect
         .map_or_else(|| capsule.outcome.verdict.into(), ExpectedOutcome::from);

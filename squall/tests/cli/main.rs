@@ -6,6 +6,7 @@ mod campaign;
 mod capsules;
 mod check;
 mod ci;
+mod debugging;
 mod drills;
 mod exhaust;
 mod explain;
@@ -83,7 +84,7 @@ fn command() -> Command {
     );
     // Most tests do not need shrinking.
     command.env("SQUALL_SHRINK", "off");
-    command.env_remove("COLUMNS");
+    command.env_remove("COLUMNS").env_remove("RUST_BACKTRACE");
     command.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
     command
 }

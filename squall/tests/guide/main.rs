@@ -223,6 +223,7 @@ pages! {
     faults_clocks "docs/guide/faults-clocks.md";
     assumptions "docs/guide/assumptions.md";
     properties "docs/reference/properties.md";
+    debugging "docs/guide/debugging.md";
     stories "docs/guide/stories.md";
     capsules "docs/guide/capsules.md";
     long_sweeps "docs/guide/long-sweeps.md";

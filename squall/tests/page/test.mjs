@@ -392,6 +392,28 @@ await test("a comparison opens at the divergence, and each trace has its own tra
     assert.equal((await page.locator("#tip div").allTextContents()).slice(0, -1).join("|"), text);
   }
 });
+await test("a system's own events, state and log records are shown at their event, as text", async () => {
+  const update = (...changes) => ({ "squall:state": { changes } });
+  const events = [
+    { t: 0, node: 0, kind: "boot", "squall:state": { fresh: true, whole: { log: [], view: 0 } } },
+    { t: 1e6, node: 0, kind: "timer", ...update({ path: ["view"], before: 0, after: 1 }, { path: ["log", "0"], after: EVIL }), "squall:log": [{ level: "warn", target: "vr", text: EVIL }] },
+    { t: 1e6, node: 0, kind: "own:install", cause: 2, view: 1 },
+    { t: 2e6, node: 0, kind: "timer", ...update({ path: ["log", "0"], before: EVIL }, { path: ["__proto__"], after: { hurt: 1 } }) },
+    { t: 3e6, node: 0, kind: "crash" },
+  ];
+  const html = `${writePage("remarks", events, { nodes: 1 })}.html`;
+  const shown = (part) => page.locator(`.shown-${part}`).textContent();
+  await open(html, "#e=3");
+  assert.equal(await page.locator("#event .chain .what").first().textContent(), "install view=1");
+  assert.match(await shown("changes"), /^view: 0 → 1\nlog\[0\] = "<\/script>/);
+  assert.equal(await shown("log"), `WARN vr: ${EVIL}`);
+  assert.equal(await shown("state"), `log: \n  0: "${EVIL}"\nview: 1`);
+  await open(html, "#e=4");
+  assert.equal(await shown("state"), "{__proto__: {hurt: 1}, log: [], view: 1}");
+  assert.equal(await page.evaluate(() => window.hurt), undefined);
+  await open(html, "#e=5");
+  assert.equal(await page.locator(".shown-state").count(), 0, "a node that is down has no state");
+});
 await test("twelve lanes fit at 1024 × 768, and on a phone the story comes first", async () => {
   const appends = boots(12).map(({ node }) => ({ t: 1e6, node, kind: "append", last: 1, was: 0, terms: [[1, 1]] }));
   const many = writePage("many", [...boots(12), ...appends, { t: 2e6, node: 0, kind: "role", role: "leader", term: 1 }], { nodes: 12 });

@@ -1,6 +1,7 @@
 //! What several commands have in common. Nothing here imports a command.
 
 pub(crate) mod args;
+pub(crate) mod breakpoint;
 pub(crate) mod cut_run;
 pub(crate) mod one_run;
 pub(crate) mod parse;

@@ -1,12 +1,13 @@
 //! Makes one run, prints its verdict and writes its files, for `run` and `replay`.
 
 use crate::error::{CliError, Done};
+use crate::shared::breakpoint::Breakpoint;
 use crate::shared::cut_run::{WatchedRun, to_failure};
 use crate::shared::publish::{Reports, publish};
 use crate::terminal::options::{Global, OutputFormat};
 use crate::terminal::output::{self, layout, notice};
 use clap::Args;
-use simulator::DigestAlgorithm;
+use simulator::{DigestAlgorithm, TraceSink};
 use squall_base::notices::attempt;
 use squall_base::program;
 use squall_base::seed::{format_seed, parse_seed};
@@ -41,6 +42,20 @@ pub(crate) struct Outputs {
     /// Write the run as a capsule, which records its inputs and replays without the seed
     #[arg(long, value_name = "FILE")]
     pub(crate) capsule: Option<PathBuf>,
+    /// Where to stop in a debugger. It takes the place of a trace.
+    #[arg(skip)]
+    pub(crate) breakpoint: Option<Breakpoint>,
+}
+
+impl Outputs {
+    fn choose_sink(&self, subject: &Subject, trace: Option<&Recording>) -> Option<Box<dyn TraceSink>> {
+        let stopping = self.breakpoint.as_ref().map(|it| it.sink(&subject.scenario));
+        stopping.or_else(|| trace.map(Recording::sink))
+    }
+
+    fn check_breakpoint(&self) -> Result<(), CliError> {
+        self.breakpoint.as_ref().map_or(Ok(()), Breakpoint::check_reached)
+    }
 }
 
 /// Runs one seed and reports; the seed is printed before anything can go wrong.
@@ -118,7 +133,7 @@ pub(crate) fn run_and_record(
         digest,
         ..RunOptions::default()
     };
-    let (scenario, sink) = (subject.scenario.clone(), trace.as_ref().map(Recording::sink));
+    let (scenario, sink) = (subject.scenario.clone(), outputs.choose_sink(subject, trace.as_ref()));
     let run = name_run(subject, seed, outputs);
     let (report, deviations) = match run.watch(global, move || guarded_with_deviations(&scenario, seed, options, sink))
     {
@@ -129,6 +144,7 @@ pub(crate) fn run_and_record(
             return Err(error);
         }
     };
+    outputs.check_breakpoint()?;
     let mut result = RunResult::new(subject, &report);
     result.deviations = deviations;
     let is_recorded = trace.is_some() || history.is_some() || capsule.is_some();
@@ -153,6 +169,7 @@ fn print_verdict(global: &Global, result: &RunResult, is_more_to_come: bool) {
         let seed = parse_seed(&result.seed).ok();
         output::found(global, seed, &result.scenario, failure, &result.replay);
     }
+    result.failure.iter().for_each(output::print_backtrace);
 }
 
 /// Writes an optional output file. An error is reported but does not fail the run.
@@ -179,8 +196,8 @@ pub(crate) fn replay_and_record(
     let history = Draft::beside(outputs.history.as_deref(), global);
     let copy = Draft::beside(outputs.capsule.as_deref(), global);
     let trace = trace.map(|draft| Recording::begin(draft, &capsule_header(capsule, file)));
-    let sink = trace.as_ref().map(Recording::sink);
     let (subject, theirs) = (Subject::of_capsule(capsule), capsule.clone());
+    let sink = outputs.choose_sink(&subject, trace.as_ref());
     let run = WatchedRun {
         command: "squall replay",
         scenario: capsule.origin.qualified(&capsule.scenario.name),
@@ -197,6 +214,7 @@ pub(crate) fn replay_and_record(
             return Err(error);
         }
     };
+    outputs.check_breakpoint()?;
     let mut result = RunResult::new(&subject, &report);
     (result.seed, result.scenario, result.replay) = (run.seed, run.scenario, run.replay);
     result.digest_note = Some(CAPSULE_DIGEST);

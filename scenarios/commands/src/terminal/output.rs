@@ -159,6 +159,18 @@ pub(crate) fn notice(global: &Global, text: &dyn Display) {
     }
 }
 
+/// Prints lines to standard error, also with `--quiet`, and does not wrap them.
+pub(crate) fn print_aside(text: &str) {
+    let _ = writeln!(anstream::stderr(), "{}", plain::output(text));
+}
+
+/// Prints the backtrace of a failure that is a panic, if `RUST_BACKTRACE` asks for one.
+pub(crate) fn print_backtrace(failure: &squall_engine::verdict::Failure) {
+    if let Some(backtrace) = squall_engine::panics::find_backtrace(failure) {
+        print_aside(&backtrace);
+    }
+}
+
 /// Writes an error to standard error.
 pub(crate) fn print_error(error: &CliError) {
     // `checker` does not know the program's name, and suggests commands in this form. The rest may quote the user's

@@ -132,6 +132,7 @@ impl SweepObserver for SweepDisplay<'_> {
             .map_or_else(String::new, |seed| subject.replay_of(seed, &group.failure));
         let tell = || {
             output::found(self.global, group.seed, &subject.scenario.name, &group.failure, &replay);
+            output::print_backtrace(&group.failure);
             if self.global.verbose {
                 let seed = group.seed.map_or_else(String::new, format_seed);
                 let text = run::render_failure(&seed, &subject.scenario.name, &group.failure, layout());

@@ -1,5 +1,6 @@
 //! One run, from the first boot to the verdict.
 
+mod backtraces;
 pub mod nemesis;
 pub mod panics;
 pub mod recovery;

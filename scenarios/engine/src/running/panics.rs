@@ -4,6 +4,9 @@
 //! the blame: a panic in the harness says nothing about the code under test. A panic outside [`caught`] is printed as
 //! usual.
 
+pub use super::backtraces::find_backtrace;
+
+use super::backtraces;
 use crate::verdict::{Failure, FailureKind};
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, Location, PanicHookInfo};
@@ -37,10 +40,12 @@ pub fn caught<T>(code: impl FnOnce() -> T) -> Result<T, Box<Failure>> {
             if DEPTH.get() == 0 {
                 printing(info);
             } else {
-                LAST.set(Some((
+                let (message, place) = (
                     message(info),
                     info.location().map_or_else(|| "unknown".to_owned(), place),
-                )));
+                );
+                backtraces::capture(&place, &message);
+                LAST.set(Some((message, place)));
             }
         }));
     });

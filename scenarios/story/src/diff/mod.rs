@@ -1,6 +1,7 @@
 //! Finds where two traces, or two lists of digests, diverge.
 
 pub mod digests;
+mod states;
 pub mod traces;
 
 use serde::Serialize;

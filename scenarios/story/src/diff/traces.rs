@@ -1,5 +1,6 @@
 //! Compares two traces: their events up to the first difference, and their headers and footers.
 
+use crate::diff::states::StateDifference;
 use crate::diff::{DETAIL, DiffResult, LISTED, cut};
 use crate::timeline::{cut_short, place};
 use serde_json::{Map, Value, json};
@@ -66,6 +67,7 @@ pub fn compare_traces<R: BufRead>(
         return compare_across_schemas(context, a, b);
     }
     let (mut equal, mut before) = (0, VecDeque::new());
+    let mut states = StateDifference::default();
     let mut first = loop {
         let (one, other) = (a.next_line()?, b.next_line()?);
         let (Some(one), Some(other)) = (one, other) else {
@@ -76,6 +78,9 @@ pub fn compare_traces<R: BufRead>(
             if one != other {
                 break (Some(one), Some(other));
             }
+            states.take([&one, &other]);
+        } else {
+            states.take_same(one);
         }
         equal += 1;
         if context > 0 {
@@ -88,7 +93,8 @@ pub fn compare_traces<R: BufRead>(
     let before: Vec<TraceEvent> = before.iter().map(|line| parse_event(line)).collect();
     let a = read_excerpt(first.0.take(), context, a)?;
     let b = read_excerpt(first.1.take(), context, b)?;
-    Ok(render_diff(equal, &before, &a, &b))
+    let (result, text) = render_diff(equal, &before, &a, &b);
+    Ok((result, states.text + &text))
 }
 
 /// Compares traces of two schemas. They number and describe the same run differently, so only the steps of the world
@@ -353,7 +359,7 @@ fn leaves(path: &str, value: &Value, all: &mut BTreeMap<String, Value>) {
     }
 }
 
-/// The fields in which two events differ.
+/// The fields in which two events differ. Remarks are no fields.
 fn differing(one: &Value, other: &Value) -> Vec<String> {
     let (mut a, mut b) = (BTreeMap::new(), BTreeMap::new());
     leaves("", one, &mut a);
@@ -361,7 +367,7 @@ fn differing(one: &Value, other: &Value) -> Vec<String> {
     let names: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
     names
         .into_iter()
-        .filter(|name| a.get(*name) != b.get(*name))
+        .filter(|name| a.get(*name) != b.get(*name) && !name.starts_with("squall:"))
         .cloned()
         .collect()
 }

@@ -1,4 +1,5 @@
-//! CSV export: one line per event, quoted per RFC 4180. The last column holds the remaining fields as JSON.
+//! CSV export: one line per event, quoted per RFC 4180. The last column holds the remaining fields and the remarks as
+//! JSON.
 //!
 //! No text becomes a formula in a spreadsheet, even in one that splits the lines at semicolons or tabs.
 
@@ -17,6 +18,12 @@ pub fn head(out: &mut dyn Write) -> io::Result<()> {
 /// Writes one event as a row.
 pub fn line(event: &TraceEvent, out: &mut dyn Write) -> io::Result<()> {
     let mut fields = event.fields.to_map();
+    if event.state_update().is_some() || !event.log_records().is_empty() {
+        let Value::Object(line) = serde_json::to_value(event)? else {
+            unreachable!("an event is an object")
+        };
+        fields.extend(line.into_iter().filter(|(key, _)| key.starts_with("squall:")));
+    }
     let mut text = |name: &str| match fields.remove(name) {
         Some(Value::String(text)) => defuse(&text),
         Some(other) => format_json(&other),

@@ -6,11 +6,11 @@
 
 use crate::timeline::operations::{self, OperationStatus};
 use crate::timeline::state::{self, NodeState, ReportedState};
-use crate::timeline::{Row, Timeline, faults};
+use crate::timeline::{Row, Timeline, faults, place};
 use serde_json::{Map, Number, Value, json};
 use simulator::Endpoint;
 use simulator::trace::events::TypedEvent;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 /// The duration of a message's slice, in nanoseconds.
@@ -21,6 +21,7 @@ const FAULTS: u64 = 100_000;
 const STAND: u64 = 0;
 const MESSAGES: u64 = 1;
 const DISK: u64 = 2;
+const OWN: u64 = 3;
 
 /// Writes one document, event by event.
 pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<()> {
@@ -39,6 +40,7 @@ pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<
     events.names();
     events.stands();
     events.messages();
+    events.write_remarks();
     events.syncs();
     events.faults();
     events.operations();
@@ -219,6 +221,35 @@ impl EventWriter<'_> {
                     .expect("it has a slice");
                 let more = json!({ "id": id, "cat": "message", "bp": "e" });
                 self.push(phase, "message", self.lane(lane), MESSAGES, at, more);
+            }
+        }
+    }
+
+    /// Writes a system's own events, changes of state and log records as instants, on a thread of their own.
+    fn write_remarks(&mut self) {
+        let mut named = BTreeSet::new();
+        for event in &self.timeline.events {
+            let Some(process) = place(event).map(process) else {
+                continue;
+            };
+            let own = event.to_own().map(|own| ("event", own.name, json!(own.fields)));
+            let changes = event.state_update().unwrap_or_default().changes.into_iter();
+            let changes = changes.map(|it| {
+                (
+                    "state",
+                    it.to_string(),
+                    json!({ "before": it.before, "after": it.after }),
+                )
+            });
+            let records = event.log_records().into_iter();
+            let records = records.map(|record| ("log", record.to_string(), json!(record)));
+            for (category, name, args) in own.into_iter().chain(records).chain(changes) {
+                if named.insert(process) {
+                    let args = json!({ "name": "own" });
+                    self.write(&json!({ "ph": "M", "name": "thread_name", "pid": process, "tid": OWN, "args": args }));
+                }
+                let more = json!({ "s": "t", "cat": category, "args": args });
+                self.push("i", &name, process, OWN, event.t, more);
             }
         }
     }

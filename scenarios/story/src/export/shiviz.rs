@@ -36,7 +36,12 @@ pub(crate) fn write(timeline: &Timeline<'_>, out: &mut dyn Write) -> io::Result<
         let peer = timeline
             .peer_of(event)
             .map_or_else(String::new, |peer| format!(" {}", timeline.lanes[peer]));
-        let text: String = format!("{} {sort}{peer} #{} t={}", event.kind, event.seq, event.t)
+        let own = event.to_own().map(|own| own.to_string());
+        let changes = event.state_update().unwrap_or_default().changes;
+        let remarks = own.into_iter().chain(changes.iter().map(ToString::to_string));
+        let remarks = remarks.chain(event.log_records().into_iter().map(|record| record.to_string()));
+        let remarks: String = remarks.flat_map(|remark| ["; ".to_owned(), remark]).collect();
+        let text: String = format!("{} {sort}{peer} #{} t={}{remarks}", event.kind, event.seq, event.t)
             .chars()
             .map(|c| if c.is_control() { ' ' } else { c })
             .take(SHOWN)

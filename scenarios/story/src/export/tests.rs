@@ -1,5 +1,5 @@
 use super::*;
-use crate::timeline::tests::{STALE, traced, written};
+use crate::timeline::tests::{REMARKED, STALE, traced, written};
 use checker::history::History;
 use checker::linearizability::{Options, check_history};
 use serde_json::Value;
@@ -180,6 +180,7 @@ fn csv_has_a_line_for_each_event_and_nothing_is_lost() {
             let text = (!line[cell].is_empty()).then(|| Value::from(&*line[cell]));
             fields.extend(value.or(text).map(|value| (name.to_owned(), value)));
         }
+        assert_eq!(fields.remove("squall:state").is_some(), event.state_update().is_some());
         assert_eq!(fields, event.fields.to_map());
         count += 1;
     }
@@ -279,4 +280,21 @@ fn a_history_of_several_keys_asks_which() {
         .unwrap_err()
         .to_string();
     assert!(none.starts_with("the trace has no client operations"), "{none}");
+}
+
+#[test]
+fn own_events_changes_of_state_and_log_records_are_exported() {
+    let trace = written(&REMARKED, "pass");
+    for (format, texts) in [
+        (
+            Format::Perfetto,
+            [r#""cat":"event","name":"crash""#, "view: 0 → 1", "WARN vr: late"],
+        ),
+        (Format::Shiviz, ["crash type=7", "view: 0 → 1", "WARN vr: late"]),
+        (Format::Csv, ["own:crash", r#"""path"":[""view""]"#, "late"]),
+        (Format::Jsonl, ["own:crash", r#""path":["view"]"#, "late"]),
+    ] {
+        let all = exported(&trace, format, None);
+        assert!(texts.iter().all(|text| all.contains(text)), "{all}");
+    }
 }

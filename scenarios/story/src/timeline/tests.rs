@@ -244,3 +244,23 @@ fn a_trace_that_makes_no_sense_is_read_all_the_same() {
     timeline.passages();
     crate::view::page(&trace, crate::view::SIZE_MAX);
 }
+
+/// A node that shows its state, logs, names an event like one of ours, crashes and starts again.
+pub(crate) const REMARKED: [&str; 6] = [
+    r#"{"seq":1,"t":0,"node":0,"kind":"boot","squall:state":{"fresh":true,"whole":{"log":[],"view":0}}}"#,
+    r#"{"seq":2,"t":5,"node":0,"kind":"timer","squall:state":{"changes":[{"path":["view"],"before":0,"after":1}]},"squall:log":[{"level":"warn","target":"vr","text":"late"}]}"#,
+    r#"{"seq":3,"t":5,"node":0,"kind":"own:crash","cause":2,"type":7}"#,
+    r#"{"seq":4,"t":6,"node":0,"kind":"timer","squall:state":{"changes":[{"path":["log","0"],"after":4}]}}"#,
+    r#"{"seq":5,"t":7,"node":0,"kind":"crash"}"#,
+    r#"{"seq":6,"t":8,"node":0,"kind":"restart","cause":5,"squall:state":{"fresh":true,"whole":{"view":1}}}"#,
+];
+
+#[test]
+fn a_shown_state_is_followed_until_a_crash_and_afresh_after_it() {
+    let trace = written(&REMARKED, "pass");
+    let timeline = Timeline::new(&trace);
+    let states = [0, 2, 3, 4, 5].map(|row| timeline.state_at(0, row));
+    let expected = r#"[{"log":[],"view":0},{"log":[],"view":1},{"log":[4],"view":1},null,{"view":1}]"#;
+    assert_eq!(serde_json::to_string(&states).unwrap(), expected);
+    assert_eq!(timeline.state_at(1, 3), None);
+}

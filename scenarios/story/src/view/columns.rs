@@ -4,6 +4,7 @@
 //! is a row offset. The remaining fields are JSON text that is parsed on demand. An arrival omits the fields that it
 //! shares with its send.
 
+use super::remarks::{Remarks, list_remarks};
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{self, OperationStatus, Operations, RefusalRole};
 use crate::timeline::state::DisplayStatus;
@@ -119,13 +120,14 @@ impl<'a> Contents<'a> {
             events.lane.push(number(self.timeline.lane_of(event)));
             events.peer.push(number(self.timeline.peer_of(event)));
             events.kind.push(names.of(&event.kind));
-            let sort = event.fields.text("type");
+            let sort = event.fields.text("type").filter(|_| !event.is_own());
             events.sort.push(sort.map_or(-1, |sort| names.of(&sort)));
             let cause = self.timeline.causes[row].and_then(|cause| rows.exactly(cause));
             events.cause.push(cause.map_or(0, |cause| (place - cause) as u64));
             events.detail.push(self.detail(row, event));
         }
         events.names = names.list;
+        events.remarks = list_remarks(self.timeline, rows);
         events
     }
 
@@ -139,7 +141,7 @@ impl<'a> Contents<'a> {
             said.retain(|field| !sent.contains(field));
         }
         let has_column = |name: &str| match name {
-            "type" => true,
+            "type" => !event.is_own(),
             "from" => event.kind == "send",
             "to" => is_end,
             _ => false,
@@ -238,6 +240,7 @@ struct EventColumns {
     sort: Vec<i64>,
     cause: Vec<u64>,
     detail: Vec<Option<String>>,
+    remarks: Vec<Option<Remarks>>,
 }
 
 #[derive(Debug, Default)]

@@ -237,6 +237,7 @@ fn events(
             if up == 0 { 0.into() } else { (place - merged.places[side][at - up]).into() }
         }),
         "detail": map(&|_, side, at| column(side, "detail")[at].clone()),
+        "remarks": map(&|_, side, at| column(side, "remarks")[at].clone()),
     })
 }
 

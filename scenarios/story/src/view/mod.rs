@@ -11,6 +11,7 @@ mod columns;
 mod compare;
 mod cut;
 mod html;
+mod remarks;
 
 #[doc(hidden)]
 pub use html::{escaped, hash_of};

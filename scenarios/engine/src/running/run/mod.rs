@@ -9,6 +9,7 @@ mod assumed;
 mod branch;
 mod deviation;
 mod fork;
+mod handlers;
 mod judgement;
 mod node_report;
 mod phases;
@@ -21,6 +22,8 @@ pub use allowance::SizeLimit;
 pub use branch::{Branch, run_branched, run_futures};
 pub use deviation::Deviation;
 pub use fork::Fork;
+#[doc(hidden)]
+pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
 pub use runner::register;
 

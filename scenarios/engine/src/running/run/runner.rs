@@ -6,6 +6,7 @@
 
 use super::branch::{Branch, on_copies};
 use super::fork::{Forked, PausedRun};
+use super::handlers::{self, Handler};
 use super::{Checked, Run, RunInputs, RunOptions, RunReport, Steering, execute, prepared};
 use crate::scenario::Scenario;
 use crate::system::{self, Info, System};
@@ -35,6 +36,8 @@ pub(super) trait Runner: Send + Sync {
 
     /// Creates a run paused before its first event.
     fn begin<'a>(&self, given: RunInputs<'a>, options: RunOptions) -> Result<Box<dyn Forked<'a> + 'a>, ConfigError>;
+
+    fn list_handlers(&self) -> Vec<Handler>;
 }
 
 struct SystemRunner<S: System>(&'static S);
@@ -64,6 +67,10 @@ impl<S: System> Runner for SystemRunner<S> {
         let _shift = begin_shift(&given);
         let run = prepared(self.0, &given, options, &mut Steering::default())?;
         Ok(Box::new(PausedRun { run }))
+    }
+
+    fn list_handlers(&self) -> Vec<Handler> {
+        handlers::locate::<S::Process>()
     }
 }
 

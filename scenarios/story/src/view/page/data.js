@@ -99,7 +99,7 @@ function decode(raw) {
     seq: sums(events.seq), t: sums(events.t),
     lane: Int32Array.from(events.lane), peer: Int32Array.from(events.peer),
     kind: Int32Array.from(events.kind), sort: Int32Array.from(events.sort),
-    detail: events.detail,
+    detail: events.detail, remarks: events.remarks,
     tells: raw.tells, lives: raw.lives, refusal: raw.refusal, linearizability: raw.linearizability,
     bands: unitedBands(raw),
     operations: raw.operations.map(([lane, call, back, from, to, asked, answer, outcome, number, point, part]) =>
@@ -210,7 +210,7 @@ function ranks(data) {
     "violation", "install", "snapshot", "boot", "configuration", "compact", "torn", "lost", "invoke", "return", "order", "ordered"]);
   const low = new Set(["timer", "write", "discard", "sync", "sync-start", "apply", "duplicate", "kept", "skip"]);
   const rank = data.names.map((name) => (high.has(name) ? 2 : low.has(name) ? 0 : 1));
-  return Uint8Array.from(data.kind, (kind) => rank[kind]);
+  return Uint8Array.from(data.kind, (kind, row) => (data.remarks[row]?.own || data.remarks[row]?.changes ? 2 : rank[kind]));
 }
 
 /** Returns the leadership intervals, each with its node and its term or epoch. */
@@ -344,6 +344,52 @@ function detailOf(data, row) {
     return own ? `${own}\n${sent}` : sent;
   }
   return own || "";
+}
+
+/** Returns the event that was being handled when event `row` happened, or `row` itself. */
+function handledAt(data, row) {
+  const isHandled = (one) => kindIs(data, one, "boot", "restart", "deliver", "request", "response", "timer", "sync", "sync-failed", "worked");
+  const cause = data.cause[row];
+  return !isHandled(row) && cause >= 0 && isHandled(cause) && data.lane[cause] === data.lane[row] ? cause : row;
+}
+
+/** Returns an event's changes of state and log records as one text, for searching. */
+const remarksText = (data, row) => [...(data.remarks[row]?.changes ?? []), ...(data.remarks[row]?.log ?? [])].join("\n");
+
+/** Returns the state that a node shows after its event `row`, as `remarks.rs` encodes it, or null if it is not known. */
+function shownStateAt(data, row) {
+  const later = [];
+  for (let at = row; at >= 0; at--) {
+    const remarks = data.lane[at] === data.lane[row] ? data.remarks[at] : null;
+    if (remarks?.edits) later.push(remarks.edits);
+    if (remarks?.whole !== undefined) return later.reverse().flat().reduce(applyEdit, structuredClone(remarks.whole));
+  }
+  return null;
+}
+
+function applyEdit(state, [path, isOld, value]) {
+  if (!path.length) return structuredClone(value);
+  const keyIn = (parent, part) => (Array.isArray(parent) ? Number(part) : `.${part}`);
+  const parent = path.slice(0, -1).reduce((outer, part) => outer[keyIn(outer, part)], state);
+  const key = keyIn(parent, path.at(-1)), added = value === null ? [] : [structuredClone(value)];
+  if (Array.isArray(parent)) parent.splice(key, Number(isOld), ...added);
+  else if (added.length) parent[key] = added[0];
+  else delete parent[key];
+  return state;
+}
+
+/** Formats a shown state with an item on each line, except where a whole list or map is short. */
+function formatState(value, indent = "") {
+  if (typeof value === "string") return value;
+  const isList = Array.isArray(value), inner = `${indent}  `;
+  const keys = Object.keys(value);
+  if (!isList) keys.sort(new Intl.Collator("en", { numeric: true }).compare);
+  const items = keys.map((key) => formatState(value[key], inner));
+  const names = keys.map((key) => (key === ".…" ? "earlier items not shown" : key.replace(/^\./, "")));
+  const named = items.map((item, index) => `${names[index]}: ${item}`);
+  const flat = isList ? `[${items.join(", ")}]` : `{${named.join(", ")}}`;
+  if (flat.length <= 44 && !flat.includes("\n")) return flat;
+  return named.map((line) => `\n${indent}${line}`).join("");
 }
 
 /** Pretty-prints JSON without parsing it, which would round 64-bit numbers. */

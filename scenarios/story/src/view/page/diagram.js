@@ -122,7 +122,7 @@ function drawTicks(pen) {
     if (view.isMatch?.[row]) found.push([x, y]);
     if (data.lane[row] >= data.nodes) return;
     if (kind === "violation") diagram.violations.push([x, y]);
-    else if (inSight < 4000 && !diagram.isDense) drawSign(pen, kind, x, y);
+    else if (inSight < 4000 && !diagram.isDense) drawSign(pen, data.remarks[row]?.own ? "own" : kind, x, y);
   });
   pen.strokeStyle = colours.accent;
   pen.lineWidth = 2;
@@ -132,6 +132,7 @@ function drawTicks(pen) {
 function drawSign(pen, kind, x, y) {
   pen.fillStyle = pen.strokeStyle = colours.ink;
   if (kind === "vote") { pen.beginPath(); pen.moveTo(x, y - 5); pen.lineTo(x + 4, y); pen.lineTo(x, y + 5); pen.lineTo(x - 4, y); pen.fill(); }
+  else if (kind === "own") { pen.beginPath(); pen.arc(x, y - 7, 2.5, 0, 7); pen.fill(); }
   else if (kind === "commit") { pen.beginPath(); pen.moveTo(x, y + 3); pen.lineTo(x + 3.5, y + 9); pen.lineTo(x - 3.5, y + 9); pen.fill(); }
   else if (kind === "append") pen.fillRect(x - 1, y - 9, 2, 5);
   else if (kind === "truncate") { pen.fillStyle = colours.fail; pen.fillRect(x - 1, y - 11, 2, 9); pen.fillRect(x - 4, y - 11, 8, 2); }

@@ -19,7 +19,7 @@ function fillHelp() {
     table.append(element("tr", "", null, cell, element("td", "", what)));
   }
   const { roles, log } = view.data.tells;
-  const lane = [log && "▏above append", log && "▲ below commit", roles && "◆ vote", log && "┬ truncation", log && "□ snapshot", "red bar crash", "green bar restart"];
+  const lane = [log && "▏above append", log && "▲ below commit", roles && "◆ vote", log && "┬ truncation", log && "□ snapshot", view.data.remarks.some((remarks) => remarks?.own) && "● own event", "red bar crash", "green bar restart"];
   const marks = `Marks on a lane: ${lane.filter(Boolean).join(", ")}. ` +
     "Diamonds on clients' bars are linearization points; hover a bar for the order that leads to it.";
   const close = element("button", "", "close");

@@ -44,6 +44,7 @@ function eventWords(data, row) {
   const title = eventTitle(data, row);
   if (kind === "send") return `${title} → ${peer}`;
   if (peer) return `${title} ← ${peer}`;
+  if (data.remarks[row]?.own) return data.remarks[row].own;
   const own = data.detail[row];
   return own ? `${title} ${own.replace(/^\{|\}$/g, "").replaceAll("\"", "").replaceAll(",", " ").slice(0, 60)}` : title;
 }
@@ -176,11 +177,24 @@ function drawInspector() {
   if ((kindIs(data, selected, "violation") || (isFailure && !data.passed && !data.refusal)) && message) panel.append(element("p", "refusal", message));
   if (data.refusal && !kindIs(data, selected, "violation") && isFailure) section(panel, "No linearization", element("pre", "refusal", data.refusal));
   if (data.lives[lane]) section(panel, `${data.lanes[lane]} before and after`, changeTable(data.lives[lane], selected));
+  drawRemarks(panel, selected);
   section(panel, "Causes", ...causesList(reasonOf(data, selected), selected));
   const next = Array.from(effects(data, selected).subarray(0, 12));
   if (next.length) section(panel, "Effects", listOf(next, selected));
   const detail = detailOf(data, selected);
   if (detail) section(panel, "Details", element("pre", "", detail.split("\n").map(pretty).join("\n")));
+  const state = data.lives[lane] ? shownStateAt(data, selected) : null;
+  if (state !== null) section(panel, `State of ${data.lanes[lane]} afterwards`, element("pre", "shown-state", formatState(state).trimStart()));
+}
+
+/** Shows what the system itself says about the step of an event: its own events, changes of state and log records. */
+function drawRemarks(panel, row) {
+  const { data } = view, step = handledAt(data, row);
+  const { changes, log } = data.remarks[step] ?? {};
+  const own = Array.from(effects(data, step)).filter((effect) => data.remarks[effect]?.own);
+  if (own.length) section(panel, "Own events", listOf(own.slice(0, PARTS_MAX), row));
+  if (changes) section(panel, "Changes of state", element("pre", "shown-changes", changes.join("\n")));
+  if (log) section(panel, "Log records", element("pre", "shown-log", log.join("\n")));
 }
 
 /** The most parts of a folded chain that are listed at once. */
@@ -355,5 +369,5 @@ function tipOf({ row, message, operation, band, link, track }) {
       (data.detail[sent] || "").slice(0, 220)].filter(Boolean);
   }
   return [`#${numberOf(data, row)} ${eventTitle(data, row)}`, `${data.lane[row] >= 0 ? data.lanes[data.lane[row]] : "the world"}  ${seconds(data.t[row], timeInSight())}`,
-    (data.detail[row] || "").slice(0, 220)].filter(Boolean);
+    (data.detail[row] || "").slice(0, 220), ...(data.remarks[row]?.changes ?? []).slice(0, 4)].filter(Boolean);
 }

@@ -164,7 +164,7 @@ function tester(word) {
     return (row) => [",", "}"].some((end) => detailOf(data, row).includes(`"key":${key}${end}`));
   }
   const fits = named(word);
-  return (row) => fits(data.kind[row]) || fits(data.sort[row]) || detailOf(data, row).toLowerCase().includes(word);
+  return (row) => fits(data.kind[row]) || fits(data.sort[row]) || detailOf(data, row).toLowerCase().includes(word) || remarksText(data, row).toLowerCase().includes(word);
 }
 
 /** Moves from the selection to the next or previous match. */
