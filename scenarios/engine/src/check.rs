@@ -296,7 +296,10 @@ fn read_limit() -> Duration {
 /// Returns all that a failure says of itself: a crate that has only tests has no other way to see it.
 fn describe(failure: &Failure) -> String {
     let text = format!("{failure}\n{}\n{}", failure.message, failure.details);
-    text.trim_end().to_owned()
+    match crate::panics::find_backtrace(failure) {
+        Some(backtrace) => format!("{}\n{backtrace}", text.trim_end()),
+        None => text.trim_end().to_owned(),
+    }
 }
 
 /// Returns the command that replays a capsule. A test cannot know what the crate calls its binary, or if it has one.

@@ -15,6 +15,11 @@ use std::fmt::Write as _;
 
 /// The most items shown of one list or map. It is lowered for a node whose state is too large with it.
 const ITEMS_MAX: usize = 128;
+/// The bytes of state that a node may have serialized at full length: at first, and more for each event. A long run
+/// with long logs spends them, and goes on with fewer items. A shrunk run does not.
+const WORK_FIRST: usize = 2 << 20;
+const WORK_PER_EVENT: usize = 2 << 10;
+const ITEMS_MAX_THRIFTY: usize = 32;
 /// The most changes written for one event.
 const CHANGES_MAX: usize = 32;
 /// The size in bytes above which a changed value is only described.
@@ -34,6 +39,7 @@ pub(super) struct ShownState {
     /// The start of the node's process that `text` belongs to, counted from 1.
     boots: u32,
     items_max: usize,
+    work_left: usize,
     credit: usize,
     updates_since_whole: u32,
     /// Whether a reader of the updates so far cannot know `text`.
@@ -48,6 +54,7 @@ impl Default for ShownState {
             text: String::new(),
             boots: 0,
             items_max: ITEMS_MAX,
+            work_left: WORK_FIRST,
             credit: CREDIT_FIRST,
             updates_since_whole: 0,
             owes_whole: true,
@@ -61,6 +68,10 @@ impl ShownState {
     pub fn update(&mut self, writer: &mut LineWriter, boots: u32, state: &impl Serialize) -> Option<String> {
         if boots != self.boots {
             self.items_max = ITEMS_MAX;
+        }
+        self.work_left = (self.work_left + WORK_PER_EVENT).saturating_sub(self.text.len());
+        if self.work_left == 0 {
+            self.items_max = self.items_max.min(ITEMS_MAX_THRIFTY);
         }
         loop {
             match writer.write_bounded(state, self.items_max) {

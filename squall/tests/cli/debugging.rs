@@ -82,6 +82,10 @@ fn break_at_says_what_to_do_if_it_cannot_stop() {
     let find = |kind: &str| events.iter().find(|event| event.kind == kind).unwrap();
     let said = refuse(find("deliver").seq);
     assert!(said.contains("gdb -ex run --args /"), "{said}");
+    assert!(
+        said.ends_with(&format!(" --break-at {}", find("deliver").seq)),
+        "{said}"
+    );
     let vote = find("vote");
     assert!(refuse(vote.seq).ends_with(&format!("use --break-at {}", vote.cause.unwrap())));
     assert!(refuse(find("response").seq).contains("no node handles this event, `response` at c"));

@@ -118,9 +118,17 @@ fn refuse(what: String) -> u8 {
 fn advise_debuggers() -> String {
     let program = std::env::current_exe().ok().map(Into::into);
     let words = program.into_iter().chain(std::env::args_os().skip(1));
-    let words: Vec<String> = words.map(|word| quote(&word.to_string_lossy()).to_string()).collect();
+    let words: Vec<String> = words.map(|word| quote_argument(&word.to_string_lossy())).collect();
     let call = words.join(" ");
     format!("  gdb -ex run --args {call}\n  lldb -o run -- {call}")
+}
+
+/// Quotes a word for the shell, and leaves a flag a flag.
+fn quote_argument(word: &str) -> String {
+    match word.trim_start_matches('-') {
+        "" if !word.is_empty() => word.to_owned(),
+        rest => word[..word.len() - rest.len()].to_owned() + &quote(rest),
+    }
 }
 
 /// Stops in the debugger, and returns whether there is one.

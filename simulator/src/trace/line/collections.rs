@@ -14,7 +14,7 @@ impl LineWriter {
             entries: self.entries.len(),
             start,
             is_variant,
-            is_partial: false,
+            keeps_order: self.items_max.is_some(),
             hidden_left: 0,
             writer: self,
         }
@@ -58,10 +58,11 @@ impl LineWriter {
     pub(super) fn begin_map(&mut self, length: Option<usize>) -> Object<'_> {
         let hidden = self.count_hidden(length);
         let mut map = self.begin_object(false);
+        map.keeps_order = hidden > 0;
         if hidden > 0 {
             map.name(HIDDEN);
             map.written(&hidden);
-            (map.is_partial, map.hidden_left) = (true, hidden);
+            map.hidden_left = hidden;
         }
         map
     }
@@ -145,8 +146,10 @@ pub(in crate::trace) struct Object<'a> {
     names: usize,
     entries: usize,
     is_variant: bool,
-    /// Whether its first items are hidden. It then keeps its order, which tells where the shown ones begin.
-    is_partial: bool,
+    /// Whether it is left unsorted: a struct in a state, which saves time, or a map whose first items are hidden, whose
+    /// order tells where the shown ones begin.
+    keeps_order: bool,
+    /// The number of items that are yet to be skipped.
     hidden_left: usize,
 }
 
@@ -191,8 +194,7 @@ impl Object<'_> {
         let names = &writer.names;
         let is_before = |one: &FieldSpan, other: &FieldSpan| names[one.name.clone()] < names[other.name.clone()];
         let entries = &mut writer.entries[self.entries..];
-        let is_sorted = entries.is_sorted_by(is_before);
-        if !is_sorted && !self.is_partial {
+        if !self.keeps_order && !entries.is_sorted_by(is_before) {
             entries.sort_by(|one, other| names[one.name.clone()].cmp(&names[other.name.clone()]));
             writer.spare.clear();
             writer.spare.extend_from_slice(&writer.out[self.start..]);

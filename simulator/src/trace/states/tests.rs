@@ -106,6 +106,15 @@ fn a_large_state_costs_a_bounded_part_of_the_trace() {
 }
 
 #[test]
+fn a_long_run_looks_at_fewer_items_and_calls_that_no_change() {
+    let (mut pair, log) = (Pair::default(), vec!["x".repeat(190); 100]);
+    for _ in 0..150 {
+        assert_eq!(pair.show(&log), [""; 0]);
+    }
+    assert_eq!(pair.known.unwrap()[HIDDEN], 80);
+}
+
+#[test]
 fn a_state_that_contains_itself_ends() {
     struct Cycle(usize);
     impl Serialize for Cycle {
