@@ -1,36 +1,39 @@
 //! The artifacts of a sweep: `report.html`, `results.json`, and one directory per signature. Each directory holds the
 //! trace, history and summary of the first run with that failure, and the story and page of the smallest one.
 //!
-//! The story and page need the whole trace in memory, so a failure with a long trace gets them only after shrinking.
-//! This keeps a sweep's memory use independent of the length of its runs.
+//! The story and page need their events in memory, so they show only the last part of a long run. This keeps a sweep's
+//! memory use independent of the length of its runs.
 
 use crate::explanation;
 use crate::run::RunResult;
 use serde::Serialize;
-use simulator::trace::format::Trace;
 use squall_base::file_error::FileError;
 use squall_base::notices::{self, Notices, attempt};
 use squall_base::seed::format_seed;
 use squall_base::shell::quote;
 use squall_base::text::layout::Layout;
-use squall_base::text::plural;
 use squall_base::text::style::strip_str;
+use squall_base::text::{grouped, plural, wrapped};
 use squall_base::{atomic_file, program};
 use squall_engine::run::{RunOptions, guarded_with_sink};
+use squall_search::error::LoadError;
 use squall_search::store::draft::Draft;
 use squall_search::store::failures::folder_of;
 use squall_search::store::failures::{PAGE, STORY};
+use squall_search::store::last_part::TracePart;
 use squall_search::store::recording::Recording;
 use squall_search::store::rerun::{trace_header, trace_of_capsule};
-use squall_search::store::trace::{self, Length};
+use squall_search::store::trace::{self, Length, TraceReader};
 use squall_search::store::{files, history};
 use squall_search::subject::Subject;
 use squall_search::sweep::Group;
 use squall_search::sweep::isolate::PROCESS;
 use squall_story::view;
+use std::cell::RefCell;
+use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};
 
-/// The longest trace that gets a story and a page automatically. Rendering takes about 900 bytes per event, and four
+/// The longest trace whose story and page show all of it. Rendering takes about 900 bytes per event, and four
 /// times the size of the trace.
 const SHOWN_MAX: Length = Length {
     events: 50_000,
@@ -56,8 +59,14 @@ pub(crate) fn write_report(path: &Path, page: &str) -> Result<PathBuf, FileError
 pub struct FailureArtifacts {
     /// The directory that holds them.
     pub folder: PathBuf,
-    /// The path of the trace, if it was too long to render as a story and a page.
-    pub long: Option<PathBuf>,
+    /// The trace, if it is long. Its story and page wait until it is known that there is no smaller run.
+    long: Option<LongTrace>,
+}
+
+struct LongTrace {
+    path: PathBuf,
+    /// The event at which the run failed.
+    failed_at: Option<u64>,
 }
 
 /// Reruns the first failure of a group with tracing on and writes its artifacts.
@@ -106,6 +115,7 @@ pub fn write_failure(
         history::write_history(draft("history.jsonl")?, &report.history)
     });
     let footer = report.trace_footer();
+    let failed_at = report.failure.as_ref().and_then(|failure| failure.event);
     // Free the report before the memory-hungry rendering below.
     drop(report);
     let trace = recording.and_then(|recording| attempt(notices, || recording.finish(&footer)));
@@ -119,11 +129,11 @@ pub fn write_failure(
             for name in [STORY, PAGE] {
                 let _ = atomic_file::remove(&written.folder.join(name));
             }
-            written.long = Some(trace);
+            written.long = Some(LongTrace { path: trace, failed_at });
         }
         Some(trace) => {
             if let Some(trace) = attempt(notices, || trace::read_trace(&trace)) {
-                write_story(&written.folder, &trace, layout, notices);
+                write_story(&written.folder, &TracePart::whole(trace), layout, notices);
             }
         }
         None => {}
@@ -131,32 +141,92 @@ pub fn write_failure(
     Ok(written)
 }
 
-/// Replaces the story and page of the full run with those of the shrunk capsule. If both runs are too long to render,
-/// prints the commands that do it.
+/// Replaces the story and page of the full run with those of the shrunk capsule. Without one, a long run gets those of
+/// its last part.
 pub fn show_smaller(written: &FailureArtifacts, smallest: Option<&Path>, layout: Layout, notices: &dyn Notices) {
-    let trace = smallest.and_then(|capsule| notices::catch_panic(|| trace_of_capsule(capsule, SHOWN_MAX)).ok());
-    match (trace, &written.long) {
-        (Some(trace), _) => write_story(&written.folder, &trace, layout, notices),
-        (None, None) => {}
-        (None, Some(long)) => notices.notice(&format_args!(
-            "the trace is too long to render as a story and a page automatically: `{1} explain {0}` and `{1} \
-                 view {0}` create them",
-            quote(&long.display().to_string()),
-            program::name()
-        )),
+    let smaller = smallest.and_then(|capsule| notices::catch_panic(|| trace_capsule(capsule)).ok());
+    let read_long = || {
+        let long = written.long.as_ref()?;
+        attempt(notices, || {
+            TracePart::read_last(TraceReader::open(&long.path)?, long.failed_at)
+        })
+    };
+    if let Some(part) = smaller.or_else(read_long) {
+        write_story(&written.folder, &part, layout, notices);
     }
 }
 
-/// Writes the story and the page of a trace.
-fn write_story(folder: &Path, trace: &Trace, layout: Layout, notices: &dyn Notices) {
+/// Runs a capsule, and returns as much of its trace as a story can show.
+fn trace_capsule(capsule: &Path) -> Result<TracePart, LoadError> {
+    let whole = trace_of_capsule(capsule, SHOWN_MAX).map(TracePart::whole);
+    whole.or_else(|_| TracePart::run_capsule(capsule))
+}
+
+/// Returns the story of a test's capsule. Also writes it and a page into `stories`, beside the capsule.
+pub fn explain_capsule(capsule: &Path) -> String {
+    let warnings = Warnings::default();
+    let Some(part) = attempt(&warnings, || trace_capsule(capsule)) else {
+        return warnings.0.take();
+    };
+    let stories = capsule.with_file_name("stories");
+    let name = capsule.file_name().unwrap_or_default().to_string_lossy();
+    let folder = stories.join(name.trim_end_matches(".json").trim_end_matches(".capsule"));
+    attempt(&warnings, || {
+        files::create_folder(&folder)?;
+        // Capsules are committed, and what is made from them is not.
+        Draft::create(&stories.join(".gitignore"))?.write(|out| out.write_all(b"*\n"))
+    });
+    let story = write_story(&folder, &part, Layout::PLAIN, &warnings).unwrap_or_default();
+    // The file goes on with each node's last events and their legend, which would fill the screen.
+    let story = story.split("\nThe last events of each node").next().unwrap_or_default();
+    let mut text = format!("\n{story}\n{}", warnings.0.take());
+    for (label, path) in [("story:", folder.join(STORY)), ("page:", folder.join(PAGE))] {
+        if path.is_file() {
+            let _ = writeln!(text, "{label:<7} {}", path.display());
+        }
+    }
+    text
+}
+
+/// Collects warnings as lines of text.
+#[derive(Default)]
+struct Warnings(RefCell<String>);
+
+impl Notices for Warnings {
+    fn notice(&self, _: &dyn Display) {}
+
+    fn warn(&self, error: &dyn Display) {
+        let _ = writeln!(self.0.borrow_mut(), "warning: {error}");
+    }
+}
+
+/// Writes the story and the page of a trace, and returns the story.
+fn write_story(folder: &Path, part: &TracePart, layout: Layout, notices: &dyn Notices) -> Option<String> {
     let draft = |name: &str| Draft::create(&folder.join(name));
+    let mut story = None;
     attempt(notices, || {
-        draft(STORY)?.write(|out| out.write_all(explanation::plain_text(trace, layout).as_bytes()))
+        let text = story.insert(describe_gap(part, layout) + &explanation::plain_text(&part.trace, layout));
+        draft(STORY)?.write(|out| out.write_all(text.as_bytes()))
     });
     attempt(notices, || {
-        let page = view::page(trace, view::SIZE_MAX);
+        let page = view::page(&part.trace, view::SIZE_MAX);
         draft(PAGE)?.write(|out| out.write_all(page.html.as_bytes()))
     });
+    story
+}
+
+/// Returns the paragraph that tells the reader of a story what it was not made from, if anything.
+fn describe_gap(part: &TracePart, layout: Layout) -> String {
+    let Some(first) = part.whole_from else {
+        return String::new();
+    };
+    let text = format!(
+        "This is the last part of a run of {} events. Before event {first}, it has only the faults and the changes of \
+         the nodes' state, so an earlier cause may be missing. `{} explain` on the trace or the capsule reads all of it.",
+        grouped(part.trace.footer.events),
+        program::name()
+    );
+    wrapped(&text, layout.width).join("\n") + "\n\n"
 }
 
 fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trace: &Path, layout: Layout) -> String {

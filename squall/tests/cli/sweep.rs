@@ -335,7 +335,7 @@ fn a_class_that_never_strikes_is_noticed_by_the_sweep_itself() {
     );
 }
 
-/// A planted bug that fails in the second phase, in a run too long to get a story and a page automatically.
+/// A planted bug that fails in the second phase, in a run too long for a story and a page of all of it.
 #[cfg(feature = "bugs")]
 const LONG: [&str; 10] = [
     "sweep",
@@ -352,15 +352,14 @@ const LONG: [&str; 10] = [
 
 #[cfg(feature = "bugs")]
 #[test]
-fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run() {
+fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run_or_of_its_last_part() {
     let out = folder("long");
     let sweep = |more: &[&str]| {
         let sweep = squall(&[&LONG[..], &["--out", out.to_str().unwrap()], more].concat());
         assert_eq!(sweep.code, Some(102), "{sweep:?}");
         sweep
     };
-    let shrunk = sweep(&["--shrink", "first"]);
-    assert!(!shrunk.err.contains("too long"), "{}", shrunk.err);
+    sweep(&["--shrink", "first"]);
     let failures: Vec<_> = std::fs::read_dir(out.join("failures")).unwrap().collect();
     assert_eq!(failures.len(), 1);
     let failure = failures[0].as_ref().unwrap().path();
@@ -374,14 +373,18 @@ fn a_failure_with_a_long_trace_has_the_story_and_the_page_of_the_smaller_run() {
     let again = squall(&["replay", trace.to_str().unwrap()]);
     assert!(again.out.contains("comparison  same"), "{again:?}");
 
-    let plain = sweep(&["--shrink", "off"]);
-    let line = plain.err.lines().find(|line| line.contains("the trace is too long"));
-    let line = line.unwrap_or_else(|| panic!("{}", plain.err));
-    assert!(
-        line.contains(&format!("`squall explain {}`", trace.display())),
-        "{line}"
-    );
-    for name in ["view.html", "explained.txt"] {
-        assert!(!failure.join(name).exists(), "{name} is of another run");
-    }
+    sweep(&["--shrink", "off"]);
+    let story = read("explained.txt");
+    assert!(story.starts_with("This is the last part of a run of "), "{story}");
+    assert!(story.contains("recovers/elect-no-leader"), "{story}");
+    assert!(read("view.html").contains("the last part, from event"));
+    // The nodes are in the state that the whole trace gives them.
+    let table = |story: &str| -> Vec<String> {
+        let lines = story.lines().skip_while(|line| !line.starts_with("The nodes at"));
+        let rows = lines.skip(1).take_while(|line| line.starts_with("  n"));
+        rows.map(str::to_owned).collect()
+    };
+    let whole = squall(&["explain", trace.to_str().unwrap()]).out;
+    assert!(table(&whole).len() > 1, "{whole}");
+    assert_eq!(table(&story), table(&whole));
 }

@@ -8,6 +8,7 @@ pub mod header;
 pub mod history;
 pub mod input;
 pub mod journal;
+pub mod last_part;
 pub mod ledger;
 pub mod recording;
 pub mod rerun;

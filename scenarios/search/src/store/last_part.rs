@@ -1,0 +1,194 @@
+//! The last part of a trace that is too long to hold, for a story and a page.
+//!
+//! The events just before the failure are all kept. Of the earlier ones, only those stay that say in which state the
+//! nodes and the network enter that part. Otherwise a node that booted long ago would count as absent.
+
+use crate::error::LoadError;
+use crate::store::files;
+use crate::store::rerun::{open_run, reader_of};
+use crate::store::trace::{Length, TraceReader};
+use simulator::TraceEvent;
+use simulator::trace::events::{Append, TypedEvent as _};
+use simulator::trace::format::Trace;
+use squall_engine::run::RunOptions;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::Path;
+
+/// The size of the part that is kept whole.
+const RECENT_MAX: Length = Length {
+    events: 20_000,
+    bytes: 5 << 20,
+};
+
+/// The most events that are kept from before that part.
+const EARLIER_MAX: usize = 20_000;
+
+/// The events that are kept after the failing one, among which are its effects.
+const AFTERMATH: u64 = 1_000;
+
+/// The kinds that leave no state behind.
+const FLEETING: [&str; 17] = [
+    "send",
+    "deliver",
+    "request",
+    "response",
+    "drop",
+    "duplicate",
+    "timer",
+    "write",
+    "discard",
+    "sync-start",
+    "sync",
+    "work",
+    "worked",
+    "kept",
+    "lost",
+    "torn",
+    "skip",
+];
+
+/// The kinds of which each event counts, as does each fault. Of any other kind, a node's latest event says all.
+const LASTING: [&str; 11] = [
+    "boot",
+    "restart",
+    "exit",
+    "resume",
+    "recovered",
+    "role",
+    "stand",
+    "vote",
+    "truncate",
+    "install",
+    "configuration",
+];
+
+/// The kinds with which a run states its verdict, at its end.
+const VERDICTS: [&str; 3] = ["history", "violation", "verdict"];
+
+/// A trace, or its last part.
+pub struct TracePart {
+    /// The events that are kept. If some are not, the scenario's name says so.
+    pub trace: Trace,
+    /// The event from which on none is missing before the failure, or `None` for a whole trace.
+    pub whole_from: Option<u64>,
+}
+
+impl TracePart {
+    /// Wraps a whole trace.
+    pub fn whole(trace: Trace) -> Self {
+        Self {
+            trace,
+            whole_from: None,
+        }
+    }
+
+    /// Reads the part that leads up to the event `failed_at`, or else to the end.
+    pub fn read_last(reader: TraceReader, failed_at: Option<u64>) -> Result<Self, LoadError> {
+        let mut reader = reader.abbreviating();
+        let end = failed_at.map_or(u64::MAX, |event| event.saturating_add(AFTERMATH));
+        let (mut window, mut verdicts) = (Window::new(RECENT_MAX), Vec::new());
+        while let Some(event) = reader.next_event()? {
+            // A verdict may be larger than the window.
+            if VERDICTS.contains(&&*event.kind) && event.client.is_none() && verdicts.len() < 16 {
+                verdicts.push(event);
+            } else if event.seq <= end {
+                window.push(event);
+            }
+        }
+        let (mut header, footer) = reader.ends()?;
+        let first = window.recent.front().map_or(0, |event| event.seq);
+        header.scenario += &format!(" (the last part, from event {first})");
+        let mut events = window.into_events();
+        events.extend(verdicts);
+        events.sort_by_key(|event| event.seq);
+        Ok(Self {
+            trace: Trace { header, events, footer },
+            whole_from: Some(first),
+        })
+    }
+
+    /// Runs a capsule, and returns the part that leads up to its failure.
+    pub fn run_capsule(path: &Path) -> Result<Self, LoadError> {
+        let report = files::parse_capsule(open_run(path)?)?.run(RunOptions::default());
+        let failed_at = report.failure.and_then(|failure| failure.event);
+        Self::read_last(reader_of(open_run(path)?)?, failed_at)
+    }
+}
+
+/// A node or a client, or neither.
+type Place = (Option<u16>, Option<u16>);
+
+/// A kind of event and, for an append, the first and the last term of its entries.
+type Topic = (String, Option<(u64, u64)>);
+
+/// The latest events, and what is kept of those before them.
+struct Window {
+    most: Length,
+    recent: VecDeque<TraceEvent>,
+    /// The size of `recent`.
+    bytes: usize,
+    /// By their numbers.
+    earlier: BTreeMap<u64, TraceEvent>,
+    /// The events in `earlier` that the next one of their place and topic replaces.
+    replaceable: BTreeMap<Place, BTreeMap<Topic, u64>>,
+}
+
+impl Window {
+    fn new(most: Length) -> Self {
+        Self {
+            most,
+            recent: VecDeque::new(),
+            bytes: 0,
+            earlier: BTreeMap::new(),
+            replaceable: BTreeMap::new(),
+        }
+    }
+
+    fn push(&mut self, event: TraceEvent) {
+        let size = |event: &TraceEvent| event.fields.line().map_or(0, str::len);
+        self.bytes += size(&event);
+        self.recent.push_back(event);
+        while self.recent.len() > self.most.events || self.bytes > self.most.bytes && self.recent.len() > 1 {
+            let oldest = self.recent.pop_front().expect("it is not empty");
+            self.bytes -= size(&oldest);
+            self.retire(oldest);
+        }
+    }
+
+    /// Takes an event that is no longer recent.
+    fn retire(&mut self, event: TraceEvent) {
+        if FLEETING.contains(&&*event.kind) {
+            return;
+        }
+        let replaceable = self.replaceable.entry((event.node, event.client)).or_default();
+        let is_fault = event.cause.is_none() && event.client.is_none();
+        if is_fault || LASTING.contains(&&*event.kind) {
+            // What came before it stays too: a truncation means something only on the log that it cut.
+            replaceable.clear();
+        } else {
+            let terms = Append::read(&event).and_then(|append| Some((append.terms.first()?.0, append.terms.last()?.0)));
+            if let Some(replaced) = replaceable.insert((event.kind.to_string(), terms), event.seq) {
+                self.earlier.remove(&replaced);
+            }
+        }
+        self.earlier.insert(event.seq, event);
+        if self.earlier.len() > EARLIER_MAX {
+            self.thin_out();
+        }
+    }
+
+    /// Drops the older half of the earlier events, but for each place's latest of each kind.
+    fn thin_out(&mut self) {
+        let mut seen = BTreeSet::new();
+        let newest_first = std::mem::take(&mut self.earlier).into_iter().rev().enumerate();
+        let kept = newest_first.filter(|(age, (_, event))| {
+            let is_latest = seen.insert((event.node, event.client, event.kind.clone()));
+            is_latest || *age < EARLIER_MAX / 2
+        });
+        self.earlier = kept.map(|(_, entry)| entry).collect();
+    }
+
+    fn into_events(self) -> Vec<TraceEvent> {
+        self.earlier.into_values().chain(self.recent).collect()
+    }
+}
