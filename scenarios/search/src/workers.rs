@@ -56,7 +56,7 @@ pub fn process_failure(subject: &Subject, seed: u64) -> Result<Option<Failure>, 
         isolated: subject.isolated,
         ..SweepRules::default()
     };
-    let header = Header::new(std::slice::from_ref(subject), &Seeds::List(vec![seed]), rules);
+    let header = Header::transient(std::slice::from_ref(subject), &Seeds::List(vec![seed]), rules);
     let isolation = header.isolation()?;
     let plan = Sweep {
         scenarios: std::slice::from_ref(&subject.scenario),

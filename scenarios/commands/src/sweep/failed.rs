@@ -27,7 +27,7 @@ pub(super) fn rerun(
     let mut unfinished = Vec::new();
     for (number, (subject, seeds)) in runs.iter().enumerate() {
         let (subjects, seeds) = (std::slice::from_ref(subject), Seeds::List(seeds.clone()));
-        let header = Header::new(
+        let header = Header::transient(
             subjects,
             &seeds,
             SweepRules {

@@ -321,7 +321,9 @@ fn header_from_args(
         max_fail: max_fail.unwrap_or(if args.shard.is_some() { 0 } else { MAX_FAIL_DEFAULT }),
         isolated: args.isolate.limits().or(journal.and_then(|header| header.isolated)),
     };
-    let mut header = Header::new(&subjects, &seeds, rules);
+    let has_journal = args.out.is_some() || journal.is_some();
+    let create = if has_journal { Header::new } else { Header::transient };
+    let mut header = create(&subjects, &seeds, rules);
     let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;

@@ -96,6 +96,15 @@ pub fn build() -> String {
 impl Header {
     /// Creates the header of a new sweep.
     pub fn new(subjects: &[Subject], seeds: &Seeds, rules: SweepRules) -> Self {
+        Self {
+            build: build(),
+            ..Self::transient(subjects, seeds, rules)
+        }
+    }
+
+    /// Creates a header that only this process and its workers see. It names no build, because hashing an unoptimised
+    /// binary with its debug information takes seconds.
+    pub fn transient(subjects: &[Subject], seeds: &Seeds, rules: SweepRules) -> Self {
         let SweepRules {
             verify_every,
             max_fail,
@@ -113,7 +122,7 @@ impl Header {
         Self {
             schema: SCHEMA.to_owned(),
             tool: TOOL.to_owned(),
-            build: build(),
+            build: String::new(),
             scenarios: subjects.iter().map(swept).collect(),
             seeds: seeds.clone(),
             whole: None,
