@@ -86,6 +86,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod check;
+
 pub use checker;
 #[cfg(feature = "cli")]
 pub use clap;
@@ -100,8 +102,8 @@ pub use squall_commands::command;
 pub use squall_commands::wording;
 #[doc(inline)]
 pub use squall_engine::{
-    Registered, check, check_seeds, decided, logbook, logs, operation, planted_bugs, prelude, records, register, run,
-    scenario, situations, system, timers,
+    Registered, decided, logbook, logs, operation, planted_bugs, prelude, records, register, run, scenario, situations,
+    system, timers,
 };
 
 // No system needs these, so the documentation leaves them out. They are as stable as the rest.

@@ -17,11 +17,11 @@ pub enum Message {
 
 /// A client request: the sequence number, the key, and the value to write, if any.
 #[derive(Clone, Debug, Serialize)]
-pub struct Request(u64, Key, Option<Value>);
+pub struct Request(pub u64, pub Key, pub Option<Value>);
 
 /// A response: the sequence number and the value read, if any.
 #[derive(Clone, Debug, Serialize)]
-pub struct Response(u64, Option<Value>);
+pub struct Response(pub u64, pub Option<Value>);
 
 impl Payload for Message {}
 impl Payload for Request {}

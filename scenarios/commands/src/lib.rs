@@ -144,7 +144,7 @@ enum CliCommand {
     Bugs(BugsArgs),
     /// List scenarios, models, properties, faults and more
     List(ListArgs),
-    /// Create a file from a template
+    /// Create a scenario, or a crate for your own system
     New(NewArgs),
     /// Print the JSON Schema of a file format
     Schema(SchemaArgs),
@@ -242,6 +242,11 @@ fn run_command(global: &Global, is_bare: bool, carry_out: impl FnOnce() -> Done)
 
 fn dispatch(cli: &Cli) -> Done {
     let global = &cli.global;
+    // Only this project's own program has the feature, and its profiles are chosen with care.
+    let is_advised = cli.command.makes_many_runs() && global.format == OutputFormat::Human && !cfg!(feature = "bugs");
+    if let Some(advice) = squall_engine::optimisation::take_advice().filter(|_| is_advised) {
+        output::notice(global, &advice);
+    }
     match &cli.command {
         command if !command.writes(global.format) => Err(no_such_format()),
         CliCommand::Run(args) => run::run(args, global).map(signals::override_code),
@@ -269,6 +274,15 @@ fn dispatch(cli: &Cli) -> Done {
 }
 
 impl CliCommand {
+    /// Returns whether the command's time goes into runs.
+    fn makes_many_runs(&self) -> bool {
+        match self {
+            Self::Sweep(_) | Self::Explore(_) | Self::Shrink(_) | Self::Bugs(_) => true,
+            Self::Campaign(args) => args.runs(),
+            _ => false,
+        }
+    }
+
     /// Returns whether the command supports this output format.
     fn writes(&self, format: OutputFormat) -> bool {
         let is_for_ci = match self {

@@ -11,6 +11,8 @@ use clap::{Args, Subcommand};
 use serde::Deserialize;
 use squall_base::json_log::line_of;
 use squall_base::{exit, program};
+use squall_engine::divergence;
+use squall_engine::run::{RunOptions, guarded};
 use squall_engine::shrink::Options;
 use squall_report::artifacts;
 use squall_report::shrink::ShrinkSummary;
@@ -174,7 +176,20 @@ fn shrink_seed(
     let shrunk = shrink();
     display.finish();
     display.warn_of_stuck();
-    shrunk
-        .map_err(|error| notice(global, &format_args!("not shrunk: {error}")))
-        .ok()
+    let complain = |error: Box<dyn std::error::Error>| {
+        let why = find_difference(subject, seed).unwrap_or_else(|| error.to_string());
+        notice(global, &format_args!("not shrunk: {why}"));
+    };
+    shrunk.map_err(complain).ok()
+}
+
+/// Describes how two runs of a seed differ, if they do. That is the usual reason why a failure has no capsule.
+fn find_difference(subject: &Subject, seed: u64) -> Option<String> {
+    let options = RunOptions {
+        bug: subject.bug,
+        ..RunOptions::default()
+    };
+    let run = || guarded(&subject.scenario, seed, options);
+    let failure = divergence::compare_reports(&subject.scenario, subject.bug, &run(), &run())?;
+    Some(format!("{}\n{}", failure.message, failure.details))
 }

@@ -38,7 +38,7 @@ pub use {
     coverage::{expectation, pairs, tally},
     interface::verdict,
     keeping::{capsule, shrink},
-    running::{nemesis, panics, recovery, run_plan, setup, watchdog, workloads},
+    running::{divergence, nemesis, optimisation, panics, recovery, run_plan, setup, watchdog, workloads},
     squall_base::{atomic_file, clock, plain, program},
     squall_scenario::{budget, features, knobs, parameters, swarm},
 };

@@ -56,6 +56,7 @@ const LAYERS: [(&str, &[&str]); 17] = [
             "squall-engine",
             "squall-search",
             "squall-story",
+            "squall-report",
             "squall-commands",
             "simulator",
             "checker",

@@ -7,6 +7,7 @@ use crate::terminal::{output, signals};
 use serde::{Deserialize, Serialize};
 use squall_base::json_log::line_of;
 use squall_engine::shrink::Options;
+use squall_engine::verdict::FailureKind;
 use squall_report::shrink::ShrinkSummary;
 use squall_report::sweep::SavedFailure;
 use squall_search::store::header::{Header, SweepRules};
@@ -63,11 +64,13 @@ pub(crate) struct Saver<'a> {
 impl Saver<'_> {
     /// Writes a failure's artifacts and shrinks it, both in a child process.
     pub(crate) fn save(&self, subject: &Subject, group: &Group, seed: u64) -> SavedFailure {
-        // A run that kills its process would kill the shrinker too, and after a signal nobody waits for one.
-        let is_shrunk = group.failure.property != PROCESS && !self.interrupted.load(Ordering::Relaxed);
+        // A run that kills its process would kill the shrinker too, and runs that differ have no capsule.
+        let has_capsule = group.failure.property != PROCESS && group.failure.kind != FailureKind::NonDeterminism;
+        // After a signal, nobody waits for one.
+        let is_shrunk = has_capsule && !self.interrupted.load(Ordering::Relaxed);
         let shrink = self.shrink.as_ref().filter(|_| is_shrunk);
         let order = SaveRequest {
-            header: Header::new(
+            header: Header::transient(
                 std::slice::from_ref(subject),
                 &Seeds::List(vec![seed]),
                 SweepRules::default(),

@@ -1,7 +1,9 @@
 //! One run, from the first boot to the verdict.
 
 mod backtraces;
+pub mod divergence;
 pub mod nemesis;
+pub mod optimisation;
 pub mod panics;
 pub mod recovery;
 pub mod run;

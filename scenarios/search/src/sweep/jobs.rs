@@ -5,11 +5,11 @@ use super::{JobOutcome, Seeds, Sweep, Tally, divergence, split};
 use squall_base::clock::WallWatch;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
-use squall_engine::run::{RunOptions, RunReport, guarded, guarded_with_sink};
+use squall_engine::run::{RunOptions, RunReport, guarded};
 use squall_engine::scenario::Scenario;
 use squall_engine::setup::Parameters;
 use squall_engine::system::PlantedBug;
-use squall_engine::verdict::{Failure, FailureKind};
+use squall_engine::verdict::Failure;
 use squall_engine::watchdog::{self, Hand};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -67,7 +67,7 @@ impl Jobs {
             let again = guarded(scenario, seed, options);
             // An abandoned run ends early, and nobody would read where it differs.
             if !watchdog::is_abandoned() {
-                failure = difference(scenario, seed, self.bug, &report, &again).or(failure);
+                failure = divergence::compare_reports(scenario, self.bug, &report, &again).or(failure);
             }
         }
         tally.failed = u64::from(failure.is_some());
@@ -154,35 +154,4 @@ impl JobQueue {
         let spent = |micros: &AtomicU64| Duration::from_micros(micros.load(Ordering::Relaxed));
         self.spent_us.iter().map(spent).collect()
     }
-}
-
-/// Returns a failure if two runs of one seed differ. Both are repeated with tracing to find the first difference.
-pub(super) fn difference(
-    scenario: &Scenario,
-    seed: u64,
-    bug: Option<&'static PlantedBug>,
-    one: &RunReport,
-    other: &RunReport,
-) -> Option<Failure> {
-    if one.digest == other.digest && one.failure == other.failure {
-        return None;
-    }
-    let message = format!(
-        "two runs of one seed differ: digests {} and {}",
-        one.digest.short(),
-        other.digest.short()
-    );
-    let traced = |sink| {
-        let options = RunOptions {
-            bug,
-            ..RunOptions::default()
-        };
-        guarded_with_sink(scenario, seed, options, Some(sink));
-    };
-    let details = match divergence::of_runs(traced, traced) {
-        Some(place) => place,
-        None => "two more runs with tracing were identical, so the first difference is not known".to_owned(),
-    };
-    let failure = Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message);
-    Some(Failure { details, ..failure })
 }

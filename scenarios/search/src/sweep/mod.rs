@@ -17,6 +17,7 @@ use journal::{Record, Took};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
+pub use squall_engine::divergence;
 use squall_engine::expectation::{self, MissedGoal};
 use squall_engine::scenario::Scenario;
 use squall_engine::system;
@@ -29,7 +30,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-pub mod divergence;
 mod fold;
 pub mod isolate;
 mod jobs;

@@ -1,4 +1,3 @@
-use super::jobs::difference;
 use super::*;
 use proptest::prelude::*;
 use raft_kv::find;
@@ -113,8 +112,8 @@ fn a_panic_in_a_run_is_its_failure() {
 fn two_runs_that_differ_are_a_failure_of_their_own() {
     let scenario = calm();
     let run = |seed| guarded(&scenario, seed, RunOptions::default());
-    assert_eq!(difference(&scenario, 1, None, &run(1), &run(1)), None);
-    let failure = difference(&scenario, 1, None, &run(1), &run(2)).unwrap();
+    assert_eq!(divergence::compare_reports(&scenario, None, &run(1), &run(1)), None);
+    let failure = divergence::compare_reports(&scenario, None, &run(1), &run(2)).unwrap();
     assert_eq!(
         (failure.kind, failure.signature.as_str()),
         (FailureKind::NonDeterminism, "non-determinism/digest")

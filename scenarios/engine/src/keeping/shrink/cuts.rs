@@ -78,6 +78,10 @@ pub(super) const PASSES: &[(&str, Effort, Cuts)] = &[
     ),
 ];
 
+/// The passes that come first if time is short. The first of [`PASSES`] take dozens of attempts that are nearly as long
+/// as the capsule, and could use up the time without any gain.
+pub(super) const OPENING: &[(&str, Cuts)] = &[("excerpts", Cuts::Excerpts), ("time", each(much_shorter, 16))];
+
 const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
     Cuts::Each {
         candidates,
@@ -131,6 +135,11 @@ fn shorter(capsule: &Capsule) -> Vec<Capsule> {
         .filter(|shorter| *shorter < chaos);
     let end = |end: u64| changed(capsule, |capsule| capsule.scenario.end_faults_at(end));
     parts.map(end).collect()
+}
+
+/// Keeps only the very beginning of the fault phase.
+fn much_shorter(capsule: &Capsule) -> Vec<Capsule> {
+    shorter(capsule).into_iter().take(1).collect()
 }
 
 /// Drops all decisions, or all decisions of one topic.

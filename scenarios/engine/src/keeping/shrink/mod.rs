@@ -11,8 +11,8 @@
 //!
 //! A candidate is accepted if it is smaller and fails with the original signature. Each round takes the first such
 //! candidate in list order, regardless of which finished first. The result is therefore deterministic for a given
-//! number of attempts, and depends on the machine only if the time limit ends the search. The recovery bound is never
-//! reduced, because a bound that is too short causes spurious failures.
+//! number of attempts, and depends on the machine only if the time limit is too short for the search. The recovery
+//! bound is never reduced, because a bound that is too short causes spurious failures.
 
 mod change;
 mod cost;
@@ -23,6 +23,8 @@ mod pool;
 mod settings;
 
 use crate::capsule::{Capsule, Size};
+use crate::divergence::CAUSES;
+use crate::run::RunOptions;
 use crate::verdict::Failure;
 use crate::watchdog::{self, Cut, Orders};
 pub(crate) use cost::cost;
@@ -166,6 +168,7 @@ pub fn shrink(
             return Ok(conclude(capsule.clone(), 0, false));
         }
     };
+    let is_pressed = options.time.is_some_and(|time| time / PRESSED_RUNS < watch.elapsed());
     let signature = now.signature().ok_or(ShrinkError::Passes)?.to_owned();
     if !now.outcome.ends_like(&capsule.outcome) {
         return Err(stale(signature));
@@ -191,6 +194,9 @@ pub fn shrink(
         pass: "",
         effort: Effort::Coarse,
     };
+    if is_pressed {
+        search.run_opening();
+    }
     let finished = search.exhaust();
     let (smallest, attempts) = (search.current, search.attempts);
     search
@@ -199,15 +205,15 @@ pub fn shrink(
         .iter()
         .for_each(|failure| observer.note_stuck(failure));
     let smallest = verify(smallest, interrupted, observer)?;
-    assert_eq!(
-        smallest.signature(),
-        Some(&*signature),
-        "shrink: the result fails in another way"
-    );
+    if smallest.signature() != Some(&*signature) {
+        let again = smallest.signature().unwrap_or("a pass");
+        let text = format!("a capsule's run ended once in {signature}, and then in {again}");
+        return Err(blame_non_determinism(&text));
+    }
     Ok(conclude(smallest, attempts, finished))
 }
 
-/// Runs the result twice more and records its outcome, if there is time.
+/// Runs the result at least twice more and records its outcome, if there is time.
 fn verify(
     capsule: Capsule,
     interrupted: &AtomicBool,
@@ -218,8 +224,18 @@ fn verify(
         ..Orders::new(interrupted)
     };
     let mut sealed = capsule.clone();
-    match watchdog::watch(orders, move || sealed.seal().map(|()| sealed), |_| {}) {
-        Ok(sealed) => sealed.map_err(ShrinkError::NonDeterminism),
+    let confirm = move || {
+        sealed.seal()?;
+        // A small run makes few choices, so two runs of a non-deterministic system may well agree.
+        for _ in 0..(REPEATED_EVENTS / sealed.outcome.events.max(1)).min(REPEATS_MAX) {
+            if sealed.run(RunOptions::default()).digest.to_string() != sealed.outcome.digest {
+                return Err("two runs of the capsule differ".to_owned());
+            }
+        }
+        Ok(sealed)
+    };
+    match watchdog::watch(orders, confirm, |_| {}) {
+        Ok(sealed) => sealed.map_err(|text| blame_non_determinism(&text)),
         Err(Cut::Stuck(failure)) => Err(ShrinkError::NonDeterminism(format!(
             "a capsule's run ended once, but not again: {}",
             failure.message
@@ -229,6 +245,10 @@ fn verify(
             Ok(capsule)
         }
     }
+}
+
+fn blame_non_determinism(observation: &str) -> ShrinkError {
+    ShrinkError::NonDeterminism(format!("{observation}, so the system is not deterministic\n{CAUSES}"))
 }
 
 /// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
@@ -252,6 +272,12 @@ struct Shrinker<'a> {
     effort: Effort,
 }
 
+/// A time limit that allows fewer runs of the given capsule than this is too short for the usual order of passes.
+const PRESSED_RUNS: u32 = 100;
+/// The most runs that confirm a result, besides the two that seal it.
+const REPEATS_MAX: u64 = 16;
+/// The event budget for those runs.
+const REPEATED_EVENTS: u64 = 5_000;
 /// The number of fresh decision sets tried when looking for an earlier failure.
 const REROLLS: u64 = 48;
 /// The event budget for those sets, so that long runs that are not yet shrunk try fewer of them.
@@ -275,6 +301,14 @@ impl Shrinker<'_> {
             };
             let Some(effort) = next else { return true };
             self.effort = effort;
+        }
+    }
+
+    /// Runs the passes whose candidates are much shorter than the capsule.
+    fn run_opening(&mut self) {
+        for &(pass, cuts) in cuts::OPENING {
+            self.pass = pass;
+            self.run_pass(cuts);
         }
     }
 

@@ -17,19 +17,27 @@
 //! pass: commit it as a regression test. As usual, `PROPTEST_CASES` overrides the number of seeds and
 //! `PROPTEST_RNG_SEED` the choice of seeds.
 //!
+//! With the package `squall` and its default features, a failure also prints its story, and writes the story and a page
+//! to `capsules/stories`, which Git ignores.
+//!
+//! The first four seeds, every tenth after them and any that fails are run again. If two runs differ, the test fails
+//! with the first event that differs, and saves no capsule: it would not replay.
+//!
 //! Each run has a thread of its own, which the test's thread watches. A run that stays in one event for 10 s of
 //! processor time (`SQUALL_STUCK_AFTER`, [`Check::stuck_after`]) fails the test with its seed. A test's signals are
 //! left alone, so a run that takes seconds is named on standard error at once, in case a timeout kills the test.
 
+mod macros;
+
 use crate::Registered;
 use crate::capsule::Capsule;
-use crate::expectation;
-use crate::run::{RunOptions, guarded};
+use crate::run::{RunOptions, RunReport, guarded};
 use crate::scenario::{self, Scenario};
-use crate::shrink::{Options, shrink};
+use crate::shrink::{Options, ShrinkError, Shrunk, shrink};
 use crate::system::{self, PlantedBug};
 use crate::verdict::Failure;
 use crate::watchdog::{self, Cut, Orders};
+use crate::{divergence, expectation, optimisation};
 use squall_base::atomic_file;
 use squall_base::{program, quantity};
 use std::collections::BTreeSet;
@@ -40,8 +48,18 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// The time limit for shrinking a failure.
-const SHRINK_TIME: Duration = Duration::from_secs(20);
+/// The time limit for shrinking a failure. Somebody waits for the test, and the last passes gain little.
+const SHRINK_TIME: Duration = Duration::from_secs(6);
+
+/// The extra time for a failure that still has more than [`READABLE_EVENTS`].
+const SHRINK_OVERTIME: Duration = Duration::from_secs(24);
+
+/// The size of a run that one can read through.
+const READABLE_EVENTS: u64 = 500;
+
+/// This many seeds at the start are run twice, and then one in [`REPEATED_EVERY`].
+const REPEATED_FIRST: u64 = 4;
+const REPEATED_EVERY: u64 = 10;
 
 /// How long a run takes before it is first named. The time doubles with each notice, so slow tests print few.
 const NOTICE_FIRST: Duration = Duration::from_secs(2);
@@ -57,6 +75,8 @@ pub struct Check {
     bug: Option<&'static PlantedBug>,
     folder: PathBuf,
     stuck_after: Duration,
+    /// Returns the story of a capsule's file. The engine cannot tell one itself.
+    explain: Option<fn(&Path) -> String>,
     memory: Arc<Mutex<Memory>>,
 }
 
@@ -65,6 +85,10 @@ pub struct Check {
 struct Memory {
     /// The seeds whose runs were stuck, and must not be run again.
     stuck: BTreeSet<u64>,
+    /// The seeds whose runs differed.
+    unsteady: BTreeSet<u64>,
+    /// The number of seeds that have been run.
+    seeds: u64,
     /// How long a run takes before it is named.
     notice_after: Duration,
 }
@@ -90,14 +114,20 @@ impl Check {
             // The test harness would hide what `eprintln!` prints in a test that passes.
             let _ = writeln!(std::io::stderr(), "warning: {}", warning.locate(file, &text, &[]));
         }
+        if let Some(advice) = optimisation::take_advice() {
+            let _ = std::io::stderr().write_all(advice.as_bytes());
+        }
         Self {
             name: file.to_owned(),
             scenario: Arc::new(scenario),
             bug: None,
             folder: Path::new(root).join("capsules"),
             stuck_after: read_limit(),
+            explain: None,
             memory: Arc::new(Mutex::new(Memory {
                 stuck: BTreeSet::new(),
+                unsteady: BTreeSet::new(),
+                seeds: 0,
                 notice_after: NOTICE_FIRST,
             })),
         }
@@ -144,6 +174,16 @@ impl Check {
         self
     }
 
+    /// Returns a copy that adds what `explain` says of a capsule's file to each failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn explained_by(&self, explain: fn(&Path) -> String) -> Self {
+        Self {
+            explain: Some(explain),
+            ..self.clone()
+        }
+    }
+
     /// Replays the saved capsules of this scenario, all of which must pass.
     ///
     /// # Errors
@@ -165,25 +205,34 @@ impl Check {
             let ended = self.watch(&format!("the capsule {shown}"), move || {
                 capsule.run(RunOptions::default()).failure
             });
-            if let Some(failure) = ended.unwrap_or_else(|stuck| Some(*stuck)) {
-                return Err(format!(
-                    "{}\nkept from before; {}",
-                    describe(&failure),
-                    advise_replay(&path)
-                ));
-            }
+            let (failure, story) = match ended {
+                Ok(None) => continue,
+                Ok(Some(failure)) => (failure, self.tell_story(&path)),
+                Err(stuck) => (*stuck, String::new()),
+            };
+            let (failure, replay) = (describe(&failure), advise_replay(&path));
+            return Err(format!("{failure}\n{story}kept from before; {replay}"));
         }
         Ok(())
     }
 
-    /// Runs one seed and checks that it ends as the scenario expects.
+    /// Runs one seed and checks that it ends as the scenario expects. Some seeds are run again, and must give the same
+    /// run.
     ///
     /// # Errors
     /// Returns a description of the failure.
     pub fn seed(&self, seed: u64) -> Result<(), String> {
-        let (scenario, options) = (Arc::clone(&self.scenario), self.options());
-        let run = move || expectation::judged(&scenario, guarded(&scenario, seed, options).failure);
-        match self.watch(&self.describe_seed(seed), run) {
+        let number = self.count_seed();
+        // One run on a new thread shows what differs between threads, and a second there what a run leaves behind.
+        let repeats = match number {
+            0 => 2,
+            _ => usize::from(number < REPEATED_FIRST || number.is_multiple_of(REPEATED_EVERY)),
+        };
+        let judge = |report: RunReport| {
+            let failure = expectation::judged(&self.scenario, report.failure.clone());
+            Ok(self.repeat(report, repeats)?.or(failure))
+        };
+        match self.run(seed).and_then(judge) {
             Ok(None) => Ok(()),
             Ok(Some(failure)) => Err(describe(&failure)),
             Err(stuck) => {
@@ -205,37 +254,71 @@ impl Check {
                 bug.unwrap_or_default()
             );
         }
-        let keep = || -> Result<String, Box<dyn std::error::Error>> {
-            let (name, scenario, bug) = (self.name.clone(), Arc::clone(&self.scenario), self.bug);
-            let capsule = self.watch(&self.describe_seed(seed), move || {
-                Capsule::of_seed(&name, &scenario, seed, bug)
-            });
-            let capsule = capsule.map_err(|stuck| stuck.message)??;
-            let options = Options {
-                jobs: std::thread::available_parallelism().map_or(1, Into::into),
-                time: Some(SHRINK_TIME),
-                attempts: u64::MAX,
-            };
-            let shrunk = shrink(&capsule, &options, &AtomicBool::new(false), &mut ())?;
-            let name = shrunk.capsule.signature().unwrap_or("failure");
-            let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-            let name: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-            let path = self.folder.join(name + ".capsule.json");
-            atomic_file::create_folder(&self.folder)?;
-            atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
-            let (before, after) = (shrunk.before, shrunk.after);
-            Ok(format!(
-                "shrunk: {} → {} events, {} → {} faults, {} → {} operations\n{}",
-                before.events,
-                after.events,
-                before.faults,
-                after.faults,
-                before.operations,
-                after.operations,
-                advise_replay(&path)
-            ))
+        if self.memory().unsteady.contains(&seed) {
+            return "not kept: a capsule of runs that differ would not replay".to_owned();
+        }
+        let not_kept = match self.run(seed).and_then(|report| self.repeat(report, 2)) {
+            Ok(None) => return self.save(seed).unwrap_or_else(|error| format!("not kept: {error}")),
+            Ok(Some(difference)) => difference,
+            Err(stuck) => *stuck,
         };
-        keep().unwrap_or_else(|error| format!("not kept: {error}"))
+        format!("not kept: the seed does not repeat its run\n{}", describe(&not_kept))
+    }
+
+    fn save(&self, seed: u64) -> Result<String, Box<dyn std::error::Error>> {
+        let (name, scenario, bug) = (self.name.clone(), Arc::clone(&self.scenario), self.bug);
+        let capsule = self.watch(&self.describe_seed(seed), move || {
+            Capsule::of_seed(&name, &scenario, seed, bug)
+        });
+        let shrunk = shrink_until_readable(&capsule.map_err(|stuck| stuck.message)??)?;
+        let name = shrunk.capsule.signature().unwrap_or("failure");
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
+        let name: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+        let path = self.folder.join(name + ".capsule.json");
+        atomic_file::create_folder(&self.folder)?;
+        atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
+        let (before, after) = (shrunk.before, shrunk.after);
+        Ok(format!(
+            "shrunk: {} → {} events, {} → {} faults, {} → {} operations\n{}{}",
+            before.events,
+            after.events,
+            before.faults,
+            after.faults,
+            before.operations,
+            after.operations,
+            self.tell_story(&path),
+            advise_replay(&path)
+        ))
+    }
+
+    fn tell_story(&self, capsule: &Path) -> String {
+        self.explain.map_or_else(String::new, |explain| explain(capsule))
+    }
+
+    fn run(&self, seed: u64) -> Result<RunReport, Box<Failure>> {
+        let (scenario, options) = (Arc::clone(&self.scenario), self.options());
+        self.watch(&self.describe_seed(seed), move || guarded(&scenario, seed, options))
+    }
+
+    /// Runs the seed of `first` several `times` more, on one new thread. Returns the first difference, as a failure.
+    fn repeat(&self, first: RunReport, times: usize) -> Result<Option<Failure>, Box<Failure>> {
+        if times == 0 {
+            return Ok(None);
+        }
+        let (scenario, options, seed) = (Arc::clone(&self.scenario), self.options(), first.seed);
+        let difference = self.watch(&self.describe_seed(seed), move || {
+            let mut others = (0..times).map(|_| guarded(&scenario, seed, options));
+            others.find_map(|other| divergence::compare_reports(&scenario, options.bug, &first, &other))
+        })?;
+        self.memory().unsteady.extend(difference.as_ref().map(|_| seed));
+        Ok(difference)
+    }
+
+    /// Counts a seed, and returns how many came before it.
+    fn count_seed(&self) -> u64 {
+        let mut memory = self.memory();
+        memory.seeds += 1;
+        memory.seeds - 1
     }
 
     /// Does `work`, which runs `what`, on a watched thread. Fails if a run is stuck.
@@ -281,6 +364,25 @@ impl Check {
     }
 }
 
+fn shrink_until_readable(capsule: &Capsule) -> Result<Shrunk, ShrinkError> {
+    let shrink_for = |capsule: &Capsule, time| {
+        let options = Options {
+            jobs: std::thread::available_parallelism().map_or(1, Into::into),
+            time: Some(time),
+            attempts: u64::MAX,
+        };
+        shrink(capsule, &options, &AtomicBool::new(false), &mut ())
+    };
+    let first = shrink_for(capsule, SHRINK_TIME)?;
+    if first.finished || first.after.events <= READABLE_EVENTS {
+        return Ok(first);
+    }
+    Ok(Shrunk {
+        before: first.before,
+        ..shrink_for(&first.capsule, SHRINK_OVERTIME)?
+    })
+}
+
 /// Returns the time after which a run is stuck, unless a test sets its own. The variable holds for shrinking too.
 fn read_limit() -> Duration {
     if let Some(text) = std::env::var_os(STUCK_AFTER) {
@@ -310,50 +412,4 @@ fn advise_replay(capsule: &Path) -> String {
          next `cargo test` also replays it)",
         capsule.display()
     )
-}
-
-/// Defines a test that runs random seeds of a scenario. See [`mod@crate::check`].
-///
-/// In `check! { name(System, "path.toml", cases = 32) }`, the path is relative to the crate's `Cargo.toml`. The crate
-/// needs `proptest` as a dev-dependency.
-#[macro_export]
-macro_rules! check {
-    ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
-        $(#[$attribute])*
-        #[test]
-        fn $name() {
-            let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
-            if let Err(failure) = $crate::check_seeds!(check, $cases) {
-                panic!("{failure}");
-            }
-        }
-    };
-    ($system:expr, $file:expr, cases = $cases:expr) => {
-        $crate::check! { squall_check($system, $file, cases = $cases) }
-    };
-}
-
-/// Replays the saved capsules of a [`Check`](crate::check::Check), then runs `$cases` seeds drawn by `proptest`.
-/// Returns the first failure as text. [`check!`] is built on this macro; use it directly in a handwritten test.
-#[macro_export]
-macro_rules! check_seeds {
-    ($check:expr, $cases:expr) => {{
-        let check = &$check;
-        check.kept().and_then(|()| {
-            use ::proptest::strategy::Strategy;
-            use ::proptest::test_runner::{Config, TestCaseError, TestError, TestRunner};
-            // Shrink the capsule rather than the seed: a smaller seed does not give a smaller run.
-            let seeds = ::proptest::arbitrary::any::<u64>().no_shrink();
-            let config = Config {
-                failure_persistence: None,
-                ..Config::with_cases($cases)
-            };
-            let holds = |seed| check.seed(seed).map_err(TestCaseError::fail);
-            match TestRunner::new(config).run(&seeds, holds) {
-                Ok(()) => Ok(()),
-                Err(TestError::Fail(why, seed)) => Err(format!("seed {seed:#018x}: {why}\n{}", check.keep(seed))),
-                Err(error) => Err(error.to_string()),
-            }
-        })
-    }};
 }

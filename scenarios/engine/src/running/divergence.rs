@@ -1,11 +1,64 @@
 //! Finds where a run diverges from another run or a recorded trace. Both sides are streamed, and neither is stored.
 
+use crate::run::{RunOptions, RunReport, guarded_with_sink};
+use crate::scenario::Scenario;
+use crate::system::PlantedBug;
+use crate::verdict::{Failure, FailureKind};
 use simulator::{EventLine, TraceEvent, TraceSink};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// How many events one of two runs may be ahead of the other.
 const AHEAD: usize = 64;
+
+/// How many pairs of traced runs look for a difference. A hash set of two items has the same order every other time.
+const PAIRS: usize = 8;
+
+/// What usually makes two runs differ.
+pub(crate) const CAUSES: &str = "\
+the usual causes:
+  the order of a HashMap or HashSet: use BTreeMap or BTreeSet
+  Instant::now or SystemTime::now: use Context::now
+  rand::rng or Uuid::new_v4: use Context::random
+  a static, a thread-local or a thread: keep all state in the process";
+
+/// Returns a failure if two runs of one seed differ. The seed is repeated with tracing to find the first difference.
+#[doc(hidden)]
+pub fn compare_reports(
+    scenario: &Scenario,
+    bug: Option<&'static PlantedBug>,
+    one: &RunReport,
+    other: &RunReport,
+) -> Option<Failure> {
+    if one.digest == other.digest && one.failure == other.failure {
+        return None;
+    }
+    let message = if one.digest == other.digest {
+        let describe = |report: &RunReport| match &report.failure {
+            Some(failure) => format!("{} ({})", failure.signature, failure.message),
+            None => "a pass".to_owned(),
+        };
+        let (one, other) = (describe(one), describe(other));
+        format!("two runs of one seed have one digest, but end differently: in {one} and in {other}")
+    } else {
+        let (one, other) = (one.digest.short(), other.digest.short());
+        format!("two runs of one seed differ: digests {one} and {other}")
+    };
+    let traced = |sink| {
+        let options = RunOptions {
+            bug,
+            ..RunOptions::default()
+        };
+        guarded_with_sink(scenario, one.seed, options, Some(sink));
+    };
+    let place = (0..PAIRS).find_map(|_| of_runs(traced, traced));
+    let place = place
+        .unwrap_or_else(|| "more runs with tracing were identical, so the first difference is not known".to_owned());
+    Some(Failure {
+        details: format!("{place}\n{CAUSES}"),
+        ..Failure::new(FailureKind::NonDeterminism, "non-determinism", "digest", message)
+    })
+}
 
 /// Describes the first differing events of two runs, or returns `None` if they match. Each closure must send its trace
 /// to the given sink. The first runs on a separate thread.

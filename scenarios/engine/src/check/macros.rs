@@ -1,0 +1,47 @@
+//! The macros that define a test. They expand in the user's crate, so the engine itself does not depend on `proptest`.
+
+/// Defines a test that runs random seeds of a scenario. See [`mod@crate::check`].
+///
+/// In `check! { name(System, "path.toml", cases = 32) }`, the path is relative to the crate's `Cargo.toml`. The crate
+/// needs `proptest` as a dev-dependency.
+#[macro_export]
+macro_rules! check {
+    ($(#[$attribute:meta])* $name:ident($system:expr, $file:expr, cases = $cases:expr)) => {
+        $(#[$attribute])*
+        #[test]
+        fn $name() {
+            let check = $crate::check::Check::new($system, env!("CARGO_MANIFEST_DIR"), $file);
+            if let Err(failure) = $crate::check_seeds!(check, $cases) {
+                panic!("{failure}");
+            }
+        }
+    };
+    ($system:expr, $file:expr, cases = $cases:expr) => {
+        $crate::check! { squall_check($system, $file, cases = $cases) }
+    };
+}
+
+/// Replays the saved capsules of a [`Check`](crate::check::Check), then runs `$cases` seeds drawn by `proptest`.
+/// Returns the first failure as text. [`check!`] is built on this macro; use it directly in a handwritten test.
+#[macro_export]
+macro_rules! check_seeds {
+    ($check:expr, $cases:expr) => {{
+        let check = &$check;
+        check.kept().and_then(|()| {
+            use ::proptest::strategy::Strategy;
+            use ::proptest::test_runner::{Config, TestCaseError, TestError, TestRunner};
+            // Shrink the capsule rather than the seed: a smaller seed does not give a smaller run.
+            let seeds = ::proptest::arbitrary::any::<u64>().no_shrink();
+            let config = Config {
+                failure_persistence: None,
+                ..Config::with_cases($cases)
+            };
+            let holds = |seed| check.seed(seed).map_err(TestCaseError::fail);
+            match TestRunner::new(config).run(&seeds, holds) {
+                Ok(()) => Ok(()),
+                Err(TestError::Fail(why, seed)) => Err(format!("seed {seed:#018x}: {why}\n{}", check.keep(seed))),
+                Err(error) => Err(error.to_string()),
+            }
+        })
+    }};
+}
