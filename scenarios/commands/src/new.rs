@@ -1,4 +1,8 @@
-//! `squall new`: creates a file from a template.
+//! `squall new`: creates a scenario or, in `system`, a crate from a template.
+
+mod origin;
+mod system;
+mod workspace;
 
 use crate::error::Done;
 use crate::terminal::options::Global;
@@ -29,6 +33,8 @@ enum NewCommand {
         /// Lower-case letters, digits and single hyphens
         name: Option<String>,
     },
+    /// Write a crate with a small replicated store and its tests to the folder NAME, which must not exist
+    System(system::SystemArgs),
 }
 
 /// Returns the template, followed by a comment that describes every kind of fault.
@@ -44,7 +50,13 @@ fn template(global: &Global) -> String {
 
 /// Runs `squall new`.
 pub(crate) fn new(args: &NewArgs, global: &Global) -> Done {
-    let NewCommand::Scenario { name } = &args.what;
+    match &args.what {
+        NewCommand::Scenario { name } => write_scenario(name.as_deref(), global),
+        NewCommand::System(args) => system::write_crate(args, global),
+    }
+}
+
+fn write_scenario(name: Option<&str>, global: &Global) -> Done {
     let Some(name) = name else {
         let text = template(global);
         output::result(global, &text, || text.clone())?;

@@ -19,6 +19,7 @@ mod kept;
 #[cfg(unix)]
 mod kubernetes;
 mod list;
+mod new_system;
 mod newcomer;
 #[cfg(feature = "queue")]
 mod queue;

@@ -25,6 +25,11 @@ fn outside() -> PathBuf {
     squall().with_file_name("../apart/debug/outside")
 }
 
+/// The program that `squall new system my-store` writes, which `make test` builds.
+fn my_store() -> PathBuf {
+    squall().with_file_name("my-store")
+}
+
 /// Lists the files in a repository directory, sorted by name.
 fn files(folder: &str, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(folder)).expect("the folder is there");
@@ -60,8 +65,9 @@ impl Terminal {
         Self { folder, code: 0 }
     }
 
-    /// Returns a command's stdout and stderr. `cargo run --release --` runs the program in `examples/outside`. Sweeps
-    /// get ample time to shrink, so that the result does not depend on machine load.
+    /// Returns a command's stdout and stderr. `cargo run --` runs the program in `examples/my-store`, and `cargo run
+    /// --release --` that in `examples/outside`. Sweeps get ample time to shrink, so that the result does not depend on
+    /// machine load.
     fn run(&mut self, command: &str) -> String {
         let beside = squall().with_file_name("");
         let script = format!(
@@ -72,7 +78,9 @@ impl Terminal {
                  command $program $command \"$@\"
              }}
              squall() {{ patient squall \"$@\"; }}
-             cargo() {{ shift 3; patient {} \"$@\"; }}
+             cargo() {{
+                 if [ $2 = -- ]; then shift 2; patient my-store \"$@\"; else shift 3; patient {} \"$@\"; fi
+             }}
              (exit {}); {command}",
             beside.display(),
             outside().display(),
@@ -85,6 +93,7 @@ impl Terminal {
         }
         shell.env_remove("CLICOLOR_FORCE").env_remove("GITHUB_STEP_SUMMARY");
         shell.envs([("NO_COLOR", "1"), ("COLUMNS", "100"), ("SQUALL_PROGRESS", "none")]);
+        shell.env("SQUALL_UNOPTIMISED", "ok");
         let output = shell.output().expect("there is a shell");
         self.code = output.status.code().expect("no signal ends a command of the guide");
         String::from_utf8(output.stdout).expect("what is printed is text")
@@ -105,6 +114,30 @@ fn lasting(printed: &str) -> String {
     })
 }
 
+/// Returns the text of `FILE`, or for `FILE: NAME, NAME` those of its functions with their comments.
+fn quote(source: &str) -> Result<String, String> {
+    let read = |file| fs::read_to_string(root().join(file)).map_err(|error| error.to_string());
+    let Some((file, names)) = source.split_once(": ") else {
+        return read(source);
+    };
+    let text = read(file)?;
+    let lines: Vec<&str> = text.lines().collect();
+    let quote_function = |name: &str| {
+        let head = lines.iter().position(|line| line.contains(&format!("fn {name}(")))?;
+        let indent = lines[head].strip_suffix(lines[head].trim_start())?;
+        let comments = lines[..head].iter().rev().take_while(|line| line.contains("///"));
+        let length = lines[head..].iter().position(|line| *line == format!("{indent}}}"))?;
+        let function = lines[head - comments.count()..=head + length].iter();
+        Some(
+            function
+                .map(|line| format!("{}\n", line.strip_prefix(indent).unwrap_or(line)))
+                .collect(),
+        )
+    };
+    let functions: Option<Vec<String>> = names.split(", ").map(quote_function).collect();
+    Ok(functions.ok_or("a function is missing")?.join("\n"))
+}
+
 /// Returns a page with its quoted files and command output brought up to date.
 fn renewed(page: &str, text: &str) -> String {
     let mut terminal = Terminal::new(page);
@@ -113,9 +146,8 @@ fn renewed(page: &str, text: &str) -> String {
     while let Some(line) = lines.next() {
         now.push_str(line);
         if let Some(file) = line.strip_prefix("<!-- ").and_then(|line| line.strip_suffix(" -->\n")) {
-            let text = fs::read_to_string(root().join(file));
             now.push_str(lines.next().expect("the file stands below its name"));
-            now.push_str(&text.unwrap_or_else(|error| panic!("{page}: {file}: {error}")));
+            now.push_str(&quote(file).unwrap_or_else(|error| panic!("{page}: {file}: {error}")));
             while lines.next_if(|line| *line != "```\n").is_some() {}
         }
         if line != "```console\n" {
@@ -177,7 +209,10 @@ fn the_recorder_in_rust_compiles() {
 fn hold(page: &str) {
     let path = root().join(page);
     let text = fs::read_to_string(&path).expect("a page is text");
-    if text.contains("$ cargo run") {
+    if text.contains("$ cargo run -- ") {
+        assert!(my_store().exists(), "{page} runs a program that `make test` builds");
+    }
+    if text.contains("$ cargo run --release") {
         assert!(outside().exists(), "{page} runs a program that `make outside` builds");
     }
     if text.contains("$ python3") {
@@ -210,7 +245,7 @@ pages! {
     readme "README.md";
     first_failure "docs/guide/first-failure.md";
     first_scenario "docs/guide/first-scenario.md";
-    #[ignore = "needs the program that `make outside` builds"]
+    #[ignore = "needs the program of another package, which `make test` builds"]
     your_own_system "docs/guide/your-own-system.md";
     somebody_elses_crate "docs/guide/somebody-elses-crate.md";
     #[ignore = "needs python3"]

@@ -1,0 +1,159 @@
+//! `squall new system`: writes a crate from the folder `template`, which `examples/my-store` compiles and tests.
+
+use super::origin::{Origin, OriginArgs};
+use super::workspace::find_claiming_workspace;
+use crate::error::{CliError, Done};
+use crate::terminal::options::Global;
+use crate::terminal::output;
+use clap::Args;
+use serde::Serialize;
+use squall_base::file_error::FileError;
+use squall_base::{atomic_file, exit};
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+const MANIFEST: &str = include_str!("../../template/manifest.toml");
+
+/// The profiles, which count only at the root of a workspace.
+const PROFILE: &str = include_str!("../../template/profile.toml");
+
+/// The other files, by their paths in the new crate.
+const FILES: [(&str, &str); 7] = [
+    (".gitignore", include_str!("../../template/gitignore")),
+    ("README.md", include_str!("../../template/README.md")),
+    ("src/lib.rs", include_str!("../../template/src/lib.rs")),
+    ("src/main.rs", include_str!("../../template/src/main.rs")),
+    ("src/node.rs", include_str!("../../template/src/node.rs")),
+    ("tests/faults.toml", include_str!("../../template/tests/faults.toml")),
+    (
+        "tests/simulation.rs",
+        include_str!("../../template/tests/simulation.rs"),
+    ),
+];
+
+/// Rust's keywords and own crates, the folders of a target directory, and the crates that the new one names or reaches
+/// by a path.
+const RESERVED: &str = "\
+    abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if \
+    impl in let loop macro match mod move mut override priv pub ref return self static struct super trait true try \
+    type typeof unsafe unsized use virtual where while yield \
+    alloc core proc-macro std test build deps examples incremental \
+    checker proptest serde simulator squall";
+
+const NAME_MAX: usize = 64;
+
+/// Arguments of `squall new system`.
+#[derive(Args, Debug)]
+pub(super) struct SystemArgs {
+    /// The name of the folder, the crate and the system: lower-case letters, digits and single hyphens
+    name: String,
+    #[command(flatten)]
+    origin: OriginArgs,
+}
+
+/// The result of the command.
+#[derive(Serialize)]
+struct Written {
+    folder: String,
+    files: Vec<&'static str>,
+    /// The dependency on Squall, as in the manifest.
+    dependency: String,
+    /// The manifest of the workspace that the crate belongs to, unless it stands alone.
+    workspace: Option<String>,
+}
+
+/// Runs `squall new system`.
+pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
+    let name = &args.name;
+    check_name(name).map_err(CliError::Usage)?;
+    let origin = Origin::choose(&args.origin)?;
+    if let Some(caveat) = origin.caveat() {
+        output::warn(&caveat);
+    }
+    let folder = PathBuf::from(name);
+    let workspace = std::path::absolute(&folder)
+        .ok()
+        .and_then(|folder| find_claiming_workspace(&folder));
+    let rename = |text: &str| {
+        text.replace("my_store", &name.replace('-', "_"))
+            .replace("my-store", name)
+    };
+    let dependency = origin.to_toml();
+    let mut manifest = rename(MANIFEST).replace("ORIGIN", &dependency);
+    if workspace.is_none() {
+        manifest += "\n# The crate stands alone, even in a folder of another workspace.\n[workspace]\n\n";
+        manifest += PROFILE;
+    }
+    let mut files = vec![("Cargo.toml", manifest)];
+    files.extend(FILES.map(|(path, text)| (path, rename(text))));
+    write_folder(&folder, &files)?;
+
+    let written = Written {
+        folder: name.clone(),
+        files: files.iter().map(|(path, _)| *path).collect(),
+        dependency: format!("squall = {{ {dependency} }}"),
+        workspace: workspace.map(|manifest| manifest.display().to_string()),
+    };
+    output::result(global, &written, || describe(&written))?;
+    Ok(exit::PASSED)
+}
+
+fn describe(written: &Written) -> String {
+    let Written { folder, dependency, .. } = written;
+    let mut text = format!("wrote {folder}, which depends on {dependency}\n");
+    if let Some(root) = &written.workspace {
+        text += &format!(
+            "It is a member of the workspace of {root}, and only that file's profiles count. Add these there:\n\n\
+             {PROFILE}\n"
+        );
+    }
+    text + &format!("try: cd {folder} && cargo test\n")
+}
+
+/// Checks that `name` can be that of a crate, a program and a system.
+fn check_name(name: &str) -> Result<(), String> {
+    let shown: String = name.chars().take(NAME_MAX).flat_map(char::escape_debug).collect();
+    let refuse = |why: &str| Err(format!("\"{shown}\" cannot be the name of a system: {why}"));
+    if name.contains(['/', '\\']) {
+        return refuse("it is a path; change to the folder in which you want the crate, and give only its name");
+    }
+    if !is_kebab_case(name) {
+        let rule =
+            format!("begin with a letter, and use at most {NAME_MAX} lower-case letters, digits and single hyphens");
+        let meant = name.to_ascii_lowercase().replace(['_', ' ', '.'], "-");
+        let example = if is_kebab_case(&meant) { &meant } else { "my-store" };
+        return refuse(&format!("{rule}, as in {example}"));
+    }
+    let has_profile = PROFILE.contains(&format!("\n{}.opt-level", name.replace('-', "_")))
+        || PROFILE.contains(&format!("\n{name}.opt-level"));
+    if RESERVED.split(' ').any(|word| word == name) || name.starts_with("squall-") || has_profile {
+        return refuse(&format!("Rust, Cargo or a dependency uses it; try my-{name}"));
+    }
+    Ok(())
+}
+
+fn is_kebab_case(name: &str) -> bool {
+    let is_word = |word: &str| !word.is_empty() && word.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    name.len() <= NAME_MAX && name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(is_word)
+}
+
+/// Creates `folder` with all of `files`, or not at all.
+fn write_folder(folder: &Path, files: &[(&str, String)]) -> Result<(), FileError> {
+    fs::create_dir(folder).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => {
+            FileError::bad(folder, "it exists already: choose another name, or remove it first")
+        }
+        _ => FileError::not_creatable(folder, error),
+    })?;
+    let write = |(path, text): &(&str, String)| {
+        let path = folder.join(path);
+        let written = atomic_file::create_folder(path.parent().unwrap_or(folder))
+            .and_then(|()| atomic_file::write_new(&path, text.as_bytes()));
+        written.map_err(|error| FileError::Unwritable { path, error })
+    };
+    files.iter().try_for_each(write).inspect_err(|_| {
+        // The folder was created above, so nothing in it is the user's.
+        let _ = fs::remove_dir_all(folder);
+    })
+}
