@@ -3,6 +3,7 @@
 mod node;
 
 use node::{Config, Node, PRIMARY, Response};
+use serde::Serialize;
 use squall::decided::DecidedAgrees;
 use squall::prelude::*;
 
@@ -91,6 +92,19 @@ impl System for Adapter {
             epoch: 0,
             is_primary: Some(node.is_primary()),
         })
+    }
+
+    fn inspect(&self, node: &Node) -> impl Serialize {
+        // Stories and pages show what each event changes in this.
+        #[derive(Serialize)]
+        struct State<'a> {
+            log: &'a [Command],
+            durable: usize,
+        }
+        State {
+            log: &node.log,
+            durable: node.durable,
+        }
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {

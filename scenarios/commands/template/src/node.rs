@@ -56,7 +56,7 @@ pub struct Config {
 pub struct Node {
     config: Config,
     id: NodeId,
-    log: Vec<Command>,
+    pub log: Vec<Command>,
     records: Records<Command>,
     /// The number of entries that are on disk.
     pub durable: usize,

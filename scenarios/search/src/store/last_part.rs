@@ -156,9 +156,13 @@ impl Window {
     }
 
     /// Takes an event that is no longer recent.
-    fn retire(&mut self, event: TraceEvent) {
+    fn retire(&mut self, mut event: TraceEvent) {
         if FLEETING.contains(&&*event.kind) {
             return;
+        }
+        // The changes that follow are dropped, so the state that it shows would seem to last.
+        if event.state_update().is_some() {
+            event.fields = event.fields.to_map().into();
         }
         let replaceable = self.replaceable.entry((event.node, event.client)).or_default();
         let is_fault = event.cause.is_none() && event.client.is_none();
