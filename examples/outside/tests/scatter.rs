@@ -76,16 +76,18 @@ impl System for Scatter {
         let usual = Assumptions::usual(cluster.scenario);
         match cluster.flag(LEASED.name) {
             true => usual.need_clocks_within(1_000, "system.leased"),
-            false => usual.survive(DataLoss::Rot),
+            false => usual,
         }
     }
 }
 
 const HEAD: &str = "schema = \"squall-scenario/1\"\nname = \"mine\"\n[cluster]\nnodes = 3\n[time]\nchaos = \"2s\"\n";
 
-fn read_scenario(sections: &str) -> Scenario {
+fn read_scenario(sections: &str, leased: bool) -> Scenario {
+    // As an override, because a swarm draws the settings that a file gives.
+    let set = [("system.leased".to_owned(), leased.to_string())];
     let known = squall::register(Scatter).known;
-    parse("mine", &format!("{HEAD}{sections}"), &[], &known).unwrap_or_else(|error| panic!("{error}"))
+    parse("mine", &format!("{HEAD}{sections}"), &set, &known).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Returns a check of a scenario, and the folder of its capsules.
@@ -103,8 +105,8 @@ fn prepare_check(test: &str, sections: &str) -> (Check, PathBuf) {
 #[test]
 fn a_scenario_beyond_the_assumptions_gets_a_warning() {
     let step = "[[fault]]\nkind = \"clock-step\"\nat = \"1s\"\nby = \"100ms\"\n";
-    assert_eq!(find_warnings(&read_scenario(step)), []);
-    let warnings = find_warnings(&read_scenario(&format!("[system]\nleased = true\n{step}")));
+    assert_eq!(find_warnings(&read_scenario(step, false)), []);
+    let warnings = find_warnings(&read_scenario(step, true));
     let said: String = warnings.iter().map(ToString::to_string).collect();
     assert!(
         said.contains("scatter assumes that no clock jumps while `system.leased` is on"),
@@ -115,15 +117,13 @@ fn a_scenario_beyond_the_assumptions_gets_a_warning() {
 #[test]
 fn a_swarm_draws_within_the_assumptions() {
     let list_kinds = |leased: bool| -> BTreeSet<&str> {
-        let swarm = "[swarm]\nclasses = [\"clock-step\", \"crash\", \"disk-rot\"]\n";
-        let scenario = read_scenario(&format!("[system]\nleased = {leased}\n{swarm}"));
+        let swarm = "[swarm]\nclasses = [\"clock-step\", \"crash\"]\n";
+        let scenario = read_scenario(swarm, leased);
         let drawn = (0..40).map(|seed| squall::swarm::resolve(&scenario, seed).unwrap().into_owned());
-        drawn
-            .flat_map(|drawn| drawn.faults)
-            .map(|fault| fault.kind.name())
-            .collect()
+        let faults = drawn.flat_map(|drawn| drawn.faults);
+        faults.map(|fault| fault.kind.name()).collect()
     };
-    assert!(list_kinds(false).is_superset(&BTreeSet::from(["clock-step", "crash", "disk-rot"])));
+    assert_eq!(list_kinds(false), BTreeSet::from(["clock-step", "crash"]));
     assert_eq!(list_kinds(true), BTreeSet::from(["crash"]));
 }
 
