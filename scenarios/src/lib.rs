@@ -102,8 +102,8 @@ pub use squall_commands::command;
 pub use squall_commands::wording;
 #[doc(inline)]
 pub use squall_engine::{
-    Registered, decided, logbook, logs, operation, planted_bugs, prelude, records, register, run, scenario, situations,
-    system, timers,
+    Registered, decided, kit, logbook, logs, operation, planted_bugs, prelude, records, register, run, scenario,
+    situations, system, timers,
 };
 
 // No system needs these, so the documentation leaves them out. They are as stable as the rest.

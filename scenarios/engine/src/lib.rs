@@ -21,7 +21,7 @@ pub mod prelude;
 mod running;
 
 pub use checker;
-pub use interface::{decided, logbook, operation, records, situations, system, timers};
+pub use interface::{decided, kit, logbook, operation, records, situations, system, timers};
 pub use run::register;
 pub use running::run;
 pub use simulator;

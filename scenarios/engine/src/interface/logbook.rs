@@ -3,7 +3,8 @@
 //!
 //! An adapter for a third-party library records each action as it happens, in the algorithm's order, and calls
 //! [`tell`](Logbook::tell) from [`System::observe`](crate::system::System::observe) to pass them on. Observations that
-//! require knowledge of the library, such as the meaning of its messages, are added with [`note`](Logbook::note).
+//! require knowledge of the library, such as the meaning of its messages, are added with [`note`](Logbook::note). The
+//! [kit](crate::kit) makes most of these calls for you.
 //!
 //! A follower that accepts one entry from its leader, and later learns that it is committed:
 //!
@@ -39,13 +40,14 @@
 
 pub use checker::properties::Role;
 
-use crate::system::Reporter;
+use crate::system::{NodeProgress, Reporter};
 use checker::properties::{EntryMark, Observation};
 use simulator::trace::events::{
     Append, Apply, Commit, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot, TracedRole,
     Truncate, Vote, spans,
 };
 use simulator::{Context, Process};
+use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The properties that need nothing beyond a logbook's own methods, for
@@ -74,9 +76,15 @@ pub struct Logbook {
     term: u64,
     vote: Option<u32>,
     commit: u64,
+    applied: u64,
     /// The in-memory log. `durable_last` is the last index on disk.
     log: TermLog,
     durable_last: u64,
+    /// The configurations in the log and the snapshot, by index, and the active one.
+    configurations: BTreeMap<u64, Members>,
+    members: Members,
+    /// The last entry that [`mirror`](Self::mirror) has seen.
+    mirrored: u64,
 }
 
 /// The state that a node recovered from its disk.
@@ -114,6 +122,14 @@ pub struct Members {
     pub outgoing: Vec<u32>,
     /// The nodes that replicate the log without voting.
     pub learners: Vec<u32>,
+}
+
+impl Members {
+    /// Returns whether `counts` holds for a majority of the voters, and of the outgoing voters if there are any.
+    pub fn has_quorum(&self, counts: impl Fn(u32) -> bool) -> bool {
+        let has_majority = |voters: &[u32]| 2 * voters.iter().filter(|voter| counts(**voter)).count() > voters.len();
+        has_majority(&self.voters) && (self.outgoing.is_empty() || has_majority(&self.outgoing))
+    }
 }
 
 /// Hashes an entry's `content` for [`EntryMark`]; `sort` identifies the kind of entry. This is also suitable for
@@ -173,9 +189,20 @@ impl Logbook {
             term,
             vote,
             commit: snapshot.index,
+            applied: snapshot.index,
             durable_last: log.last(),
             log,
+            configurations: BTreeMap::new(),
+            members: Members::default(),
+            mirrored: 0,
         }
+        .with_founders(ctx.nodes().len() as u16)
+    }
+
+    /// Takes the first `count` nodes for the members, until a configuration is reported.
+    pub(crate) fn with_founders(mut self, count: u16) -> Self {
+        self.members.voters = (0..count.into()).collect();
+        self
     }
 
     /// Returns the node's current role.
@@ -186,6 +213,37 @@ impl Logbook {
     /// Returns the node's current term.
     pub fn term(&self) -> u64 {
         self.term
+    }
+
+    /// Returns the node's last index, commit index and applied index.
+    pub fn progress(&self) -> NodeProgress {
+        NodeProgress {
+            has: self.log.last(),
+            applied: self.applied,
+            decided: self.commit.max(self.applied),
+            receiving: (0, 0),
+        }
+    }
+
+    /// Returns the index of the last entry that is durable.
+    pub fn durable_index(&self) -> u64 {
+        self.durable_last
+    }
+
+    /// Returns the active configuration. Until one is reported, all nodes are voters, or with a
+    /// [durable log](crate::kit::DurableLog) the founders.
+    pub fn members(&self) -> &Members {
+        &self.members
+    }
+
+    /// Returns the configurations that the node [holds](Self::holds), by index.
+    pub fn configurations(&self) -> &BTreeMap<u64, Members> {
+        &self.configurations
+    }
+
+    /// Returns the index of the last of those configurations, or 0 if there is none.
+    pub fn configuration_index(&self) -> u64 {
+        self.configurations.keys().next_back().map_or(0, |index| *index)
     }
 
     /// Records an observation that the logbook cannot derive, such as a read, an outgoing vote or a session command.
@@ -216,21 +274,81 @@ impl Logbook {
         (self.role, self.term, self.vote) = (role, term, vote);
     }
 
+    /// Like [`set_role`](Self::set_role), for a library without pre-votes. `legal-roles` expects a pre-candidate and a
+    /// candidate before each leader, so this passes through them.
+    pub fn set_role_without_pre_vote<P: Process>(
+        &mut self,
+        role: Role,
+        term: u64,
+        vote: Option<u32>,
+        ctx: &mut Context<'_, P>,
+    ) {
+        if matches!(role, Role::Candidate | Role::Leader) && (self.role == Role::Follower || self.term != term) {
+            let (role, before) = (Role::PreCandidate, self.term);
+            self.note(Observation::Role { role, term: before });
+            self.set_role(Role::Candidate, term, vote, ctx);
+        }
+        self.set_role(role, term, vote, ctx);
+    }
+
     /// Records that the in-memory log was truncated to end at `last`. Does nothing if it was not longer.
     pub fn truncated<P: Process>(&mut self, last: u64, ctx: &mut Context<'_, P>) {
         let was = self.log.last();
         if last < was {
             self.note(Observation::Truncated { from: last + 1 });
             ctx.tell(|| Truncate { last, was });
-            self.log.terms.truncate((last - self.log.start.index) as usize);
+            let kept = last.saturating_sub(self.log.start.index);
+            self.log.terms.truncate(kept as usize);
+            self.configurations.split_off(&(last + 1));
+        }
+    }
+
+    /// For a library that does not say how it has changed its log, and activates a configuration when it appends it:
+    /// compares that log with the one reported so far, and records the difference.
+    ///
+    /// The log ends at `last`. `entry_at` returns an entry with the configuration in it, or `None` if it is compacted.
+    /// Report a leader's snapshot before, as [installed](Self::installed) and [configured](Self::configured).
+    pub fn mirror<P: Process>(
+        &mut self,
+        last: u64,
+        entry_at: impl Fn(u64) -> Option<(EntryMark, Option<Members>)>,
+        ctx: &mut Context<'_, P>,
+    ) {
+        let (start, active) = (self.log.start.index, self.configuration_index());
+        let term = |index: u64| self.log.terms[(index - start) as usize - 1];
+        let is_kept = |index: &u64| entry_at(*index).is_none_or(|(entry, _)| entry.term == term(*index));
+        let kept = (start + 1..=last.min(self.log.last()))
+            .rev()
+            .find(is_kept)
+            .unwrap_or(start);
+        self.truncated(kept, ctx);
+        // The entries that were recovered at boot are known, but their configurations are not.
+        let first = std::mem::replace(&mut self.mirrored, last).clamp(start, kept) + 1;
+        let (mut entries, mut configurations) = (Vec::new(), Vec::new());
+        for (entry, members) in (first..=last).filter_map(&entry_at) {
+            entries.extend((entry.index > kept).then_some(entry));
+            configurations.extend(members.map(|members| (entry.index, members)));
+        }
+        self.appended(&entries, ctx);
+        if self.configuration_index() != active && configurations.is_empty() {
+            let previous = self.configurations.values().next_back().cloned();
+            self.acts_under(self.configuration_index(), &previous.unwrap_or_default(), ctx);
+        }
+        for (index, members) in configurations {
+            self.configured(index, &members, ctx);
         }
     }
 
     /// Records that the in-memory log now ends with these consecutive entries.
+    ///
+    /// # Panics
+    /// Panics if an index is 0.
+    #[track_caller]
     pub fn appended<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
         let Some(first) = entries.first().map(|entry| entry.index) else {
             return;
         };
+        assert!(first > 0, "entries count from 1: add 1 to the indexes of this library");
         self.truncated(first - 1, ctx);
         for entry in entries {
             self.note(Observation::Appended(*entry));
@@ -245,13 +363,17 @@ impl Logbook {
 
     /// Records that a leader's snapshot replaced the state and the entire log.
     pub fn installed<P: Process>(&mut self, last: LogMark, ctx: &mut Context<'_, P>) {
+        self.commit = last.index;
+        self.configurations.clear();
+        self.installed_before(last, Vec::new(), ctx);
+    }
+
+    /// Records that a leader's snapshot replaced the state, and that the log keeps entries of these `terms` after it.
+    pub fn installed_before<P: Process>(&mut self, last: LogMark, terms: Vec<u64>, ctx: &mut Context<'_, P>) {
         let LogMark { index, term } = last;
         self.note(Observation::Installed { term, index });
-        self.log = TermLog {
-            start: last,
-            terms: Vec::new(),
-        };
-        self.commit = index;
+        self.log = TermLog { start: last, terms };
+        self.applied = index;
         let log = self.log.held();
         ctx.tell(|| Install { index, term, log });
     }
@@ -260,6 +382,14 @@ impl Logbook {
     pub fn snapshot<P: Process>(&mut self, last: LogMark, bytes: u64, ctx: &mut Context<'_, P>) {
         let LogMark { index, term } = last;
         ctx.tell(|| Snapshot { index, term, bytes });
+    }
+
+    /// Forgets the configurations that were replaced at or before `index`, where the node has compacted its log. Until
+    /// then they limit the nodes that a run [may take away](crate::kit::can_lose).
+    pub fn compacted(&mut self, index: u64) {
+        if let Some((&latest, _)) = self.configurations.range(..=index).next_back() {
+            self.configurations = self.configurations.split_off(&latest);
+        }
     }
 
     /// Records the node's current commit index.
@@ -275,6 +405,7 @@ impl Logbook {
     pub fn applied<P: Process>(&mut self, entry: EntryMark, state_hash: u64, ctx: &mut Context<'_, P>) {
         self.note(Observation::Applied { entry, state_hash });
         let EntryMark { index, term, .. } = entry;
+        self.applied = index;
         ctx.tell(|| Apply { index, term });
     }
 
@@ -282,11 +413,13 @@ impl Logbook {
     /// Call this right after recording that entry or snapshot.
     pub fn holds(&mut self, index: u64, members: &Members) {
         self.notes.push(Note::Configuration(index, members.clone()));
+        self.configurations.insert(index, members.clone());
     }
 
     /// Records that the configuration in the entry or snapshot at `index` is now active.
     pub fn acts_under<P: Process>(&mut self, index: u64, members: &Members, ctx: &mut Context<'_, P>) {
         self.note(Observation::ConfigurationActive { index });
+        self.members = members.clone();
         let ids = |nodes: &[u32]| nodes.iter().copied().map(u64::from).collect();
         ctx.tell(|| Configured {
             index,
@@ -294,6 +427,12 @@ impl Logbook {
             outgoing: ids(&members.outgoing),
             learners: ids(&members.learners),
         });
+    }
+
+    /// Records that the node [holds](Self::holds) a configuration, and [acts under it](Self::acts_under) at once.
+    pub fn configured<P: Process>(&mut self, index: u64, members: &Members, ctx: &mut Context<'_, P>) {
+        self.holds(index, members);
+        self.acts_under(index, members, ctx);
     }
 
     /// Records that a sync has covered this write and all earlier ones.

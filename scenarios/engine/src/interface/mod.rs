@@ -1,6 +1,7 @@
 //! What a system under test implements or calls.
 
 pub mod decided;
+pub mod kit;
 pub mod logbook;
 pub mod operation;
 pub mod records;

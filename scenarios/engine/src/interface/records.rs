@@ -52,6 +52,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     /// # Panics
     /// Panics if an intact record does not deserialize as `T`. `postcard` can write some types that it cannot read,
     /// such as enums with `#[serde(tag = …)]`; without the panic, all records would appear lost.
+    #[track_caller]
     pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
         let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
         let (mut end, mut chain, mut found) = (0, 0, Vec::new());
@@ -86,8 +87,9 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
     ///
     /// # Panics
     /// Panics if the record cannot be serialized or exceeds 4 GiB.
+    #[track_caller]
     pub fn append<P: Process>(&mut self, record: &T, ctx: &mut Context<'_, P>) {
-        let body = postcard::to_allocvec(record).unwrap_or_else(|error| panic!("a record cannot be written: {error}"));
+        let body = crate::kit::encode(record);
         self.chain = xxh3_64_with_seed(&body, self.chain);
         let len = u32::try_from(body.len()).expect("a record takes less than 4 GiB");
         let mut bytes = Vec::with_capacity(HEAD + body.len());
@@ -123,6 +125,7 @@ impl<T: Serialize + DeserializeOwned> Records<T> {
 
 /// Decodes the first record in `bytes` if it is intact and follows checksum `chain`. Also returns its length and
 /// checksum.
+#[track_caller]
 fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64)> {
     let len = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
     let checksum = u64::from_le_bytes(bytes.get(4..HEAD)?.try_into().ok()?);
@@ -130,13 +133,14 @@ fn whole<T: DeserializeOwned>(bytes: &[u8], chain: u64) -> Option<(T, usize, u64
     if checksum != xxh3_64_with_seed(body, chain) {
         return None;
     }
-    let record = postcard::from_bytes(body).unwrap_or_else(|error| {
-        let of = std::any::type_name::<T>();
-        panic!(
-            "a record of {of} was written and cannot be read back ({error}): does it contain an enum with `#[serde(tag = …)]`?"
-        )
-    });
-    Some((record, HEAD + len, checksum))
+    match postcard::from_bytes(body) {
+        Ok(record) => Some((record, HEAD + len, checksum)),
+        // Not in a closure, so that the panic is located in the caller's code, and not blamed on the harness.
+        Err(error) => panic!(
+            "a record of {} was written and cannot be read back ({error}): does it contain an enum with `#[serde(tag = …)]`?",
+            std::any::type_name::<T>()
+        ),
+    }
 }
 
 #[cfg(test)]

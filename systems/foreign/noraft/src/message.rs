@@ -1,139 +1,82 @@
-//! The library's messages with their entry contents, and client requests and responses.
+//! The library's messages, with what its user must send along.
 
-use super::log::{Commands, Entries, mark, position};
-use super::node::Snapshot;
-use noraft::{LogEntries, LogIndex, NodeId, Term};
-use serde::Serialize;
-use squall::prelude::*;
-use squall::simulator::trace::events::LogMark;
-use std::rc::Rc;
-
-/// A message between servers. The sender is known from the link.
-#[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "as the library has them")]
-pub enum Message {
-    RequestVote {
-        term: u64,
-        last: LogMark,
-    },
-    Vote {
-        term: u64,
-        granted: bool,
-    },
-    /// Carries the number of the leader's last heartbeat, as "a user-defined request identifier".
-    Append {
-        term: u64,
-        commit: u64,
-        entries: Entries,
-        round: u64,
-    },
-    /// Echoes the heartbeat number.
-    Appended {
-        term: u64,
-        last: LogMark,
-        round: u64,
-    },
-    /// "The user is responsible for managing the details of sending and installing the snapshots."
-    Snapshot {
-        term: u64,
-        snapshot: Rc<Snapshot>,
-    },
-}
+use super::log::{Entries, Snapshot, mark, position};
+use super::node::Server;
+use noraft::Message::{AppendEntriesCall, AppendEntriesReply, RequestVoteCall, RequestVoteReply};
+use serde::ser::{Serialize, SerializeStructVariant, Serializer};
+use squall::prelude::{NodeId, Payload};
 
 /// The message kinds that a `hold` fault can select.
-pub const KINDS: [&str; 5] = ["request-vote", "vote", "append", "appended", "snapshot"];
+pub(crate) const KINDS: [&str; 5] = ["request-vote", "vote", "append", "appended", "snapshot"];
+
+#[derive(Clone)]
+pub struct Message {
+    pub call: noraft::Message,
+    /// The entries of an append, with their commands.
+    pub entries: Option<Entries>,
+    /// "The user is responsible for managing the details of sending and installing the snapshots."
+    pub snapshot: Option<Snapshot>,
+    /// The number of the leader's last heartbeat, as "a user-defined request identifier", which a reply echoes.
+    pub round: u64,
+}
 
 impl Payload for Message {}
 
-impl Message {
-    /// Converts a library message. `round` holds the numbers of the sender's last heartbeat and of the last one it got
-    /// from the receiver.
-    pub(super) fn pack(message: &noraft::Message, round: (u64, u64), commands: &Commands) -> Self {
-        let term = message.term().get();
-        match message {
-            noraft::Message::RequestVoteCall { last_position, .. } => Self::RequestVote {
-                term,
-                last: mark(*last_position),
-            },
-            noraft::Message::RequestVoteReply {
-                vote_granted: granted, ..
-            } => Self::Vote {
-                term,
-                granted: *granted,
-            },
-            noraft::Message::AppendEntriesCall {
-                commit_index, entries, ..
-            } => {
-                let (commit, entries) = (commit_index.get(), Entries::of(entries, commands));
-                Self::Append {
-                    term,
-                    commit,
-                    entries,
-                    round: round.0,
-                }
-            }
-            noraft::Message::AppendEntriesReply { last_position, .. } => Self::Appended {
-                term,
-                last: mark(*last_position),
-                round: round.1,
-            },
-        }
+impl Server {
+    pub(super) fn pack(&self, to: noraft::NodeId, call: noraft::Message) -> (NodeId, Message) {
+        let (entries, round) = match &call {
+            AppendEntriesCall { entries, .. } => (Some(Entries::pack(entries, &self.commands)), self.round),
+            _ => (None, self.heard.get(&to).copied().unwrap_or_default()),
+        };
+        let message = Message {
+            call,
+            entries,
+            snapshot: None,
+            round,
+        };
+        (NodeId(to.get() as u16), message)
     }
 
-    /// Converts back to a library message, storing the entry contents in `commands`.
-    pub(super) fn unpack(&self, from: NodeId, commands: &mut Commands) -> noraft::Message {
-        match self {
-            Self::RequestVote { term, last } => noraft::Message::RequestVoteCall {
-                from,
-                term: Term::new(*term),
-                last_position: position(*last),
-            },
-            Self::Vote { term, granted } => noraft::Message::RequestVoteReply {
-                from,
-                term: Term::new(*term),
-                vote_granted: *granted,
-            },
-            Self::Append {
-                term, commit, entries, ..
-            } => {
-                let (commit_index, entries) = (LogIndex::new(*commit), entries.unpack(commands));
-                noraft::Message::AppendEntriesCall {
-                    from,
-                    term: Term::new(*term),
-                    commit_index,
-                    entries,
-                }
-            }
-            Self::Appended { term, last, .. } => noraft::Message::AppendEntriesReply {
-                from,
-                term: Term::new(*term),
-                last_position: position(*last),
-            },
-            // "The snapshot is delivered together with the leader's `AppendEntriesCall` at the same term."
-            Self::Snapshot { term, snapshot } => {
-                let (commit_index, entries) = (
-                    LogIndex::new(snapshot.last.index),
-                    LogEntries::new(position(snapshot.last)),
-                );
-                noraft::Message::AppendEntriesCall {
-                    from,
-                    term: Term::new(*term),
-                    commit_index,
-                    entries,
-                }
-            }
-        }
+    /// "The snapshot is delivered together with the leader's `AppendEntriesCall` at the same term."
+    pub(super) fn pack_snapshot(&self, to: noraft::NodeId) -> (NodeId, Message) {
+        let call = AppendEntriesCall {
+            from: self.raft.id(),
+            term: self.raft.current_term(),
+            commit_index: position(self.snapshot.last).index,
+            entries: noraft::LogEntries::new(position(self.snapshot.last)),
+        };
+        let (to, mut message) = self.pack(to, call);
+        (message.entries, message.snapshot) = (None, Some(self.snapshot.clone()));
+        (to, message)
     }
 }
 
-/// A request from a client or operator: the session, the sequence number and the operation.
-#[derive(Clone, Debug, Serialize)]
-pub struct Request(pub u32, pub u64, pub Operation);
-
-/// A response: the sequence number, the reply, and the number of entries the server had applied.
-#[derive(Clone, Debug, Serialize)]
-pub struct Response(pub u64, pub Reply, pub u64);
-
-impl Payload for Request {}
-impl Payload for Response {}
+/// Serializes a message for traces and digests. The sender is known from the link.
+impl Serialize for Message {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (kind, len) = match self.call {
+            RequestVoteCall { .. } => (0, 2),
+            RequestVoteReply { .. } => (1, 2),
+            AppendEntriesCall { .. } if self.snapshot.is_none() => (2, 4),
+            AppendEntriesReply { .. } => (3, 3),
+            AppendEntriesCall { .. } => (4, 2),
+        };
+        let mut fields = serializer.serialize_struct_variant("Message", kind, KINDS[kind as usize], len)?;
+        fields.serialize_field("term", &self.call.term().get())?;
+        match (&self.call, &self.entries, &self.snapshot) {
+            (_, _, Some(snapshot)) => fields.serialize_field("snapshot", snapshot)?,
+            (RequestVoteReply { vote_granted, .. }, ..) => fields.serialize_field("granted", vote_granted)?,
+            (RequestVoteCall { last_position, .. } | AppendEntriesReply { last_position, .. }, ..) => {
+                fields.serialize_field("last", &mark(*last_position))?;
+            }
+            (AppendEntriesCall { commit_index, .. }, entries, _) => {
+                fields.serialize_field("commit", &commit_index.get())?;
+                fields.serialize_field("entries", entries.as_ref().expect("an append has them"))?;
+            }
+        }
+        if len > 2 {
+            fields.serialize_field("round", &self.round)?;
+        }
+        fields.end()
+    }
+}

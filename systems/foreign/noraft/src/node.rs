@@ -1,185 +1,130 @@
 //! A server that drives the library with the loop from its documentation: handle the input, execute the actions in
 //! order, and continue once the writes are durable.
 
-use super::log::{Commands, Configuration, Entries, mark, position};
-use super::members;
-use super::message::{Message, Request, Response};
-use super::mutants::Mutant;
-use super::observer::Observer;
-use noraft::{Action, ClusterConfig, Log, LogEntries, LogEntry, LogIndex, LogPosition, Node, Term};
-use serde::{Deserialize, Serialize};
-use squall::logbook::{LogWrite, digest};
+use super::log::{self, Commands, Configuration, Entries, Saved, Snapshot, describe, mark, marks, position};
+use super::message::Message;
+use super::{Mutant, Settings};
+use noraft::Message::{AppendEntriesCall, AppendEntriesReply};
+use noraft::{Action, ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
+use squall::kit::{Journal, Options, Request, Response, Service};
+use squall::logbook::{LogWrite, Logbook, RecoveredState};
 use squall::prelude::*;
-use squall::simulator::trace::events::LogMark;
 use std::collections::{BTreeMap, VecDeque};
-
-/// The configuration passed to each boot.
-#[derive(Clone, Debug)]
-pub struct ServerConfig {
-    /// The founders, for the server that creates the cluster.
-    pub creates: Option<Vec<noraft::NodeId>>,
-    /// The interval between a leader's heartbeats.
-    pub heartbeat: Duration,
-    /// The minimum and maximum election timeout, in nanoseconds.
-    pub election: (u64, u64),
-    /// The number of entries between snapshots, or 0 to disable them.
-    pub snapshot_every: u64,
-    /// Whether messages that arrive during a sync are handled as a batch, and their actions executed together.
-    pub merges_messages: bool,
-    /// Whether entries are sent to peers before they are durable locally.
-    pub broadcasts_early: bool,
-    /// A read waits until an entry of the leader's own term is committed.
-    pub reads_after_own_entry: bool,
-    /// Whether to ignore vote requests flagged by `could_be_disruptive_request_vote`.
-    pub ignores_disruption: bool,
-    /// Whether a server that takes itself for a non-voter handles such requests anyway.
-    pub non_voters_vote: bool,
-    /// The planted bug to enable, if any.
-    pub mutant: Option<Mutant>,
-}
-
-/// The state and configuration as of a log entry.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Snapshot {
-    pub(super) last: LogMark,
-    pub(super) members: Configuration,
-    store: Store,
-    hash: u64,
-}
-
-/// A record that is written atomically.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Saved {
-    /// Term and vote.
-    hard: Option<(u64, Option<u64>)>,
-    snapshot: Option<Snapshot>,
-    /// Entries that replace everything after their previous position.
-    entries: Option<Entries>,
-}
 
 enum Input {
     Timeout,
-    Message(NodeId, Message),
+    Message(Message),
     Request(ClientId, Request),
 }
 
-/// A read that waits for a quorum to acknowledge a heartbeat.
-struct Read {
-    client: ClientId,
-    sequence: u64,
-    key: Key,
-    round: u64,
+/// What a request waits for: its entry, or for a read, a quorum's answer to a heartbeat.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Awaited {
+    Entry(LogPosition),
+    Round(u64),
 }
 
 /// A server of the key-value service.
 pub struct Server {
-    config: ServerConfig,
+    options: Options,
+    settings: Settings,
+    mutant: Option<Mutant>,
     pub(super) raft: Node,
-    disk: Records<Saved>,
-    /// The writes of the last actions, and the sync that must complete before the next input is handled.
-    written: LogWrite,
-    until: SyncToken,
+    pub(super) commands: Commands,
+    pub(super) book: Logbook,
+    journal: Journal<Saved, Message, LogWrite>,
+    pub(super) service: Service<Awaited>,
     inbox: VecDeque<Input>,
-    outbox: Vec<(NodeId, Message)>,
-    commands: Commands,
-    /// The last applied index, the state, and a hash of everything ever applied.
-    pub(super) applied: u64,
-    store: Store,
-    hash: u64,
-    snapshot: Snapshot,
-    /// The client waiting for each entry.
-    clients: BTreeMap<LogPosition, (ClientId, u64)>,
-    reads: Vec<Read>,
+    pub(super) snapshot: Snapshot,
     /// Heartbeat numbers: the last one sent, the last one each peer acknowledged, and the last one each peer sent.
-    round: u64,
+    pub(super) round: u64,
     answered: BTreeMap<noraft::NodeId, u64>,
-    heard: BTreeMap<NodeId, u64>,
-    pub(super) told: Observer,
+    pub(super) heard: BTreeMap<noraft::NodeId, u64>,
 }
 
-type Ctx<'a> = Context<'a, Server>;
+pub(super) type Ctx<'a> = Context<'a, Server>;
 
 impl Process for Server {
-    type Config = ServerConfig;
+    type Config = (Options, Settings, Option<Mutant>);
     type Message = Message;
     type Request = Request;
     type Response = Response;
 
-    fn boot(config: &ServerConfig, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
-        let (disk, saved) = Records::<Saved>::recover(image);
-        let (is_new, mut commands, mut snapshot) = (saved.is_empty(), Commands::new(), Snapshot::default());
-        let (mut hard, mut log) = (
-            (0, None),
-            Log::new(ClusterConfig::new(), LogEntries::new(LogPosition::ZERO)),
-        );
-        for saved in saved {
+    fn boot(config: &Self::Config, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
+        let (options, settings, mutant) = *config;
+        let (journal, records) = Journal::<Saved, _, _>::recover(image, &options);
+        let (mut commands, mut snapshot, mut hard) = (Commands::new(), Snapshot::default(), (0, None));
+        let mut log = Log::new(ClusterConfig::new(), LogEntries::new(LogPosition::ZERO));
+        for saved in &records {
             hard = saved.hard.unwrap_or(hard);
-            if let Some(taken) = saved.snapshot {
+            if let Some(taken) = &saved.snapshot {
                 let last = position(taken.last);
                 let behind = log.entries().since(last).unwrap_or(LogEntries::new(last));
                 log = Log::new(taken.members.unpack(), behind);
-                snapshot = taken;
+                snapshot = taken.clone();
             }
-            if let Some(entries) = saved.entries {
+            if let Some(entries) = &saved.entries {
                 log.append_suffix(&entries.unpack(&mut commands));
             }
         }
-        let (id, (term, vote)) = (noraft::NodeId::new(ctx.id().0.into()), hard);
-        let told = Observer::new(term, &log, &commands, ctx);
-        let mut raft = match is_new {
-            true => Node::start(id),
-            false => Node::restart(id, Term::new(term), vote.map(noraft::NodeId::new), log),
+        let found = RecoveredState {
+            term: hard.0,
+            vote: None,
+            snapshot: snapshot.last,
+            entries: marks(log.entries(), &commands),
+            commit: snapshot.last.index,
         };
-        if let Some(founders) = config.creates.as_ref().filter(|_| is_new) {
-            raft.create_cluster(founders);
-        }
+        let id = noraft::NodeId::new(ctx.id().0.into());
         let mut server = Self {
-            config: config.clone(),
-            raft,
-            disk,
-            written: LogWrite::default(),
-            until: SyncToken(0),
-            inbox: VecDeque::new(),
-            outbox: Vec::new(),
+            options,
+            settings,
+            mutant,
+            raft: match records.is_empty() {
+                true => Node::start(id),
+                false => Node::restart(id, Term::new(hard.0), hard.1.map(noraft::NodeId::new), log),
+            },
             commands,
-            applied: snapshot.last.index,
-            store: snapshot.store.clone(),
-            hash: snapshot.hash,
-            snapshot,
-            clients: BTreeMap::new(),
-            reads: Vec::new(),
+            book: Logbook::new(found, ctx),
+            journal,
+            service: Service::new(&options, ctx),
+            inbox: VecDeque::new(),
+            snapshot: Snapshot::default(),
             // This keeps a late reply from an earlier boot from matching a new heartbeat.
             round: u64::from(ctx.boots()) << 32,
             answered: BTreeMap::new(),
             heard: BTreeMap::new(),
-            told,
         };
-        server.tell(ctx);
+        if snapshot.last.index > 0 {
+            server.restore(snapshot, ctx);
+        } else if records.is_empty() && id.get() == 0 {
+            let founders = (0..options.founders.into()).map(noraft::NodeId::new);
+            server.raft.create_cluster(&Vec::from_iter(founders));
+        }
+        server.report(ctx);
         server.act(None, ctx);
-        server.work(ctx);
+        server.work(None, ctx);
         server
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
-        self.take(Input::Timeout, ctx);
+        self.work(Some(Input::Timeout), ctx);
     }
 
-    fn on_message(&mut self, from: NodeId, message: Message, ctx: &mut Ctx<'_>) {
-        self.take(Input::Message(from, message), ctx);
+    fn on_message(&mut self, _: NodeId, message: Message, ctx: &mut Ctx<'_>) {
+        self.work(Some(Input::Message(message)), ctx);
     }
 
     fn on_request(&mut self, client: ClientId, request: Request, ctx: &mut Ctx<'_>) {
-        self.take(Input::Request(client, request), ctx);
+        self.work(Some(Input::Request(client, request)), ctx);
     }
 
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
-        self.disk.synced(token);
-        self.work(ctx);
+        self.journal.synced(token);
+        self.work(None, ctx);
     }
 
-    fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        // The disk's contents are now unknown, so restart and recover from it.
-        ctx.restart(Duration::from_millis(10));
+    fn on_sync_failed(&mut self, token: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
+        self.journal.sync_failed(token, ctx);
     }
 
     fn is_primary(&self) -> bool {
@@ -189,327 +134,207 @@ impl Process for Server {
 
 impl Server {
     fn has(&self, mutant: Mutant) -> bool {
-        self.config.mutant == Some(mutant)
+        self.mutant == Some(mutant)
     }
 
-    fn take(&mut self, input: Input, ctx: &mut Ctx<'_>) {
-        self.inbox.push_back(input);
-        self.work(ctx);
-    }
-
-    /// Handles queued inputs, unless the writes of earlier inputs are still syncing.
-    fn work(&mut self, ctx: &mut Ctx<'_>) {
-        while self.disk.is_durable(self.until) {
-            self.finish(ctx);
+    /// Handles the queued inputs and this one, unless the writes of earlier inputs are still syncing.
+    fn work(&mut self, input: Option<Input>, ctx: &mut Ctx<'_>) {
+        self.inbox.extend(input);
+        loop {
+            let written = self.journal.release(ctx).unwrap_or_default();
+            if !self.journal.is_idle() {
+                return;
+            }
+            self.finish(written, ctx);
             let Some(input) = self.inbox.pop_front() else { return };
-            let mut installed = self.handle(input, ctx);
+            let covered = self.snapshot.last;
+            self.handle(input, ctx);
             // Commands that are proposed one after the other share their actions: "pipelining".
             // A sole voter's commands count once they are durable, which must be before its members change.
             let is_alone = self.raft.config().voters.len() == 1;
             while let Some(next) = self.inbox.pop_front_if(|next| match next {
-                Input::Request(_, request) => !(is_alone && request.2.changes_members()),
-                _ => self.config.merges_messages,
+                Input::Request(_, request) => !(is_alone && request.operation.changes_members()),
+                _ => self.settings.merges_messages,
             }) {
-                installed = self.handle(next, ctx).or(installed);
+                self.handle(next, ctx);
             }
-            self.act(installed, ctx);
+            self.act((self.snapshot.last != covered).then(|| self.snapshot.clone()), ctx);
         }
     }
 
-    /// Passes an input to the library. Returns the leader's snapshot if the input installed one.
-    fn handle(&mut self, input: Input, ctx: &mut Ctx<'_>) -> Option<Snapshot> {
-        let mut installed = None;
+    fn handle(&mut self, input: Input, ctx: &mut Ctx<'_>) {
         match input {
             Input::Timeout => self.raft.handle_election_timeout(),
             Input::Request(client, request) => self.request(client, request, ctx),
-            Input::Message(from, message) => {
-                let id = noraft::NodeId::new(from.0.into());
-                let unpacked = message.unpack(id, &mut self.commands);
-                let filters = !self.config.non_voters_vote || members::votes(self.raft.config(), self.raft.id());
-                if self.config.ignores_disruption && filters && self.raft.could_be_disruptive_request_vote(&unpacked) {
-                    return None;
-                }
-                self.raft
-                    .handle_message(&unpacked)
-                    .expect("\"this cannot happen in a valid Raft execution\"");
-                match message {
-                    Message::Append { round, .. } => _ = self.heard.insert(from, round),
-                    Message::Appended { term, round, .. } if term == self.raft.current_term().get() => {
-                        let last = self.answered.entry(id).or_default();
-                        *last = round.max(*last);
-                    }
-                    Message::Snapshot { snapshot, .. } => installed = self.install(&snapshot),
-                    _ => {}
-                }
-            }
+            Input::Message(message) => self.receive(message, ctx),
         }
-        if let Some(snapshot) = &installed {
-            self.told.installed(snapshot, ctx);
-        }
-        self.tell(ctx);
-        installed
+        self.report(ctx);
     }
 
-    /// Installs a leader's snapshot if the log lacks its last entry and the library accepts it.
-    fn install(&mut self, snapshot: &Snapshot) -> Option<Snapshot> {
-        let last = position(snapshot.last);
-        let is_new = !self.raft.log().entries().contains(last)
-            && self.raft.handle_snapshot_installed(last, snapshot.members.unpack());
-        is_new.then(|| {
-            (self.applied, self.store, self.hash) = (snapshot.last.index, snapshot.store.clone(), snapshot.hash);
-            self.snapshot = snapshot.clone();
-            self.snapshot.clone()
-        })
+    fn receive(&mut self, message: Message, ctx: &mut Ctx<'_>) {
+        let (call, config, id) = (&message.call, self.raft.config(), self.raft.id());
+        let filters = !self.settings.non_voters_vote || config.voters.contains(&id) || config.new_voters.contains(&id);
+        if self.settings.ignores_disruption && filters && self.raft.could_be_disruptive_request_vote(call) {
+            return;
+        }
+        self.raft.handle_message(call).expect("it is of a valid Raft execution");
+        if let Some(entries) = message.entries {
+            entries.unpack(&mut self.commands);
+            self.heard.insert(call.from(), message.round);
+        } else if matches!(call, AppendEntriesReply { term, .. } if *term == self.raft.current_term()) {
+            let last = self.answered.entry(call.from()).or_default();
+            *last = message.round.max(*last);
+        } else if let Some(snapshot) = message.snapshot
+            && let last = position(snapshot.last)
+            && !self.raft.log().entries().contains(last)
+            && self.raft.handle_snapshot_installed(last, snapshot.members.unpack())
+        {
+            self.book.installed(snapshot.last, ctx);
+            self.restore(snapshot, ctx);
+        }
     }
 
-    fn tell(&mut self, ctx: &mut Ctx<'_>) {
-        // A sole voter leads before its term is durable. Nobody can see that, so `finish` reports it.
-        if !(self.is_primary() && self.raft.actions().save_current_term) {
-            self.told.tell(&self.raft, &self.commands, ctx);
-        }
+    fn restore(&mut self, snapshot: Snapshot, ctx: &mut Ctx<'_>) {
+        self.service.restore(snapshot.last.index, snapshot.state.clone());
+        self.book
+            .configured(snapshot.last.index, &snapshot.members.members(), ctx);
+        self.snapshot = snapshot;
     }
 
     fn request(&mut self, client: ClientId, request: Request, ctx: &mut Ctx<'_>) {
-        let Request(session, sequence, operation) = request;
-        if operation == Operation::Campaign {
-            self.raft.handle_election_timeout();
-            return self.respond(client, sequence, Reply::Done, ctx);
-        }
-        if !self.is_primary() {
-            let leader = self.raft.voted_for().map(|node| node.get() as u16);
-            return self.respond(client, sequence, Reply::NotLeader { leader }, ctx);
-        }
-        let is_write = matches!(operation, Operation::Write { .. });
-        let position = match operation {
-            Operation::Read { key } => {
+        let leader = self.raft.voted_for().map(|id| NodeId(id.get() as u16));
+        let awaited = match &request.operation {
+            Operation::Campaign => {
+                self.raft.handle_election_timeout();
+                return self.service.respond(client, &request, Reply::Done, ctx);
+            }
+            _ if !self.is_primary() => return self.service.refuse(client, &request, leader, ctx),
+            Operation::Read { .. } => {
                 self.raft.heartbeat();
                 self.round += 1;
-                let round = if self.has(Mutant::ReadOnLeadersWord) {
-                    0
-                } else {
-                    self.round
-                };
-                return self.reads.push(Read {
-                    client,
-                    sequence,
-                    key,
-                    round,
-                });
+                Awaited::Round(self.round)
             }
-            order if order.changes_members() => match members::after(self.raft.config(), &order) {
-                Some(config) => self.raft.propose_config(config),
-                None => return self.respond(client, sequence, Reply::Refused, ctx),
+            order if order.changes_members() => match log::plan_change(self.raft.config(), order) {
+                Some(config) => Awaited::Entry(self.raft.propose_config(config)),
+                None => return self.service.respond(client, &request, Reply::Refused, ctx),
             },
-            operation => {
+            _ => {
                 let position = self.raft.propose_command();
-                self.commands.insert(
-                    position,
-                    Command {
-                        session,
-                        sequence,
-                        operation,
-                    },
-                );
-                position
+                self.commands.insert(position, request.command());
+                Awaited::Entry(position)
             }
         };
-        if self.has(Mutant::AnsweredBeforeCommit) && is_write {
-            return self.respond(client, sequence, Reply::Done, ctx);
-        }
-        self.clients.insert(position, (client, sequence));
-    }
-
-    fn respond(&self, client: ClientId, sequence: u64, reply: Reply, ctx: &mut Ctx<'_>) {
-        ctx.respond(client, Response(sequence, reply, self.applied));
+        self.service.proposed(awaited, client, request, ctx);
     }
 
     /// Executes the actions in the library's order: writes first, then sends.
     fn act(&mut self, installed: Option<Snapshot>, ctx: &mut Ctx<'_>) {
-        let mut saved = Saved {
-            snapshot: installed.filter(|_| !self.has(Mutant::SnapshotNotWritten)),
-            ..Saved::default()
-        };
-        self.written.installed = saved.snapshot.as_ref().map(|snapshot| snapshot.last);
+        let (mut saved, mut written, mut outbox) = (Saved::default(), LogWrite::default(), Vec::new());
+        saved.snapshot = installed.filter(|_| !self.has(Mutant::SnapshotNotWritten));
+        written.installed = saved.snapshot.as_ref().map(|snapshot| snapshot.last);
+        let applied = LogIndex::new(self.service.applied());
         for action in std::mem::take(self.raft.actions_mut()) {
             match action {
                 Action::SetElectionTimeout => {
-                    let (min, max) = self.config.election;
                     let timeout = match self.is_primary() {
-                        true => self.config.heartbeat,
-                        false => Duration(min + ctx.random() % (max - min + 1)),
+                        true => self.options.heartbeat,
+                        false => self.options.draw_election_timeout(ctx),
                     };
                     // "An existing timeout is cancelled when a new one is set."
                     self.inbox.retain(|input| !matches!(input, Input::Timeout));
                     ctx.set_timer(Some(ctx.now() + timeout));
                 }
                 Action::SaveCurrentTerm | Action::SaveVotedFor => {
-                    let term = self.raft.current_term().get();
-                    if !self.has(Mutant::TermForgotten) {
-                        saved.hard = Some((term, self.raft.voted_for().map(|node| node.get())));
-                    }
-                    self.written.hard = Some((term, None));
+                    let (term, vote) = (self.raft.current_term().get(), self.raft.voted_for());
+                    saved.hard = (!self.has(Mutant::TermForgotten)).then(|| (term, vote.map(noraft::NodeId::get)));
+                    written.hard = Some((term, None));
                 }
                 Action::AppendLogEntries(entries) => {
-                    let entries = Entries::of(&entries, &self.commands);
-                    self.written.entries = entries.marks();
-                    saved.entries =
-                        Some(entries).filter(|_| !self.is_primary() || !self.has(Mutant::OwnEntriesForgotten));
+                    let is_forgotten = self.is_primary() && self.has(Mutant::OwnEntriesForgotten);
+                    saved.entries = (!is_forgotten).then(|| Entries::pack(&entries, &self.commands));
+                    written.entries = marks(&entries, &self.commands);
                 }
-                Action::BroadcastMessage(message) => {
-                    let message = Message::pack(&message, (self.round, 0), &self.commands);
-                    // "Integrations may pipeline outbound messages earlier", but are then responsible for exposing
-                    // non-durable state.
-                    let is_safe = matches!(message, Message::Append { commit, .. } if commit <= self.applied);
-                    let is_early = self.config.broadcasts_early && is_safe && saved.hard.is_none();
-                    for peer in self.raft.peers().map(|peer| NodeId(peer.get() as u16)) {
-                        match is_early {
-                            true => ctx.send(peer, message.clone()),
-                            false => self.outbox.push((peer, message.clone())),
+                Action::BroadcastMessage(call) => {
+                    // "Integrations may pipeline outbound messages earlier", but must not expose non-durable state.
+                    let is_safe = matches!(call, AppendEntriesCall { commit_index, .. } if commit_index <= applied);
+                    for (to, message) in self.raft.peers().map(|peer| self.pack(peer, call.clone())) {
+                        match self.settings.broadcasts_early && is_safe && saved.hard.is_none() {
+                            true => ctx.send(to, message),
+                            false => outbox.push((to, message)),
                         }
                     }
                 }
-                Action::SendMessage(to, message) => {
-                    let to = NodeId(to.get() as u16);
-                    let heard = self.heard.get(&to).copied().unwrap_or_default();
-                    self.outbox
-                        .push((to, Message::pack(&message, (self.round, heard), &self.commands)));
-                }
-                Action::InstallSnapshot(to) => {
-                    let (term, snapshot) = (self.raft.current_term().get(), self.snapshot.clone().into());
-                    self.outbox
-                        .push((NodeId(to.get() as u16), Message::Snapshot { term, snapshot }));
-                }
+                Action::SendMessage(to, call) => outbox.push(self.pack(to, call)),
+                Action::InstallSnapshot(to) => outbox.push(self.pack_snapshot(to)),
             }
         }
-        if saved != Saved::default() {
-            self.disk.append(&saved, ctx);
-            self.until = self.disk.sync(ctx);
+        if saved == Saved::default() {
+            return self.journal.defer(outbox, written, ctx);
         }
-        if self.has(Mutant::SentBeforeSync) {
-            self.outbox.drain(..).for_each(|(to, message)| ctx.send(to, message));
-        }
+        self.journal.append(&saved, ctx);
+        self.journal.flush(outbox, written, ctx);
     }
 
-    /// Sends messages and applies committed entries, now that the writes are durable.
-    fn finish(&mut self, ctx: &mut Ctx<'_>) {
-        if self.is_primary() && self.written.hard.is_some() {
-            self.tell(ctx);
-        }
-        self.told.durable(std::mem::take(&mut self.written));
-        self.outbox.drain(..).for_each(|(to, message)| ctx.send(to, message));
-        let commit = self.raft.commit_index().get();
-        self.told.book.committed(commit, ctx);
+    /// Applies committed entries and answers clients, now that the writes are durable.
+    fn finish(&mut self, written: LogWrite, ctx: &mut Ctx<'_>) {
+        self.report(ctx);
+        self.book.durable(written);
+        self.book.committed(self.raft.commit_index().get(), ctx);
         let end = match self.has(Mutant::AppliedWhenAppended) {
-            true => self.raft.log().last_position().index.get(),
-            false => commit,
+            true => self.raft.log().last_position().index,
+            false => self.raft.commit_index(),
         };
-        let first = self.applied + u64::from(!self.has(Mutant::AppliedAsShown));
-        (first..=end).for_each(|index| self.apply(index, ctx));
-        let (raft, mut rejected) = (&self.raft, Vec::new());
-        self.clients.retain(|at, client| {
-            let is_rejected = raft.get_commit_status(*at).is_rejected();
-            rejected.extend(is_rejected.then_some(*client));
-            !is_rejected
-        });
-        for (client, sequence) in rejected {
-            self.respond(client, sequence, Reply::NotLeader { leader: None }, ctx);
+        let first = self.service.applied() + u64::from(!self.has(Mutant::AppliedAsShown));
+        (first..=end.get()).for_each(|index| self.apply(index, ctx));
+        for (client, request) in self.service.take_if(|awaited| match awaited {
+            Awaited::Entry(at) => self.raft.get_commit_status(*at).is_rejected(),
+            Awaited::Round(_) => !self.raft.role().is_leader(),
+        }) {
+            self.service.refuse(client, &request, None, ctx);
         }
         self.serve_reads(ctx);
-        if self.config.snapshot_every > 0 && self.applied >= self.snapshot.last.index + self.config.snapshot_every {
+        if self.service.is_snapshot_due(self.snapshot.last.index) {
             self.take_snapshot(ctx);
         }
     }
 
     fn apply(&mut self, index: u64, ctx: &mut Ctx<'_>) {
-        let entries = self.raft.log().entries();
-        let at = LogIndex::new(index);
-        let (Some(term), Some(entry)) = (entries.get_term(at), entries.get_entry(at)) else {
+        let Some((entry, _)) = describe(self.raft.log().entries(), index, &self.commands) else {
             return;
         };
-        let (at, before) = (
-            LogPosition::new(term, at),
-            LogPosition::new(term, LogIndex::new(index - 1)),
-        );
-        let reply = match entry {
-            LogEntry::Command => {
-                let same = |place: &LogPosition| match self.has(Mutant::CommandsByIndex) {
-                    true => place.index == at.index,
-                    false => *place == at,
-                };
-                let command = self.commands.iter().find(|(place, _)| same(place));
-                self.store.apply(command.expect("it came with the entry").1)
-            }
-            _ => Some(Reply::Done),
-        };
-        let entry = Entries::of(&LogEntries::from_iter(before, [entry]), &self.commands);
-        self.applied = index;
-        self.hash = digest(
-            &postcard::to_allocvec(&reply).expect("it can be encoded"),
-            self.hash ^ index,
-        );
-        self.told.book.applied(entry.marks()[0], self.hash, ctx);
-        if let Some((client, sequence)) = self.clients.remove(&at)
-            && let Some(reply) = reply
-        {
-            self.respond(client, sequence, reply, ctx);
+        let at = LogPosition::new(Term::new(entry.term), LogIndex::new(index));
+        let is_meant = |key: &LogPosition| *key == at || key.index == at.index && self.has(Mutant::CommandsByIndex);
+        let command = self.commands.iter().find(|(key, _)| is_meant(key));
+        let reply = command.map_or(Some(Reply::Done), |(_, command)| self.service.execute(command));
+        self.service.advance(entry, &reply, &mut self.book, ctx);
+        if let Some(((client, request), reply)) = self.service.take(&Awaited::Entry(at)).zip(reply) {
+            self.service.respond(client, &request, reply, ctx);
         }
     }
 
-    /// Serves reads by the four steps in `Node::heartbeat`: send a numbered heartbeat, await a quorum of replies, and
-    /// run the query.
+    /// Serves reads by the steps in `Node::heartbeat`: await a quorum of replies to a heartbeat, and run the query.
     fn serve_reads(&mut self, ctx: &mut Ctx<'_>) {
-        let (raft, answered) = (&self.raft, &self.answered);
+        let (raft, members) = (&self.raft, self.book.members());
         let has_own_entry = raft.log().entries().get_term(raft.commit_index()) == Some(raft.current_term());
-        let is_heard = |round: u64| {
-            let has_heard =
-                |node: &&noraft::NodeId| **node == raft.id() || answered.get(node).is_some_and(|last| *last >= round);
-            let voters = [&raft.config().voters, &raft.config().new_voters];
-            voters
-                .iter()
-                .all(|voters| voters.is_empty() || 2 * voters.iter().filter(has_heard).count() > voters.len())
-        };
-        let leads = raft.role().is_leader();
-        let is_due = |read: &mut Read| {
-            !leads || read.round == 0 || is_heard(read.round) && (has_own_entry || !self.config.reads_after_own_entry)
-        };
-        for read in self.reads.extract_if(.., is_due).collect::<Vec<_>>() {
-            let reply = match leads {
-                true => Reply::Value {
-                    value: self.store.text(read.key),
-                },
-                false => Reply::NotLeader { leader: None },
-            };
-            self.respond(read.client, read.sequence, reply, ctx);
+        let has_heard = |node, round| node == raft.id() || self.answered.get(&node) >= Some(&round);
+        let is_heard = |round| members.has_quorum(|node| has_heard(u64::from(node).into(), round));
+        let is_due = |awaited: &Awaited| matches!(awaited, Awaited::Round(round) if is_heard(*round));
+        let may_read = has_own_entry || !self.settings.reads_after_own_entry;
+        for (client, request) in self.service.take_if(|awaited| may_read && is_due(awaited)) {
+            self.service.serve(client, &request, ctx);
         }
     }
 
     fn take_snapshot(&mut self, ctx: &mut Ctx<'_>) {
-        let (at, members) = self
-            .raft
-            .log()
-            .get_position_and_config(LogIndex::new(self.applied))
-            .expect("it is in the log");
-        let members = members.clone();
-        let mut store = self.store.clone();
-        if self.has(Mutant::SnapshotWithoutSessions) {
-            store.forget_sessions();
-        }
-        self.snapshot = Snapshot {
-            last: mark(at),
-            members: Configuration::of(&members),
-            store,
-            hash: self.hash,
-        };
-        assert!(
-            self.raft.handle_snapshot_installed(at, members),
-            "what is applied is committed"
-        );
+        let applied = LogIndex::new(self.service.applied());
+        let (at, config) = self.raft.log().get_position_and_config(applied).expect("it is held");
+        let (last, members, state) = (mark(at), Configuration::pack(config), self.service.snapshot());
+        assert!(self.raft.handle_snapshot_installed(at, members.unpack()));
+        self.snapshot = Snapshot { last, members, state };
         self.commands.retain(|place, _| place.index > at.index);
-        self.told.book.snapshot(mark(at), 0, ctx);
-        let saved = Saved {
-            snapshot: Some(self.snapshot.clone()),
-            ..Saved::default()
-        };
-        self.disk.append(&saved, ctx);
+        self.book.snapshot(last, 0, ctx);
+        self.book.compacted(last.index);
+        let (snapshot, nothing) = (Some(self.snapshot.clone()), Saved::default());
+        self.journal.append(&Saved { snapshot, ..nothing }, ctx);
     }
 }

@@ -2,10 +2,11 @@
 
 use super::Entry;
 use super::disk::Checkpoint;
-use super::mutants::Mutant;
 use super::node::{Ctx, Server};
+use super::settings::Mutant;
 use omnipaxos::storage::StopSign;
 use omnipaxos::util::LogEntry;
+use squall::kit::{self, State};
 use squall::prelude::*;
 
 impl Server {
@@ -37,22 +38,20 @@ impl Server {
 
     fn execute(&mut self, command: &Command, ctx: &mut Ctx<'_>) {
         self.applied += 1;
+        let Command { session, sequence, .. } = *command;
         // Session and sequence number identify a command.
-        self.decided
-            .push(&(u64::from(command.session) << 48 | command.sequence).to_le_bytes());
-        if let Some(reply) = self.store.apply(command) {
-            self.respond((command.session, command.sequence), reply, ctx);
+        let content = (u64::from(session) << 48 | sequence).to_le_bytes();
+        self.service.decide(&content, vec![command.clone()]);
+        if let Some(reply) = self.service.execute(command) {
+            self.service.answer(Attempt { session, sequence }, reply, ctx);
         }
     }
 
     fn stop(&mut self, sign: StopSign, ctx: &mut Ctx<'_>) {
         let by = sign.metadata.expect("it names the operator's request");
-        self.decided.push(&by);
-        self.respond(
-            postcard::from_bytes(&by).expect("a server of this service wrote it"),
-            Reply::Done,
-            ctx,
-        );
+        let (session, sequence) = kit::decode(&by);
+        self.service.decide(&by, Vec::new());
+        self.service.answer(Attempt { session, sequence }, Reply::Done, ctx);
         self.begin(Checkpoint {
             members: sign.next_config,
             applied: 0,
@@ -61,20 +60,19 @@ impl Server {
     }
 
     pub(super) fn checkpoint(&self) -> Checkpoint {
+        let State { store, hash, .. } = self.service.snapshot();
         Checkpoint {
             members: self.start.members.clone(),
             applied: self.applied,
-            store: self.store.clone(),
-            decided: (self.decided.len(), self.decided.hash()),
+            store,
+            decided: (self.service.applied(), hash),
         }
     }
 
     pub(super) fn restore(&mut self, checkpoint: Checkpoint) {
-        (self.store, self.applied) = (checkpoint.store, checkpoint.applied);
-        // Otherwise keep the entries that were just applied, which are not checked yet.
-        if checkpoint.decided != (self.decided.len(), self.decided.hash()) {
-            self.decided.install(checkpoint.decided.0, checkpoint.decided.1);
-        }
+        let (entries, hash) = checkpoint.decided;
+        self.service.restore(entries, State::new(checkpoint.store, hash));
+        self.applied = checkpoint.applied;
     }
 
     /// Takes a snapshot or trims the log, if that is due.
@@ -82,10 +80,9 @@ impl Server {
         let peers = self.members().filter(|member| *member != me);
         let decided = peers.map(|peer| self.peers_decided.get(&peer).copied().unwrap_or_default());
         let (everywhere, leads) = (decided.fold(self.applied, usize::min), self.is_primary());
-        let (Some(paxos), config) = (&mut self.paxos, &self.config) else {
-            return;
-        };
-        let is_due = |index| config.snapshot_every > 0 && index >= paxos.get_compacted_idx() + config.snapshot_every;
+        let Some(paxos) = &mut self.paxos else { return };
+        let (config, every) = (&self.config.settings, self.config.settings.snapshot_every as usize);
+        let is_due = |index| every > 0 && index >= paxos.get_compacted_idx() + every;
         // An error means that it is too early.
         if config.sends_snapshots {
             if is_due(self.applied) {

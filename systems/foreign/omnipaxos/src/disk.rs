@@ -1,4 +1,4 @@
-//! The library's storage: an in-memory log, plus a journal of operations that the server writes to disk.
+//! The library's storage: an in-memory log, plus a list of operations that the server writes to disk.
 //!
 //! The library assumes that data is durable when a [`Storage`] call returns. Here it becomes durable slightly later,
 //! and `node` holds back outgoing messages until then. The changes from one input form a single record, which makes
@@ -76,30 +76,30 @@ pub(crate) struct Log {
     compacted: usize,
     stopsign: Option<StopSign>,
     snapshot: Option<Snapshot>,
-    journal: Journal,
+    unwritten: Changes,
     /// As recovered: the state at the beginning of the configuration, and at its last trim.
     pub beginning: Option<Checkpoint>,
     pub checkpoint: Option<Checkpoint>,
 }
 
 /// The changes not yet written to disk.
-pub(crate) type Journal = Rc<RefCell<Vec<Change>>>;
+pub(crate) type Changes = Rc<RefCell<Vec<Change>>>;
 
 impl Log {
-    /// Returns an empty log that records its changes in `journal`.
-    pub fn new(journal: &Journal) -> Self {
+    /// Returns an empty log that records its changes in `unwritten`.
+    pub fn new(unwritten: &Changes) -> Self {
         Self {
-            journal: journal.clone(),
+            unwritten: unwritten.clone(),
             ..Self::default()
         }
     }
 
-    /// Replays `changes` from disk. Returns the log and the journal for further changes.
-    pub fn recovered(changes: impl IntoIterator<Item = Change>) -> (Self, Journal) {
+    /// Replays `changes` from disk. Returns the log and the list for further changes.
+    pub fn recovered(changes: impl IntoIterator<Item = Change>) -> (Self, Changes) {
         let mut log = Self::default();
         changes.into_iter().for_each(|change| log.carry_out(change));
-        let journal = log.journal.clone();
-        (log, journal)
+        let unwritten = log.unwritten.clone();
+        (log, unwritten)
     }
 
     fn carry_out(&mut self, change: Change) {
@@ -122,14 +122,14 @@ impl Log {
             Change::Snapshot(snapshot) => self.snapshot = snapshot,
             Change::Checkpoint(checkpoint) => self.checkpoint = Some(checkpoint),
             Change::Begin(start) => {
-                *self = Self::new(&self.journal);
+                *self = Self::new(&self.unwritten);
                 self.beginning = Some(start);
             }
         }
     }
 
     fn change(&mut self, change: Change) -> StorageResult<()> {
-        self.journal.borrow_mut().push(change.clone());
+        self.unwritten.borrow_mut().push(change.clone());
         self.carry_out(change);
         Ok(())
     }

@@ -1,9 +1,9 @@
 //! The properties of what servers have synced: a write quorum holds what is decided, and no promise is taken back.
 
 use super::Server;
+use super::members::node_of;
 use omnipaxos::ballot_leader_election::Ballot;
 use squall::prelude::*;
-use squall::system::{Broken, Moment, Property};
 use std::collections::BTreeMap;
 
 /// A server's state as of its last completed sync, or as it was recovered.
@@ -66,9 +66,21 @@ impl Property<Server> for PromiseKept {
         let now = server.durable.promise;
         match self.promises.insert(node, now) {
             Some(before) if now < before => {
-                Err(Broken::new("fell", format!("{node} had promised {before:?}, and now {now:?}")).of(node))
+                let (before, now) = (describe(before), describe(now));
+                Err(Broken::new("fell", format!("{node} had promised {before}, and now {now}")).of(node))
             }
             _ => Ok(()),
         }
+    }
+}
+
+fn describe((configuration, ballot): (u32, Ballot)) -> String {
+    match ballot.pid {
+        0 => format!("nothing in configuration {configuration}"),
+        pid => format!(
+            "ballot {} of {} in configuration {configuration}",
+            ballot.n,
+            node_of(pid)
+        ),
     }
 }

@@ -7,10 +7,11 @@
 
 use super::disk::{Change, Checkpoint, Log};
 use super::message::Body;
-use super::mutants::Mutant;
 use super::node::Server;
+use super::settings::Mutant;
 use omnipaxos::ClusterConfig;
 use omnipaxos::util::{FlexibleQuorum, NodeId as Pid};
+use squall::kit::{self, Request};
 use squall::prelude::*;
 use std::collections::BTreeSet;
 
@@ -24,10 +25,10 @@ pub(crate) fn node_of(pid: Pid) -> NodeId {
 }
 
 /// Returns a configuration with the nearest write quorum that the library allows; 0 means majorities.
-pub(crate) fn configuration(id: u32, nodes: impl IntoIterator<Item = u16>, write_quorum: usize) -> ClusterConfig {
+pub(crate) fn configuration(id: u32, nodes: impl IntoIterator<Item = u16>, write_quorum: u64) -> ClusterConfig {
     let nodes: Vec<Pid> = nodes.into_iter().map(NodeId).map(pid_of).collect();
     let flexible_quorum = (write_quorum > 0 && nodes.len() > 2).then(|| {
-        let write_quorum_size = write_quorum.clamp(2, nodes.len().div_ceil(2));
+        let write_quorum_size = (write_quorum as usize).clamp(2, nodes.len().div_ceil(2));
         FlexibleQuorum {
             read_quorum_size: nodes.len() - write_quorum_size + 1,
             write_quorum_size,
@@ -58,12 +59,12 @@ impl Server {
             .map_or(members.nodes.len() / 2 + 1, |quorum| quorum.write_quorum_size)
     }
 
-    /// Proposes the voters that `order` asks for; the library has no learners. Returns whether it took the proposal.
-    pub(super) fn reconfigure(&mut self, order: &Operation, by: (u32, u64)) -> bool {
+    /// Proposes the voters that an operator asks for; the library has no learners. Returns whether it took the proposal.
+    pub(super) fn reconfigure(&mut self, request: &Request) -> bool {
         let now: Vec<u16> = self.members().map(|node| node.0).collect();
-        let (voters, _) = order.members_after(&now, &[]).expect("it changes members");
-        let next = configuration(self.configuration() + 1, voters, self.config.write_quorum);
-        let by = postcard::to_allocvec(&by).expect("numbers can be encoded");
+        let (voters, _) = request.operation.members_after(&now, &[]).expect("it changes members");
+        let next = configuration(self.configuration() + 1, voters, self.config.settings.write_quorum);
+        let by = kit::encode(&(request.session, request.sequence));
         self.paxos
             .as_mut()
             .is_some_and(|paxos| paxos.reconfigure(next, Some(by)).is_ok())
@@ -74,8 +75,8 @@ impl Server {
         if self.has(Mutant::StartWithoutSessions) {
             start.store.forget_sessions();
         }
-        self.journal.borrow_mut().push(Change::Begin(start.clone()));
-        self.paxos = self.config.instance(&start.members, Log::new(&self.journal));
+        self.changes.borrow_mut().push(Change::Begin(start.clone()));
+        self.paxos = self.config.instance(&start.members, Log::new(&self.changes));
         self.restore(start.clone());
         self.peers_decided.clear();
         self.start = start;
@@ -102,7 +103,7 @@ pub(crate) fn survive(lost: &BTreeSet<NodeId>, all: &Survivors<'_, Server>, aske
     all.up().all(|(_, server)| {
         let asked = asked
             .iter()
-            .map(|voters| configuration(0, voters.clone(), server.config.write_quorum));
+            .map(|voters| configuration(0, voters.clone(), server.config.settings.write_quorum));
         asked.chain([server.start.members.clone()]).all(|members| {
             let left = members
                 .nodes

@@ -1,4 +1,4 @@
-//! Messages between servers, and client requests and responses.
+//! Messages between servers.
 
 use super::Entry;
 use super::disk::Checkpoint;
@@ -74,15 +74,3 @@ pub const KINDS: [&str; 15] = [
     "compaction",
     "stop-sign",
 ];
-
-/// A response: the sequence number, the reply, and the number of entries the server had applied.
-#[derive(Clone, Debug, Serialize)]
-pub struct Response(pub u64, pub Reply, pub u64);
-
-impl Payload for Response {}
-
-/// A request from a client or operator: the session, the sequence number and the operation.
-#[derive(Clone, Debug, Serialize)]
-pub struct Request(pub u32, pub u64, pub Operation);
-
-impl Payload for Request {}

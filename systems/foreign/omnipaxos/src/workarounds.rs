@@ -1,7 +1,8 @@
 //! Corrects the messages that synchronize logs, so that snapshots and reconfiguration can be tested beyond the defects
 //! that `docs/foreign` describes.
 
-use super::node::{Paxos, ServerConfig};
+use super::node::Paxos;
+use super::settings::ServerConfig;
 use super::{Entry, Snapshot};
 use omnipaxos::messages::Message;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
@@ -20,11 +21,11 @@ pub(crate) fn correct(message: &mut Message<Entry>, paxos: &Paxos, config: &Serv
     };
     let Some(sync) = sync else { return };
     // omnipaxos-1: the receiver would merge a delta onto the wrong entries.
-    if config.whole_snapshots && matches!(sync.decided_snapshot, Some(SnapshotType::Delta(_))) {
+    if config.settings.whole_snapshots && matches!(sync.decided_snapshot, Some(SnapshotType::Delta(_))) {
         sync.decided_snapshot = Some(SnapshotType::Complete(prefix(paxos, sync.sync_idx)));
     }
     // omnipaxos-4: a receiver that has the stop sign would count it twice.
-    if config.stop_sign_once && sync.stopsign.is_some() {
+    if config.settings.stop_sign_once && sync.stopsign.is_some() {
         sync.sync_idx = sync.sync_idx.min(paxos.get_accepted_idx() - 1);
     }
 }
@@ -41,8 +42,8 @@ pub(crate) fn is_obsolete(message: &Message<Entry>, paxos: &Paxos) -> bool {
 /// Returns whether `message` would make a preparing leader forget a promise whose snapshot it may still adopt
 /// (omnipaxos-10). It can be dropped, because its sender repeats it.
 pub(crate) fn withdraws_promise(message: &Message<Entry>, paxos: &Paxos, config: &ServerConfig) -> bool {
-    config.keeps_promises
-        && config.sends_snapshots
+    config.settings.keeps_promises
+        && config.settings.sends_snapshots
         && paxos.get_current_leader() == Some((config.paxos.pid, false))
         && matches!(message, Message::SequencePaxos(message) if matches!(message.msg, PaxosMsg::PrepareReq { .. }))
 }
@@ -58,7 +59,7 @@ pub(crate) fn is_stranded(message: &Message<Entry>, paxos: &Paxos, config: &Serv
         PaxosMsg::Prepare(prepare) => prepare.n,
         // omnipaxos-9: its acknowledgement of the stop sign was lost.
         PaxosMsg::AcceptStopSign(sign)
-            if config.answers_stop_sign && matches!(last(), Some(LogEntry::StopSign(..))) =>
+            if config.settings.answers_stop_sign && matches!(last(), Some(LogEntry::StopSign(..))) =>
         {
             sign.n
         }

@@ -3,11 +3,12 @@
 
 use crate::log::{Record, Stored};
 use crate::machine::State;
-use crate::mutants::Mutant;
-use crate::network::Calls;
+use crate::network::{Calls, Message};
 use crate::node::{Ctx, ServerConfig};
 use crate::observer;
+use crate::settings::Mutant;
 use crate::types::LogId;
+use squall::kit::Journal;
 use squall::logbook::Logbook;
 use squall::prelude::*;
 use std::cell::RefCell;
@@ -32,19 +33,17 @@ type Effect = Box<dyn FnOnce(&mut Io, &mut Ctx<'_>)>;
 
 /// The part of a server that effects act on.
 pub(crate) struct Io {
-    pub(crate) disk: Records<Record>,
+    pub(crate) journal: Journal<Record, Message, PendingSync>,
     pub(crate) book: Logbook,
     /// The commit index that was reported when this server last stepped down. The library may save lower ones after it.
     pub(crate) final_commit: u64,
     /// What to report once the writes since the latest sync request are durable.
     pub(crate) unsynced: Vec<Observation<'static>>,
-    pub(crate) syncs: VecDeque<PendingSync>,
     /// The tasks that wait for `Context::work`.
     pub(crate) working: VecDeque<oneshot::Sender<()>>,
 }
 
 pub(crate) struct PendingSync {
-    pub(crate) token: SyncToken,
     pub(crate) covers: Vec<Observation<'static>>,
     pub(crate) then: Box<dyn FnOnce()>,
 }
@@ -66,13 +65,13 @@ impl Host {
             Record::Vote(_) => self.has(Mutant::VoteForgotten),
             Record::Truncate(_) => self.has(Mutant::TruncationNotWritten),
             Record::Snapshot(_) => self.has(Mutant::SnapshotNotWritten),
-            Record::Committed(_) => !self.config.saves_committed,
+            Record::Committed(_) => !self.config.settings.saves_committed,
             _ => false,
         };
         self.effect(move |io, ctx| {
             observer::written(&record, io, ctx);
             if !is_skipped {
-                io.disk.append(&record, ctx);
+                io.journal.append(&record, ctx);
             }
         });
     }
@@ -80,11 +79,8 @@ impl Host {
     /// Calls `then` once all writes so far are durable.
     pub(crate) fn sync(&self, then: impl FnOnce() + 'static) {
         self.effect(|io, ctx| {
-            io.syncs.push_back(PendingSync {
-                token: io.disk.sync(ctx),
-                covers: std::mem::take(&mut io.unsynced),
-                then: Box::new(then),
-            });
+            let (covers, then) = (std::mem::take(&mut io.unsynced), Box::new(then));
+            io.journal.flush(Vec::new(), PendingSync { covers, then }, ctx);
         });
     }
 

@@ -2,8 +2,8 @@
 
 use crate::host::Host;
 use crate::machine::State;
-use crate::mutants::Mutant;
 use crate::observer;
+use crate::settings::Mutant;
 use crate::types::{Entry, LogId, Types, Vote};
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogIdOptionExt, LogState, RaftLogReader};

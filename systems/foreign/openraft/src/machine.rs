@@ -3,8 +3,8 @@
 
 use crate::host::Host;
 use crate::log::Record;
-use crate::mutants::Mutant;
 use crate::observer;
+use crate::settings::Mutant;
 use crate::types::{Entry, LogId, Snapshot, Types};
 use futures_util::{Stream, TryStreamExt};
 use openraft::alias::{SnapshotMetaOf, StoredMembershipOf};

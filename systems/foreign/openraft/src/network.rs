@@ -2,9 +2,9 @@
 
 use crate::host::Host;
 use crate::machine::State;
-use crate::mutants::Mutant;
 use crate::observer;
 use crate::runtime::Runtime;
+use crate::settings::Mutant;
 use crate::types::{Raft, Snapshot, Types, Vote};
 use crate::workarounds;
 use futures_util::future::{Either, LocalBoxFuture, select};
@@ -116,7 +116,7 @@ pub(crate) async fn receive(host: Host, raft: Raft, from: NodeId, Message { call
         }
         Body::PreVote(request) => Body::Voted(raft.pre_vote(request).await.expect(RUNS)),
         Body::Snapshot(vote, state) => {
-            if host.config.probes_before_snapshot {
+            if host.config.settings.probes_before_snapshot {
                 workarounds::probe_before_snapshot(&raft, vote, state.applied).await;
             }
             let response = raft.install_full_snapshot(vote, state.into_snapshot()).await;
@@ -200,7 +200,7 @@ impl RaftNetworkV2<Types> for Peer {
         requests: S,
         option: RPCOption,
     ) -> LocalBoxFuture<'s, Rpc<LocalBoxStream<'s, Rpc<StreamAppendResult<Types>>>>> {
-        let (window, mut latest) = (self.0.config.max_inflight, None);
+        let (window, mut latest) = (self.0.config.settings.max_inflight as usize, None);
         let (host, peer) = (self.0.clone(), self.1);
         let calls = requests.map(move |request| {
             let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);

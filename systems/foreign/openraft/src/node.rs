@@ -2,14 +2,15 @@
 
 use crate::host::{Host, Io};
 use crate::log::Stored;
-use crate::mutants::Mutant;
 use crate::network::{self, Calls, Message};
 use crate::observer;
 use crate::runtime::Executor;
-use crate::service::{self, Request, Response};
+use crate::service;
+use crate::settings::{Mutant, Settings};
 use crate::types::{Raft, Types};
 use openraft::async_runtime::WatchReceiver;
-use openraft::{Config, RaftMetrics, ReadPolicy};
+use openraft::{Config, RaftMetrics};
+use squall::kit::{Journal, Options, Request, Response};
 use squall::prelude::*;
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -20,13 +21,8 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
     pub(crate) raft: Arc<Config>,
-    /// The first voters, on the one server that creates the cluster.
-    pub(crate) founds: Option<BTreeSet<u16>>,
-    pub(crate) reads: ReadPolicy,
-    pub(crate) max_inflight: usize,
-    pub(crate) saves_committed: bool,
-    pub(crate) probes_before_snapshot: bool,
-    pub(crate) ends_failed_transfers: bool,
+    pub(crate) kit: Options,
+    pub(crate) settings: Settings,
     pub(crate) mutant: Option<Mutant>,
 }
 
@@ -56,7 +52,7 @@ impl Process for Server {
     type Response = Response;
 
     fn boot(config: &ServerConfig, image: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
-        let (disk, records) = Records::recover(image);
+        let (journal, records) = Journal::recover(image, &config.kit);
         let mut stored = Stored::default();
         records.into_iter().for_each(|record| stored.replay(record));
         let host = Host {
@@ -69,11 +65,10 @@ impl Process for Server {
             effects: Rc::default(),
         };
         let io = Io {
-            disk,
+            journal,
             book: observer::booted(&host, ctx),
             final_commit: 0,
             unsynced: Vec::new(),
-            syncs: VecDeque::new(),
             working: VecDeque::new(),
         };
         let (executor, raft) = (Executor::new(ctx.random()), Rc::default());
@@ -110,13 +105,13 @@ impl Process for Server {
     }
 
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
-        self.io.disk.synced(token);
+        self.io.journal.synced(token);
         self.run(ctx);
     }
 
     /// The library treats any error of its storage as fatal.
-    fn on_sync_failed(&mut self, _: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
-        ctx.restart(Duration::from_millis(10));
+    fn on_sync_failed(&mut self, token: SyncToken, _: DiskError, ctx: &mut Ctx<'_>) {
+        self.io.journal.sync_failed(token, ctx);
     }
 
     fn on_worked(&mut self, _: u64, ctx: &mut Ctx<'_>) {
@@ -140,9 +135,9 @@ async fn start(host: Host, started: Rc<OnceCell<Raft>>) {
     );
     let raft = raft.await.expect("the library cannot start from its storage");
     let raft = started.get_or_init(|| raft);
-    if let Some(voters) = host.config.founds.clone() {
+    if host.id == 0 {
         // After a restart "it will simply return an error and remain safe".
-        _ = raft.initialize(voters).await;
+        _ = raft.initialize(BTreeSet::from_iter(0..host.config.kit.founders)).await;
     }
 }
 
@@ -158,7 +153,7 @@ impl Server {
         let mut elapsed = std::time::Duration::from_nanos(self.clock.0.saturating_sub(before.0));
         let io = &mut self.io;
         loop {
-            while let Some(sync) = io.syncs.pop_front_if(|sync| io.disk.is_durable(sync.token)) {
+            while let Some(sync) = io.journal.release(ctx) {
                 sync.covers.into_iter().for_each(|durable| io.book.note(durable));
                 (sync.then)();
             }

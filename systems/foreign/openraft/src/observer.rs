@@ -1,7 +1,7 @@
 //! Reports to the checkers and the trace what the library asks of its storage.
 //!
 //! The properties count entries from 1 and allow one leader in a term. openraft counts from 0 and orders leaders by
-//! term and then by node. So indices are reported one higher, and term 3 of node 2 as term 302.
+//! term and then by node. So indices are reported one higher, and term 3 of n2 as term 302.
 
 use crate::host::{Host, Io};
 use crate::log::{Record, Stored};
@@ -9,11 +9,9 @@ use crate::machine::State;
 use crate::node::Ctx;
 use crate::types::{Entry, LogId, Membership, Types, Vote};
 use openraft::{EntryPayload, LogIdOptionExt};
-use serde::Serialize;
-use squall::checker::properties::Role;
-use squall::logbook::{Logbook, Members, RecoveredState, digest};
+use squall::kit::{LogMark, encode};
+use squall::logbook::{Logbook, Members, RecoveredState, Role, digest};
 use squall::prelude::*;
-use squall::simulator::trace::events::{Install, LogMark, RetainedLog};
 
 pub(crate) fn term(leader: &openraft::alias::LeaderIdOf<Types>) -> u64 {
     leader.term * 100 + u64::from(leader.node_id)
@@ -26,13 +24,9 @@ fn position(id: Option<LogId>) -> LogMark {
     }
 }
 
-fn bytes(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("texts and numbers can be encoded")
-}
-
 fn mark(entry: &Entry) -> EntryMark {
     let LogMark { index, term } = position(Some(entry.log_id));
-    let digest = digest(&bytes(&entry.payload), 0);
+    let digest = digest(&encode(&entry.payload), 0);
     EntryMark { index, term, digest }
 }
 
@@ -51,6 +45,15 @@ fn configuration(entry: &Entry) -> Option<(u64, Members)> {
         return None;
     };
     Some((entry.log_id.index + 1, members(membership)))
+}
+
+/// Returns the configurations in the snapshot and in the entries that are not purged.
+pub(crate) fn list_configurations(stored: &Stored) -> Vec<Members> {
+    let in_log = stored
+        .entries
+        .values()
+        .filter_map(|entry| Some(configuration(entry)?.1));
+    in_log.chain([members(stored.snapshot.members.membership())]).collect()
 }
 
 /// Returns the entries after the snapshot.
@@ -108,8 +111,7 @@ pub(crate) fn written(record: &Record, io: &mut Io, ctx: &mut Ctx<'_>) {
             book.appended(&marks, ctx);
             unsynced.extend(marks.into_iter().map(Observation::DurableAppended));
             for (index, members) in entries.iter().filter_map(configuration) {
-                book.holds(index, &members);
-                book.acts_under(index, &members, ctx);
+                book.configured(index, &members, ctx);
             }
         }
         Record::Truncate(from) => {
@@ -161,16 +163,9 @@ pub(crate) fn leaves_vote(host: &Host) {
     let (Some(vote), Some((_, members))) = (led, latest_members(&stored)) else {
         return;
     };
-    let has_majority = |voters: &[u32], last: &LogId| {
-        let holds = |(node, stored): &(&u16, &LogId)| voters.contains(&u32::from(**node)) && *stored >= last;
-        2 * acknowledged.iter().filter(holds).count() > voters.len()
-    };
-    let committed = acknowledged.values().copied().filter(|last| {
-        last.leader_id == vote.leader_id
-            && has_majority(&members.voters, last)
-            && (members.outgoing.is_empty() || has_majority(&members.outgoing, last))
-    });
-    let committed = committed.max();
+    let is_held = |last: &LogId| members.has_quorum(|node| acknowledged.get(&(node as u16)) >= Some(last));
+    let own = acknowledged.values().filter(|last| last.leader_id == vote.leader_id);
+    let committed = own.copied().filter(is_held).max();
     if committed > stored.committed {
         host.effect(move |io, ctx| {
             io.final_commit = committed.next_index();
@@ -185,12 +180,12 @@ pub(crate) fn vote_cast(host: &Host, vote: Vote) {
 }
 
 pub(crate) fn applied(host: &Host, entry: &Entry) {
-    let (entry, state) = (mark(entry), digest(&bytes(&*host.state.borrow()), 0));
+    let (entry, state) = (mark(entry), digest(&encode(&*host.state.borrow()), 0));
     host.effect(move |io, ctx| io.book.applied(entry, state, ctx));
 }
 
 pub(crate) fn built(host: &Host, snapshot: &State) {
-    let (last, size) = (position(snapshot.applied), bytes(snapshot).len() as u64);
+    let (last, size) = (position(snapshot.applied), encode(snapshot).len() as u64);
     host.effect(move |io, ctx| io.book.snapshot(last, size, ctx));
 }
 
@@ -203,10 +198,7 @@ pub(crate) fn installed(host: &Host) {
         if kept.is_empty() {
             io.book.installed(last, ctx);
         } else {
-            // The logbook's own method would drop the entries after the snapshot.
-            io.book.note(Observation::Installed { term, index });
-            let log = RetainedLog::new(last, kept.iter().copied());
-            ctx.tell(|| Install { index, term, log });
+            io.book.installed_before(last, kept, ctx);
         }
         io.unsynced.push(Observation::DurableInstalled { term, index });
     });

@@ -1,33 +1,22 @@
 //! Serves clients and operators through the library's API, with one task for each request.
 
 use crate::host::Host;
-use crate::mutants::Mutant;
 use crate::runtime::Runtime;
+use crate::settings::Mutant;
 use crate::types::{Proposal, Raft, Types};
 use crate::workarounds;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{AsyncRuntime, ChangeMembers, EmptyNode, LogIdOptionExt};
-use serde::Serialize;
+use openraft::{AsyncRuntime, ChangeMembers, EmptyNode, LogIdOptionExt, ReadPolicy};
+use squall::kit::{Request, Response};
 use squall::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A request: the session, the sequence number and the operation.
-#[derive(Clone, Debug, Serialize)]
-pub struct Request(pub u32, pub u64, pub Operation);
-
-/// A response: the sequence number, the reply, and the number of entries the server had applied.
-#[derive(Clone, Debug, Serialize)]
-pub struct Response(pub u64, pub Reply, pub u64);
-
-impl Payload for Request {}
-impl Payload for Response {}
-
 type WriteError = RaftError<Types, ClientWriteError<Types>>;
 
-pub(crate) async fn serve(host: Host, raft: Raft, client: ClientId, Request(session, sequence, operation): Request) {
-    let mut written = None;
-    let reply = match operation {
+pub(crate) async fn serve(host: Host, raft: Raft, client: ClientId, request: Request) {
+    let (operation, mut written) = (&request.operation, None);
+    let reply = match *operation {
         Operation::Campaign => {
             let pre_vote = host.config.raft.enable_pre_vote == Some(true);
             raft.trigger()
@@ -38,31 +27,25 @@ pub(crate) async fn serve(host: Host, raft: Raft, client: ClientId, Request(sess
         _ if !raft.is_leader() => Reply::NotLeader {
             leader: raft.current_leader().await,
         },
-        Operation::Read { .. } => read(&host, &raft, &operation).await,
+        Operation::Read { .. } => read(&host, &raft, operation).await,
         Operation::Transfer { to } => {
-            if host.config.ends_failed_transfers {
+            if host.config.settings.ends_failed_transfers {
                 drop(Runtime::spawn(workarounds::end_failed_transfer(host.clone())));
             }
             let begun = raft.trigger().transfer_leader(to).await;
             begun.map_or(Reply::Refused, |()| Reply::Done)
         }
-        _ if operation.changes_members() => change_members(&raft, &operation).await.unwrap_or_else(refusal),
-        _ => {
-            let command = Command {
-                session,
-                sequence,
-                operation,
-            };
-            raft.client_write(Proposal(command))
-                .await
-                .map_or_else(refusal, |response| {
-                    written = Some(response.log_id);
-                    response.data.unwrap_or(Reply::Unknown)
-                })
-        }
+        _ if operation.changes_members() => change_members(&raft, operation).await.unwrap_or_else(refusal),
+        _ => match raft.client_write(Proposal(request.command())).await {
+            Ok(response) => {
+                written = Some(response.log_id);
+                response.data.unwrap_or(Reply::Unknown)
+            }
+            Err(error) => refusal(error),
+        },
     };
     let applied = written.or(host.state.borrow().applied).next_index();
-    host.effect(move |_, ctx| ctx.respond(client, Response(sequence, reply, applied)));
+    host.effect(move |_, ctx| ctx.respond(client, Response::new(request.sequence, reply, applied)));
 }
 
 fn refusal(error: WriteError) -> Reply {
@@ -75,7 +58,10 @@ fn refusal(error: WriteError) -> Reply {
 
 /// Reads as `docs::protocol::read` says: confirm the leadership, wait for the state machine, then read it.
 async fn read(host: &Host, raft: &Raft, operation: &Operation) -> Reply {
-    let policy = host.config.reads.clone();
+    let policy = match host.config.settings.reads {
+        "lease" => ReadPolicy::LeaseRead,
+        _ => ReadPolicy::ReadIndex,
+    };
     let is_safe = match host.config.mutant {
         Some(Mutant::ReadOnLeadersWord) => true,
         Some(Mutant::ReadBeforeApplied) => raft.get_read_linearizer(policy).await.is_ok(),

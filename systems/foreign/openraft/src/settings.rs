@@ -1,99 +1,78 @@
-//! What a scenario may set, and the library's configuration that follows from it.
+//! What a run may vary: the settings, the planted bugs, and the configuration that follows from them.
 
-use crate::mutants::Mutant;
 use crate::node::ServerConfig;
-use openraft::{Config, ReadPolicy, SnapshotPolicy};
-use squall::prelude::SettingValue::{Flag, Number};
+use openraft::{Config, SnapshotPolicy};
+use squall::kit::{self, Options};
 use squall::prelude::*;
 use squall::scenario::log;
 
-pub(crate) const SETTINGS: [Setting; 12] = [
-    log::PRE_VOTE,
-    log::MAX_ENTRIES_PER_APPEND,
-    log::MAX_INFLIGHT,
-    log::SNAPSHOT_TAIL,
-    Setting::count(
-        "snapshot_every",
-        50,
-        (0, 1_000_000),
-        "entries between snapshots; 0: never",
-    )
-    .drawn(&[Number(0), Number(1), Number(5), Number(50)]),
-    Setting::word(
-        "reads",
-        &["index", "lease"],
-        "how a leader confirms that it may serve a read",
-    ),
-    Setting::flag(
-        "restores_leader",
-        false,
-        "a leader that restarts leads on without an election, as is the library's default",
-    ),
-    Setting::flag(
-        "pauses_without_quorum",
-        true,
-        "a leader that hears from no quorum pauses its heartbeats, so that its followers may elect another",
-    ),
-    Setting::flag(
-        "broadcasts_early",
-        false,
-        "entries are replicated as soon as each `append` returns",
-    )
-    .drawn(&[Flag(false), Flag(true)]),
-    Setting::flag(
-        "saves_committed",
-        true,
-        "the commit index is written, which is optional",
-    )
-    .drawn(&[Flag(false), Flag(true)]),
-    Setting::flag(
-        "probes_before_snapshot",
-        true,
-        "a conflicting log is cut at a snapshot's last entry before the library sees the snapshot",
-    ),
-    Setting::flag(
-        "ends_failed_transfers",
-        true,
-        "a leader restarts if it has no successor four election timeouts after a transfer",
-    ),
-];
+kit::settings! {
+    pub(crate) struct Settings {
+        pre_vote: flag = log::PRE_VOTE;
+        max_entries_per_append: count = log::MAX_ENTRIES_PER_APPEND;
+        max_inflight: count = log::MAX_INFLIGHT;
+        snapshot_tail: count = log::SNAPSHOT_TAIL;
+        snapshot_every: count = kit::SNAPSHOT_EVERY, drawn [0, 1, 5, 50];
+        /// how a leader confirms that it may serve a read
+        reads: word(&["index", "lease"]);
+        /// a leader that restarts leads on without an election, as is the library's default
+        restores_leader: flag(false);
+        /// a leader that hears from no quorum pauses its heartbeats, so that its followers may elect another
+        pauses_without_quorum: flag(true);
+        /// entries are replicated as soon as each `append` returns
+        broadcasts_early: flag(false), drawn [false, true];
+        /// the commit index is written, which is optional
+        saves_committed: flag(true), drawn [false, true];
+        /// a conflicting log is cut at a snapshot's last entry before the library sees the snapshot
+        probes_before_snapshot: flag(true);
+        /// a leader restarts if it has no successor four election timeouts after a transfer
+        ends_failed_transfers: flag(true);
+    }
+}
 
-pub(crate) fn config(cluster: &Cluster<'_>, node: NodeId) -> ServerConfig {
-    let times = &cluster.scenario.cluster;
+squall::planted_bugs! {
+    /// A mistake in embedding this library. Its storage and service are the library's traits, not the kit's.
+    pub enum Mutant {
+        FlushedBeforeSync = "flushed-before-sync", "the callback of `append` is called before the sync", breaks "committed-durable";
+        VoteNotSynced = "vote-not-synced", "`save_vote` returns without a sync", breaks "one-durable-vote";
+        VoteForgotten = "vote-forgotten", "the vote is kept in memory only", breaks "monotonic-term";
+        TruncationNotWritten = "truncation-not-written", "truncated entries stay on disk until they are overwritten", breaks "panic";
+        SnapshotNotWritten = "snapshot-not-written", "snapshots are kept in memory only, while the log is purged", breaks "index-order";
+        SnapshotWithoutMembers = "snapshot-without-members", "a snapshot omits the membership", breaks "state-determinism";
+        SnapshotWithoutSessions = "snapshot-without-sessions", "a snapshot omits the client sessions", breaks "state-determinism";
+        ReadOnLeadersWord = "read-on-leaders-word", "a read is served if `is_leader` is true", breaks "linearizable";
+        ReadBeforeApplied = "read-before-applied", "a read gets its `Linearizer` and does not await it", breaks "linearizable";
+        TimeoutAsSuccess = "timeout-as-success", "an append that gets no response counts as delivered", breaks "committed-durable";
+    }
+}
+
+pub(crate) fn config(cluster: &Cluster<'_>) -> ServerConfig {
+    let (kit, settings) = (Options::of(cluster), Settings::of(cluster));
     // The library counts whole milliseconds, and each of these must be above the one before.
-    let heartbeat_interval = times.heartbeat_ns / 1_000_000;
-    let election_timeout_min = (times.election.min_ns / 1_000_000).max(heartbeat_interval + 1);
-    let election_timeout_max = (times.election.max_ns / 1_000_000).max(election_timeout_min + 1);
+    let heartbeat_interval = kit.heartbeat.0 / 1_000_000;
+    let election_timeout_min = (kit.election_min.0 / 1_000_000).max(heartbeat_interval + 1);
+    let election_timeout_max = (kit.election_max.0 / 1_000_000).max(election_timeout_min + 1);
     let raft = Config {
         heartbeat_interval,
         election_timeout_min,
         election_timeout_max,
         install_snapshot_timeout: election_timeout_max,
-        max_payload_entries: cluster.number("max_entries_per_append"),
-        snapshot_policy: match cluster.number("snapshot_every") {
+        max_payload_entries: settings.max_entries_per_append,
+        snapshot_policy: match settings.snapshot_every {
             0 => SnapshotPolicy::Never,
             entries => SnapshotPolicy::LogsSinceLast(entries),
         },
-        max_in_snapshot_log_to_keep: cluster.number("snapshot_tail"),
-        enable_pre_vote: Some(cluster.flag("pre_vote")),
-        enable_leader_restore: Some(cluster.flag("restores_leader")),
-        quorum_loss_probe_interval: cluster
-            .flag("pauses_without_quorum")
-            .then_some(2 * election_timeout_max),
-        broadcast_submitted_on_append: Some(cluster.flag("broadcasts_early")),
+        max_in_snapshot_log_to_keep: settings.snapshot_tail,
+        enable_pre_vote: Some(settings.pre_vote),
+        enable_leader_restore: Some(settings.restores_leader),
+        quorum_loss_probe_interval: settings.pauses_without_quorum.then_some(2 * election_timeout_max),
+        broadcast_submitted_on_append: Some(settings.broadcasts_early),
         ..Config::default()
     };
     ServerConfig {
         raft: raft.validate().expect("the settings have the library's bounds").into(),
-        founds: (node.0 == 0).then(|| (0..cluster.founders()).collect()),
-        reads: match cluster.word("reads") {
-            "lease" => ReadPolicy::LeaseRead,
-            _ => ReadPolicy::ReadIndex,
-        },
-        max_inflight: cluster.number("max_inflight") as usize,
-        saves_committed: cluster.flag("saves_committed"),
-        probes_before_snapshot: cluster.flag("probes_before_snapshot"),
-        ends_failed_transfers: cluster.flag("ends_failed_transfers"),
+        kit,
+        settings,
         mutant: Mutant::of(cluster),
     }
 }

@@ -1,16 +1,16 @@
 //! Tests that the runtime meets openraft's contract, that runs are deterministic, and that planted bugs are found.
 
-use openraft_kv::{Mutant, Runtime, info};
+#[path = "../../checks.rs"]
+mod checks;
+
+use openraft_kv::{Runtime, info};
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
 use squall::simulator::trace::events::{Commit, RoleChanged, TypedEvent};
-use std::process::Command;
 
 /// The `operator` scenario, shortened because this crate is built without optimisation.
 fn scenario() -> Scenario {
-    let builtin = info().scenario("operator").unwrap();
-    let text = builtin.text.replace("chaos = \"10s\"", "chaos = \"5s\"");
-    parse(builtin.name, &text, &[], &info().known).unwrap()
+    checks::scenario(info(), "operator", &[("time.chaos", "5s")])
 }
 
 #[test]
@@ -20,23 +20,14 @@ fn the_runtime_passes_the_librarys_own_suite() {
 
 #[test]
 fn one_seed_is_one_run() {
-    let [one, other] = [(); 2].map(|()| run(&scenario(), 0, RunOptions::default()));
-    assert_eq!(one.digest, other.digest);
-    assert!(one.failure.is_none(), "{:?}", one.failure);
+    checks::assert_repeats(&scenario(), 0..1);
 }
 
 /// The README has the sweeps that find the other three.
 #[test]
 fn the_mistakes_that_show_at_once_are_found() {
     let slow = ["truncation-not-written", "read-on-leaders-word", "read-before-applied"];
-    for planted in Mutant::PLANTED.iter().filter(|planted| !slow.contains(&planted.id)) {
-        let options = RunOptions {
-            bug: Some(info().bug(planted.id).unwrap()),
-            ..RunOptions::default()
-        };
-        let found = (0..5).any(|seed| run(&scenario(), seed, options).failure.is_some());
-        assert!(found, "{} is not found", planted.id);
-    }
+    checks::assert_bugs_are_found(info(), &[scenario()], 0..5, &slow);
 }
 
 /// The library saves such a commit only as a follower, which once broke `committed-durable/ahead-of-leaders`.
@@ -57,10 +48,5 @@ fn a_leader_may_commit_in_the_event_in_which_it_steps_down() {
 
 #[test]
 fn the_capsules_fail_as_recorded() {
-    for defect in 1..=3 {
-        let capsule = format!("../capsules/openraft-{defect}.capsule.json");
-        let mut replay = Command::new(env!("CARGO_BIN_EXE_openraft-kv"));
-        let output = replay.args(["replay", &capsule, "--expect", "fail"]).output().unwrap();
-        assert!(output.status.success(), "{capsule}: {output:?}");
-    }
+    checks::assert_capsules_fail(env!("CARGO_BIN_EXE_openraft-kv"), "openraft", 1..=3);
 }

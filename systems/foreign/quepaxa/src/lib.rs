@@ -1,23 +1,36 @@
 //! quepaxa 0.5 under Squall: a key-value service with sessions on a replicated log without elections. `node` drives the
-//! library as its guide describes, and this file is the adapter to Squall.
+//! library as its guide describes, and this file describes the system to Squall.
 
-mod info;
-mod mutants;
 mod node;
 
-pub use info::info;
-pub use mutants::Mutant;
-pub use node::{Message, Response, Server, ServerConfig, Snapshot};
-
-use squall::decided::DecidedAgrees;
+use squall::kit::{self, Options};
 use squall::prelude::*;
 
 /// The adapter that describes the system to Squall.
 #[derive(Clone, Copy, Debug)]
 pub struct QuepaxaKv;
 
+/// Registers the system. Doing this here compiles the code that runs it once, for the binary and all tests.
+pub fn info() -> &'static squall::system::Info {
+    squall::register(QuepaxaKv)
+}
+
 impl System for QuepaxaKv {
-    type Process = Server;
+    type Process = node::Server;
+
+    kit::defaults! {
+        service,
+        inspect(service),
+        decided,
+        assumptions,
+        bugs(
+            SentBeforeSync,
+            AnsweredBeforeCommit = "answered-at-once",
+            ReadOnLeadersWord = "reads-locally",
+            SnapshotWithoutSessions;
+            Mutant::PLANTED
+        ),
+    }
 
     fn name(&self) -> &'static str {
         "quepaxa"
@@ -27,57 +40,27 @@ impl System for QuepaxaKv {
         "a key-value service with sessions on quepaxa 0.5"
     }
 
-    fn models(&self) -> &'static [Model] {
-        Model::EVERY
-    }
-
-    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> ServerConfig {
-        ServerConfig {
-            members: cluster.founders(),
-            snapshot_every: cluster.number("snapshot_every"),
-            mutant: Mutant::of(cluster),
-        }
-    }
-
-    fn request(&self, operation: Operation, Attempt { session, sequence }: Attempt) -> Option<Command> {
-        Command::new(session, sequence, operation)
-    }
-
-    fn answer(&self, Response(sequence, reply, slots): Response) -> Answer {
-        Answer {
-            sequence,
-            reply,
-            applied: Some(slots),
-        }
+    fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> (Options, Option<Mutant>) {
+        (Options::of(cluster), Mutant::of(cluster))
     }
 
     fn settings(&self) -> &'static [Setting] {
-        const SETTINGS: [Setting; 1] = [Setting::count(
-            "snapshot_every",
-            50,
-            (0, 1_000_000),
-            "slots between snapshots; 0: never",
-        )
-        .drawn(&[
-            SettingValue::Number(0),
-            SettingValue::Number(5),
-            SettingValue::Number(50),
-        ])];
-        &SETTINGS
+        &[kit::SNAPSHOT_EVERY]
     }
 
     fn message_kinds(&self) -> &'static [&'static str] {
-        &node::KINDS
+        &["library", "fetch", "snapshot"]
     }
+}
 
-    fn properties(&self) -> Vec<OwnProperty<Server>> {
-        vec![OwnProperty::new::<DecidedAgrees>(
-            DecidedAgrees::NAME,
-            DecidedAgrees::ABOUT,
-        )]
-    }
-
-    fn bugs(&self) -> &'static [PlantedBug] {
-        Mutant::PLANTED
+squall::planted_bugs! {
+    /// A mistake in driving this library in particular. The usual ones are planted in the kit.
+    pub enum Mutant {
+        RecordsForgotten = "records-forgotten", "a restarted replica gets no records", breaks "decided-agrees";
+        LastRecordLost = "last-record-lost", "a restarted replica gets all records but the last", breaks "decided-agrees";
+        CommitsAppliedAgain = "commits-applied-again", "slots that are committed again after a restart are applied again", breaks "decided-agrees";
+        EmptySlotsSkipped = "empty-slots-skipped", "slots without entries are not counted", breaks "decided-agrees";
+        SnapshotAlwaysTaken = "snapshot-always-taken", "a peer's snapshot replaces the state though the library has refused it", breaks "decided-agrees";
+        SnapshotNotWritten = "snapshot-not-written", "a peer's snapshot is installed and not written", breaks "decided-agrees";
     }
 }

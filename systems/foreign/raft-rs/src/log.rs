@@ -1,142 +1,56 @@
-//! The library's [`Storage`], and its encoding on disk.
-//!
-//! All writes of one `Ready` form a single [`Saved`] record, so that they are atomic across a crash.
+//! The library's [`Storage`], and how the kit reads the library's types.
 
+use super::message::RaftMessage;
+use super::node::Server;
 use raft::prelude::*;
 use raft::{GetEntriesContext, StorageError, util};
-use serde::{Deserialize, Serialize};
-use squall::logbook::{LogWrite, RecoveredState, digest};
-use squall::prelude::EntryMark;
-use squall::simulator::trace::events::LogMark;
+use squall::kit::{self, LogMark, MemoryLog, Storable, Vote};
+use squall::logbook::digest;
+use squall::prelude::{EntryMark, NodeId};
 use std::cell::Cell;
 
-/// A record that is written atomically.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Saved {
-    /// Term, vote and commit index.
-    pub hard: Option<(u64, u64, u64)>,
-    /// A leader's snapshot, or one of its own.
-    pub snapshot: Option<Vec<u8>>,
-    /// Whether the snapshot was taken locally, in which case the entries after it are kept.
-    pub is_own: bool,
-    /// Entries that replace the log from their first index on.
-    pub entries: Vec<Vec<u8>>,
-}
+/// "We use a non-zero index to force new followers catch up logs by snapshot first" (the library's example
+/// `five_mem_node`).
+pub(crate) const FOUNDED_AT: (u64, u64) = (1, 1);
 
-impl Saved {
-    /// Collects the writes that a `Ready` requests.
-    pub fn of(ready: &Ready) -> Self {
-        let snapshot = Some(ready.snapshot()).filter(|snapshot| !snapshot.is_empty());
-        Self {
-            hard: ready.hs().map(|hard| (hard.term, hard.vote, hard.commit)),
-            snapshot: snapshot.map(encoded),
-            is_own: false,
-            entries: ready.entries().iter().map(encoded).collect(),
-        }
+/// Entries and snapshots are stored in the library's encoding.
+impl Storable for Server {
+    type Entry = Vec<u8>;
+    type Snapshot = Vec<u8>;
+
+    fn mark(entry: &Vec<u8>) -> EntryMark {
+        mark(&decoded(entry))
     }
 
-    /// Returns the report for the logbook, to be made once the `Ready` is durable.
-    pub fn told(ready: &Ready) -> LogWrite {
-        LogWrite {
-            hard: ready.hs().map(|hard| (hard.term, node_of(hard.vote))),
-            installed: Some(ready.snapshot())
-                .filter(|snapshot| !snapshot.is_empty())
-                .map(mark_of),
-            entries: ready.entries().iter().map(mark).collect(),
+    fn last_covered(snapshot: &Vec<u8>) -> LogMark {
+        let SnapshotMetadata { index, term, .. } = decoded::<Snapshot>(snapshot).take_metadata();
+        LogMark { index, term }
+    }
+
+    fn find_vote(RaftMessage(message): &RaftMessage) -> Option<Vote> {
+        match message.get_msg_type() {
+            MessageType::MsgRequestVote => Some(Vote::Requested(message.term)),
+            MessageType::MsgRequestVoteResponse if !message.reject => Some(Vote::Granted(message.term)),
+            _ => None,
         }
     }
 }
 
-/// The in-memory log: everything written to disk, whether or not it is durable yet.
-#[derive(Clone, Debug, Default)]
-pub struct Log {
-    pub(crate) hard: HardState,
-    pub(crate) snapshot: Snapshot,
+/// Everything that was written, whether or not it is durable yet.
+pub(crate) struct Log {
+    pub memory: MemoryLog<Server>,
     /// Set when the library needs a snapshot for a member that the latest one does not list.
-    pub(crate) is_newer_wanted: Cell<bool>,
+    pub is_newer_wanted: Cell<bool>,
     /// A planted bug: send the latest snapshot to any receiver.
-    pub(crate) sends_any: bool,
-    /// The entry before the first that is kept, which the snapshot covers.
-    start: LogMark,
-    entries: Vec<Entry>,
-}
-
-impl Log {
-    /// Rebuilds the log from the records on disk.
-    pub(crate) fn recovered(founding: Option<Snapshot>, saved: &[Saved]) -> Self {
-        let mut log = Self::default();
-        if let Some(snapshot) = founding {
-            log.hard.term = snapshot.get_metadata().term;
-            log.install(snapshot);
-        }
-        for saved in saved {
-            if let Some(snapshot) = &saved.snapshot {
-                let snapshot = decoded(snapshot);
-                match saved.is_own {
-                    true => log.compact(snapshot, 0),
-                    false => log.install(snapshot),
-                }
-            }
-            let entries: Vec<Entry> = saved.entries.iter().map(|entry| decoded(entry)).collect();
-            log.append(&entries);
-            if let Some((term, vote, commit)) = saved.hard {
-                (log.hard.term, log.hard.vote, log.hard.commit) = (term, vote, commit);
-            }
-        }
-        log
-    }
-
-    /// Describes the recovered state for the logbook.
-    pub(crate) fn found(&self) -> RecoveredState {
-        RecoveredState {
-            term: self.hard.term,
-            vote: node_of(self.hard.vote),
-            snapshot: self.start,
-            entries: self.entries.iter().map(mark).collect(),
-            commit: self.hard.commit,
-        }
-    }
-
-    /// Returns the entries after the snapshot.
-    pub(crate) fn retained_entries(&self) -> &[Entry] {
-        &self.entries
-    }
-
-    pub(crate) fn last(&self) -> u64 {
-        self.start.index + self.entries.len() as u64
-    }
-
-    /// Replaces the whole log with a leader's snapshot.
-    pub(crate) fn install(&mut self, snapshot: Snapshot) {
-        self.start = mark_of(&snapshot);
-        self.entries.clear();
-        self.hard.commit = self.start.index;
-        self.snapshot = snapshot;
-    }
-
-    /// Stores a local snapshot and drops the entries it covers, except for the last `tail`.
-    pub(crate) fn compact(&mut self, snapshot: Snapshot, tail: u64) {
-        let end = snapshot.get_metadata().index.saturating_sub(tail);
-        if end > self.start.index {
-            let term = self.entries[(end - self.start.index) as usize - 1].term;
-            self.entries.drain(..(end - self.start.index) as usize);
-            self.start = LogMark { index: end, term };
-        }
-        self.snapshot = snapshot;
-    }
-
-    pub(crate) fn append(&mut self, entries: &[Entry]) {
-        if let Some(first) = entries.first() {
-            self.entries.truncate((first.index - self.start.index) as usize - 1);
-            self.entries.extend_from_slice(entries);
-        }
-    }
+    pub sends_any: bool,
 }
 
 impl Storage for Log {
     fn initial_state(&self) -> raft::Result<RaftState> {
-        let configuration = self.snapshot.get_metadata().get_conf_state().clone();
-        Ok(RaftState::new(self.hard.clone(), configuration))
+        let (stored, mut hard) = (self.memory.hard(), HardState::default());
+        (hard.term, hard.vote, hard.commit) = (stored.term, stored.vote.map_or(0, id_of), stored.commit);
+        let configuration = latest_snapshot(&self.memory).take_metadata().take_conf_state();
+        Ok(RaftState::new(hard, configuration))
     }
 
     fn entries(
@@ -146,79 +60,72 @@ impl Storage for Log {
         most: impl Into<Option<u64>>,
         _: GetEntriesContext,
     ) -> raft::Result<Vec<Entry>> {
-        if low <= self.start.index {
-            return Err(StorageError::Compacted.into());
-        }
-        let place = |index: u64| (index - self.start.index) as usize - 1;
-        let mut entries = self.entries[place(low)..place(high)].to_vec();
+        let stored = &self.memory.entries_from(low).ok_or(StorageError::Compacted)?[..(high - low) as usize];
+        let mut entries = stored.iter().map(|entry| decoded(entry)).collect();
         util::limit_size(&mut entries, most.into());
         Ok(entries)
     }
 
     fn term(&self, index: u64) -> raft::Result<u64> {
-        match index.checked_sub(self.start.index) {
-            None => Err(StorageError::Compacted.into()),
-            Some(0) => Ok(self.start.term),
-            Some(behind) => {
-                let entry = self.entries.get(behind as usize - 1);
-                entry.map(|entry| entry.term).ok_or(StorageError::Unavailable.into())
-            }
-        }
+        self.memory.term(index).ok_or(match index < self.memory.first_index() {
+            true => StorageError::Compacted.into(),
+            false => StorageError::Unavailable.into(),
+        })
     }
 
     fn first_index(&self) -> raft::Result<u64> {
-        Ok(self.start.index + 1)
+        Ok(self.memory.first_index())
     }
 
     fn last_index(&self) -> raft::Result<u64> {
-        Ok(self.last())
+        Ok(self.memory.last_index())
     }
 
     /// "Returns the most recent snapshot" is not enough: a receiver ignores a snapshot that does not list it, and the
     /// leader resends it forever.
     fn snapshot(&self, wanted: u64, to: u64) -> raft::Result<Snapshot> {
-        let meta = self.snapshot.get_metadata();
-        let members = meta.get_conf_state();
-        let mut named = members
-            .voters
-            .iter()
-            .chain(&members.learners)
-            .chain(&members.voters_outgoing);
-        if meta.index >= wanted && (self.sends_any || named.any(|member| *member == to)) {
-            return Ok(self.snapshot.clone());
+        let snapshot = latest_snapshot(&self.memory);
+        let members = snapshot.get_metadata().get_conf_state();
+        let lists = [&members.voters, &members.learners, &members.voters_outgoing];
+        if self.memory.covered().index >= wanted && (self.sends_any || lists.iter().any(|list| list.contains(&to))) {
+            return Ok(snapshot);
         }
         self.is_newer_wanted.set(true);
         Err(StorageError::SnapshotTemporarilyUnavailable.into())
     }
 }
 
-/// Encodes a protobuf message.
+pub(crate) fn latest_snapshot(memory: &MemoryLog<Server>) -> Snapshot {
+    memory.snapshot().map(|bytes| decoded(bytes)).unwrap_or_default()
+}
+
+/// Returns an encoded snapshot. That of the founders has no state.
+pub(crate) fn pack_snapshot(index: u64, term: u64, members: ConfState, state: Option<&kit::State>) -> Vec<u8> {
+    let mut snapshot = Snapshot::default();
+    snapshot.set_data(state.map(kit::encode).unwrap_or_default().into());
+    let meta = snapshot.mut_metadata();
+    (meta.index, meta.term) = (index, term);
+    meta.set_conf_state(members);
+    encoded(&snapshot)
+}
+
 pub(crate) fn encoded(message: &impl protobuf::Message) -> Vec<u8> {
     message.write_to_bytes().expect("it has no field that is required")
 }
 
 pub(crate) fn decoded<M: protobuf::Message>(bytes: &[u8]) -> M {
-    let mut message = M::new();
-    message
-        .merge_from_bytes(bytes)
-        .expect("it was written by a server of this service");
-    message
+    M::parse_from_bytes(bytes).expect("it was written by a server of this service")
 }
 
 /// The library counts nodes from 1, and 0 is none.
-pub(crate) fn node_of(id: u64) -> Option<u32> {
-    id.checked_sub(1).map(|node| node as u32)
+pub(crate) fn node_of(id: u64) -> Option<NodeId> {
+    id.checked_sub(1).map(|node| NodeId(node as u16))
 }
 
-pub(crate) fn mark_of(snapshot: &Snapshot) -> LogMark {
-    let meta = snapshot.get_metadata();
-    LogMark {
-        index: meta.index,
-        term: meta.term,
-    }
+pub(crate) fn id_of(node: NodeId) -> u64 {
+    u64::from(node.0) + 1
 }
 
-/// An entry as the checkers see it.
 pub(crate) fn mark(entry: &Entry) -> EntryMark {
     EntryMark {
         index: entry.index,

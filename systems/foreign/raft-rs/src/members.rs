@@ -3,26 +3,41 @@
 //! The library computes a configuration only when it applies the entry. The log checkers need it as soon as the entry
 //! is appended, so this module computes it too.
 
-use super::log::{decoded, node_of};
+use super::log::{decoded, latest_snapshot};
 use super::node::Server;
 use raft::prelude::*;
+use squall::kit::{MemoryLog, Options};
 use squall::logbook::Members;
 use squall::prelude::*;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-/// Returns the result of applying `change` to `before`.
-pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
-    let mut now = before.clone();
-    if change.leave_joint() {
-        let next = std::mem::take(&mut now.learners_next);
-        now.learners.extend(next);
-        now.voters_outgoing.clear();
-        now.auto_leave = false;
-        return now;
+pub(crate) fn founders(options: &Options) -> ConfState {
+    ConfState::from((1..=u64::from(options.founders), []))
+}
+
+pub(crate) fn is_change(entry: &Entry) -> bool {
+    entry.get_entry_type() != EntryType::EntryNormal
+}
+
+/// Returns the configuration of the snapshot and those of the entries after it, by index.
+pub(crate) fn list(memory: &MemoryLog<Server>) -> BTreeMap<u64, ConfState> {
+    let mut meta = latest_snapshot(memory).take_metadata();
+    let mut members = meta.take_conf_state();
+    let mut all = BTreeMap::from([(meta.index, members.clone())]);
+    let entries = memory.entries_from(meta.index + 1).unwrap_or_default();
+    for entry in entries.iter().map(|entry| decoded(entry)).filter(is_change) {
+        apply(&decoded(&entry.data), &mut members);
+        all.insert(entry.index, members.clone());
     }
-    if let Some(leaves_itself) = change.enter_joint() {
+    all
+}
+
+fn apply(change: &ConfChangeV2, now: &mut ConfState) {
+    if change.leave_joint() {
+        now.learners.append(&mut now.learners_next);
+        now.voters_outgoing.clear();
+    } else if change.enter_joint().is_some() {
         now.voters_outgoing = now.voters.clone();
-        now.auto_leave = leaves_itself;
     }
     for single in change.get_changes() {
         let node = single.node_id;
@@ -37,21 +52,6 @@ pub(crate) fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
             ConfChangeType::RemoveNode => {}
         }
     }
-    now
-}
-
-/// Returns whether a server is the sole voter in the initial configuration or in any configuration in its log.
-pub(crate) fn is_ever_alone(first: &ConfState, entries: &[Entry], id: u64) -> bool {
-    let is_alone = |members: &ConfState| members.voters == [id] && members.voters_outgoing.is_empty();
-    let mut members = first.clone();
-    let mut changes = entries
-        .iter()
-        .filter(|entry| entry.get_entry_type() != EntryType::EntryNormal);
-    is_alone(first)
-        || changes.any(|entry| {
-            members = after(&members, &decoded(&entry.data));
-            is_alone(&members)
-        })
 }
 
 /// Returns the changes that implement an operator's command. Empty if nothing needs to change.
@@ -73,31 +73,17 @@ pub(crate) fn changes(now: &ConfState, order: &Operation) -> Vec<ConfChangeSingl
 }
 
 fn single(node: u64, to: ConfChangeType) -> ConfChangeSingle {
-    let mut change = ConfChangeSingle {
-        node_id: node,
-        ..ConfChangeSingle::default()
-    };
-    change.set_change_type(to);
+    let mut change = ConfChangeSingle::default();
+    (change.node_id, change.change_type) = (node, to);
     change
 }
 
 /// Converts a configuration to the logbook's type.
 pub(crate) fn told(members: &ConfState) -> Members {
-    let nodes = |ids: &[u64]| ids.iter().filter_map(|id| node_of(*id)).collect();
+    let nodes = |ids: &[u64]| ids.iter().map(|id| *id as u32 - 1).collect();
     Members {
         voters: nodes(&members.voters),
         outgoing: nodes(&members.voters_outgoing),
         learners: nodes(&members.learners),
     }
-}
-
-/// Returns whether every voter set that a server holds or an operator has `asked` for keeps a quorum without `lost`.
-pub(crate) fn survive(lost: &BTreeSet<NodeId>, all: &Survivors<'_, Server>, asked: &BTreeSet<Vec<u16>>) -> bool {
-    let held = all.up().flat_map(|(_, server)| server.held.values());
-    let held = held
-        .flat_map(|members| [&members.voters, &members.voters_outgoing])
-        .filter(|voters| !voters.is_empty());
-    let held = held.map(|voters| voters.iter().map(|id| *id as u16 - 1).collect());
-    held.chain(asked.iter().cloned())
-        .all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
 }

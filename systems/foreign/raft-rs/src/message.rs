@@ -1,4 +1,4 @@
-//! The library's messages between servers, and client requests and responses.
+//! The library's messages between servers.
 
 use super::log::encoded;
 use raft::eraftpb::{Message, MessageType};
@@ -9,44 +9,32 @@ use squall::prelude::*;
 #[derive(Clone, Debug)]
 pub struct RaftMessage(pub Message);
 
-/// The message kinds that a `hold` fault can select.
-pub const KINDS: [&str; 15] = [
-    "propose",
-    "append",
-    "append-response",
-    "request-vote",
-    "vote-response",
-    "snapshot",
-    "heartbeat",
-    "heartbeat-response",
-    "transfer-leader",
-    "timeout-now",
-    "read-index",
-    "read-index-response",
-    "pre-vote",
-    "pre-vote-response",
-    "local",
+const KINDS: [(MessageType, &str); 14] = [
+    (MessageType::MsgPropose, "propose"),
+    (MessageType::MsgAppend, "append"),
+    (MessageType::MsgAppendResponse, "append-response"),
+    (MessageType::MsgRequestVote, "request-vote"),
+    (MessageType::MsgRequestVoteResponse, "vote-response"),
+    (MessageType::MsgSnapshot, "snapshot"),
+    (MessageType::MsgHeartbeat, "heartbeat"),
+    (MessageType::MsgHeartbeatResponse, "heartbeat-response"),
+    (MessageType::MsgTransferLeader, "transfer-leader"),
+    (MessageType::MsgTimeoutNow, "timeout-now"),
+    (MessageType::MsgReadIndex, "read-index"),
+    (MessageType::MsgReadIndexResp, "read-index-response"),
+    (MessageType::MsgRequestPreVote, "pre-vote"),
+    (MessageType::MsgRequestPreVoteResponse, "pre-vote-response"),
 ];
+
+/// Returns the message kinds that a `hold` fault can select.
+pub(crate) fn list_kinds() -> &'static [&'static str] {
+    Vec::from_iter(KINDS.iter().map(|(_, name)| *name).chain(["local"])).leak()
+}
 
 impl Payload for RaftMessage {
     fn kind(&self) -> &'static str {
-        KINDS[match self.0.get_msg_type() {
-            MessageType::MsgPropose => 0,
-            MessageType::MsgAppend => 1,
-            MessageType::MsgAppendResponse => 2,
-            MessageType::MsgRequestVote => 3,
-            MessageType::MsgRequestVoteResponse => 4,
-            MessageType::MsgSnapshot => 5,
-            MessageType::MsgHeartbeat => 6,
-            MessageType::MsgHeartbeatResponse => 7,
-            MessageType::MsgTransferLeader => 8,
-            MessageType::MsgTimeoutNow => 9,
-            MessageType::MsgReadIndex => 10,
-            MessageType::MsgReadIndexResp => 11,
-            MessageType::MsgRequestPreVote => 12,
-            MessageType::MsgRequestPreVoteResponse => 13,
-            _ => 14,
-        }]
+        let known = KINDS.iter().find(|(kind, _)| *kind == self.0.get_msg_type());
+        known.map_or("local", |(_, name)| name)
     }
 
     fn stamp(&self, stamp: &mut Stamp<'_>) {
@@ -54,8 +42,7 @@ impl Payload for RaftMessage {
     }
 
     fn size(&self) -> u64 {
-        use protobuf::Message as _;
-        self.0.compute_size().into()
+        protobuf::Message::compute_size(&self.0).into()
     }
 }
 
@@ -82,28 +69,3 @@ impl Serialize for RaftMessage {
         map.end()
     }
 }
-
-/// A request from a client or operator.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct Request {
-    /// The sender's session.
-    pub session: u32,
-    /// Its number within the session.
-    pub sequence: u64,
-    /// The operation to execute.
-    pub operation: Operation,
-}
-
-/// The response to a request.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct Response {
-    /// The request's sequence number.
-    pub sequence: u64,
-    /// The result of the operation.
-    pub reply: Reply,
-    /// The server's applied index when it responded.
-    pub applied: u64,
-}
-
-impl Payload for Request {}
-impl Payload for Response {}

@@ -1,52 +1,36 @@
 //! Tests that the service is correct and deterministic, and that each planted driver bug is found.
 
-use raft_rs::{Mutant, info};
+#[path = "../../checks.rs"]
+mod checks;
+
+use raft_rs::info;
 use squall::run::{RunOptions, run};
 use squall::scenario::{Scenario, parse};
 use squall::simulator::trace::events::{Append, Commit, Install, Recovered, Truncate, TypedEvent};
 use squall::situations::Situation;
 use std::collections::BTreeMap;
-use std::process::Command;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_raft-rs");
 
 fn scenario(name: &str) -> Scenario {
-    let system = info();
-    let builtin = system.scenario(name).unwrap();
-    parse(builtin.name, builtin.text, &[], &system.known).unwrap()
+    checks::scenario(info(), name, &[])
 }
 
 /// The library's OS-seeded generator must not affect the run.
 #[test]
 fn one_seed_is_one_run() {
     for name in ["storm", "members", "one-voter"] {
-        let scenario = scenario(name);
-        for seed in 0..3 {
-            let (one, other) = (
-                run(&scenario, seed, RunOptions::default()),
-                run(&scenario, seed, RunOptions::default()),
-            );
-            assert_eq!(one.digest, other.digest, "{name} {seed}");
-            assert!(one.failure.is_none(), "{name} {seed}: {:?}", one.failure);
-        }
+        checks::assert_repeats(&scenario(name), 0..3);
     }
 }
 
 /// The system's README lists how quickly each bug is found, and in which scenario.
 #[test]
 fn every_mistake_of_the_driver_is_found() {
-    let system = info();
-    let scenarios = ["members", "crashes", "bad-network", "snapshots", "storm", "power-loss"].map(scenario);
-    for planted in Mutant::PLANTED {
-        let options = RunOptions {
-            bug: Some(system.bug(planted.id).unwrap()),
-            ..RunOptions::default()
-        };
-        let found = (0..40).any(|seed| {
-            scenarios
-                .iter()
-                .any(|scenario| run(scenario, seed, options).failure.is_some())
-        });
-        assert!(found, "{} is not found", planted.id);
-    }
+    let names = ["members", "crashes", "bad-network", "snapshots", "storm", "power-loss"];
+    let mut scenarios = Vec::from(names.map(scenario));
+    scenarios.push(checks::scenario(info(), "crashes", &[("disk.error", "1%")]));
+    checks::assert_bugs_are_found(info(), &scenarios, 0..40, &[]);
 }
 
 /// The logbook reports the same to the trace and to the checkers. In the trace, no log ends before its commit index,
@@ -95,15 +79,9 @@ fn the_driver_holds_elections_back_while_a_snapshot_is_written() {
     assert_eq!((failed("false"), failed("true")), (true, false));
 }
 
-fn replay(capsule: &str, expected: &str) {
-    let mut replay = Command::new(env!("CARGO_BIN_EXE_raft-rs"));
-    let output = replay.args(["replay", capsule, "--expect", expected]).output().unwrap();
-    assert!(output.status.success(), "{capsule}: {output:?}");
-}
-
 #[test]
 fn the_capsules_fail_as_recorded() {
-    (1..=8).for_each(|defect| replay(&format!("../capsules/raft-rs-{defect}.capsule.json"), "fail"));
+    checks::assert_capsules_fail(BINARY, "raft-rs", 1..=8);
 }
 
 #[test]
@@ -117,6 +95,6 @@ fn a_workaround_mends_its_capsule() {
         let text = text.replace(&format!("{setting} = false"), &format!("{setting} = true"));
         let mended = format!("{}/{setting}.capsule.json", env!("CARGO_TARGET_TMPDIR"));
         std::fs::write(&mended, text).unwrap();
-        replay(&mended, "pass");
+        checks::replay(BINARY, &mended, "pass");
     }
 }

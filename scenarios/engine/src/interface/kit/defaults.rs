@@ -1,0 +1,176 @@
+//! The methods of `System` that are alike for all libraries. A macro writes their signatures; `provided` has the rest.
+
+use super::provided;
+use crate::logbook::Members;
+use crate::operation::Operation;
+use crate::system::{Assumptions, Cluster, Survivors};
+use simulator::{NodeId, Process};
+use std::collections::BTreeSet;
+
+/// Writes methods of [`System`](crate::system::System), inside its `impl`. Name what you want, and write the rest.
+///
+/// | name | methods | they say |
+/// |---|---|---|
+/// | `service(…)` | `models`, `request`, `answer` | The nodes serve every workload through [`Request`](super::Request) and [`Response`](super::Response), and those operator commands that are listed, of `members`, `transfer` and `campaign`. |
+/// | `inspect(FIELD)` | `inspect` | Stories and the page show the store of the [`Service`](super::Service) at the path `FIELD` in the process. |
+/// | `logbook(FIELD)` | the next three rows | `FIELD` is the path from the process to its [`Logbook`](crate::logbook::Logbook). |
+/// | `observe(FIELD)` | `observe`, `situations` | The logbook reports to the checkers, and any built-in situation may occur. |
+/// | `status(FIELD)` | `status` | The role and term are the logbook's. Recovery needs a node for which `Process::is_primary` holds. |
+/// | `convergence(FIELD)` | `obstacle`, `progress` | Recovery needs every member to apply what the leader has committed. |
+/// | `members(FIELD)` | `can_do_without` | The voters change, and the logbook holds the configurations: see [`can_lose`]. |
+/// | `properties(…)` | `log_properties` | [`logbook::PROPERTIES`](crate::logbook::PROPERTIES) hold, and those that are listed, but none after `; except`. |
+/// | `decided` | `properties` | The process is `AsRef<Decided>`, and [`decided-agrees`](crate::decided) holds. |
+/// | `assumptions` | `assumptions` | [The usual ones](Assumptions::usual) hold. While a setting `reads` is `"lease"`, clocks must run alike too. |
+/// | `peers` | `assumptions`, `scenarios` | The library also needs two nodes: see [`assume_peers`] and [`scenarios_with_peers`]. |
+/// | `bugs(…)` | `bugs` | The listed [mistakes](super::Mistake) are planted, or all if none is listed, and after a `;` your own bugs. `= "NAME"` gives a mistake a second name. |
+///
+/// ```text
+/// impl System for MyRaft {
+///     type Process = Server;
+///
+///     squall::kit::defaults! {
+///         service(members, campaign),
+///         logbook(log.book),
+///         members(log.book),
+///         properties("one-durable-vote"; except "commit-own-term"),
+///         assumptions,
+///         bugs(SentBeforeSync, AnsweredBeforeCommit; Mutant::PLANTED),
+///     }
+///
+///     // `name` and `boot` remain.
+/// }
+/// ```
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __kit_defaults {
+    ($($name:ident $(($($argument:tt)*))?),+ $(,)?) => {
+        $($crate::kit::defaults! { @ $name $($($argument)*)? })+
+    };
+    (@ service $($command:ident),*) => {
+        fn models(&self) -> &'static [$crate::scenario::Model] {
+            $crate::scenario::Model::EVERY
+        }
+        fn request(
+            &self,
+            operation: $crate::operation::Operation,
+            attempt: $crate::system::Attempt,
+        ) -> Option<$crate::kit::Request> {
+            let is_served = !operation.is_order() $(|| $crate::kit::provided::$command(&operation))*;
+            is_served.then(|| $crate::kit::Request::new(operation, attempt))
+        }
+        fn answer(&self, response: $crate::kit::Response) -> $crate::system::Answer {
+            let $crate::kit::Response { sequence, reply, applied, .. } = response;
+            $crate::system::Answer { sequence, reply, applied: Some(applied) }
+        }
+    };
+    (@ inspect $($field:tt).+) => {
+        fn inspect(&self, node: &Self::Process) -> impl $crate::kit::provided::Serialize {
+            &node.$($field).+.state().store
+        }
+    };
+    (@ logbook $($field:tt).+) => {
+        $crate::kit::defaults! { observe($($field).+), status($($field).+), convergence($($field).+) }
+    };
+    (@ observe $($field:tt).+) => {
+        fn observe<T: $crate::system::Reporter>(&self, node: &mut Self::Process, tell: &mut T) -> Result<(), T::Stop> {
+            node.$($field).+.tell(tell)
+        }
+        fn situations(&self) -> Vec<$crate::situations::Situation> {
+            $crate::situations::Situation::ALL.to_vec()
+        }
+    };
+    (@ status $($field:tt).+) => {
+        fn status(&self, node: &Self::Process) -> Option<$crate::system::NodeStatus> {
+            Some($crate::kit::provided::status(node, &node.$($field).+))
+        }
+    };
+    (@ convergence $($field:tt).+) => {
+        fn obstacle(&self, all: &$crate::system::Survivors<'_, Self::Process>) -> Option<$crate::system::Obstacle> {
+            $crate::kit::provided::find_obstacle(all, |node| &node.$($field).+)
+        }
+        fn progress(&self, node: &Self::Process) -> $crate::system::NodeProgress {
+            node.$($field).+.progress()
+        }
+    };
+    (@ members $($field:tt).+) => {
+        fn can_do_without(
+            &self,
+            lost: &::std::collections::BTreeSet<$crate::simulator::NodeId>,
+            all: &$crate::system::Survivors<'_, Self::Process>,
+            commands: (&::std::collections::BTreeSet<Vec<u16>>, &[$crate::operation::Operation]),
+        ) -> bool {
+            let held = |node: &Self::Process| node.$($field).+.configurations().values().cloned().collect();
+            $crate::kit::can_lose(lost, all, commands, held)
+        }
+    };
+    (@ properties $($more:literal),* $(; except $($fewer:literal),+)?) => {
+        fn log_properties(&self) -> Vec<&'static str> {
+            $crate::kit::provided::list_properties(&[$($more),*], &[$($($fewer),+)?])
+        }
+    };
+    (@ decided) => {
+        fn properties(&self) -> Vec<$crate::system::OwnProperty<Self::Process>> {
+            use $crate::decided::DecidedAgrees;
+            vec![$crate::system::OwnProperty::new::<DecidedAgrees>(DecidedAgrees::NAME, DecidedAgrees::ABOUT)]
+        }
+    };
+    (@ assumptions) => {
+        fn assumptions(&self, cluster: &$crate::system::Cluster<'_>) -> $crate::system::Assumptions {
+            $crate::kit::provided::assume(cluster)
+        }
+    };
+    (@ peers) => {
+        fn assumptions(&self, cluster: &$crate::system::Cluster<'_>) -> $crate::system::Assumptions {
+            $crate::kit::assume_peers(cluster)
+        }
+        fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
+            $crate::kit::scenarios_with_peers()
+        }
+    };
+    (@ bugs $($mistake:ident $(= $name:literal)?),* $(; $own:expr)?) => {
+        fn bugs(&self) -> &'static [$crate::system::PlantedBug] {
+            let listed = [$(($crate::kit::Mistake::$mistake, None $(.or(Some($name)))?)),*];
+            let mistakes = $crate::kit::provided::list_mistakes(&listed, &self.log_properties());
+            [&mistakes[..] $(, $own)?].concat().leak()
+        }
+    };
+}
+
+/// Returns the kit's assumptions for a library that needs at least two nodes.
+pub fn assume_peers(cluster: &Cluster<'_>) -> Assumptions {
+    let (assumption, remedy) = ("there are at least two nodes", "set `cluster.nodes` to 2 or more");
+    provided::assume(cluster).require(cluster.founders() >= 2, "cluster.nodes", assumption, remedy)
+}
+
+/// Returns the [generic scenarios](crate::scenario::FOR_ANY_SYSTEM) without their clusters of one node.
+pub fn scenarios_with_peers() -> Vec<(&'static str, &'static str)> {
+    let with_peers = |text: &str| &*text.replace("nodes = [1, ", "nodes = [").leak();
+    let generic = crate::scenario::FOR_ANY_SYSTEM.iter();
+    generic.map(|(name, text)| (*name, with_peers(text))).collect()
+}
+
+/// Implements [`System::can_do_without`](crate::system::System::can_do_without), whose arguments it takes, for majority
+/// quorums that change. A majority must remain of each configuration that a node has `held`, and of each set of voters
+/// that an operator has asked for. No node may be lost if the scenario scripts a change.
+pub fn can_lose<P: Process>(
+    lost: &BTreeSet<NodeId>,
+    all: &Survivors<'_, P>,
+    (asked, scripted): (&BTreeSet<Vec<u16>>, &[Operation]),
+    held: impl Fn(&P) -> Vec<Members>,
+) -> bool {
+    let voter_sets = |process| {
+        let sets = held(process).into_iter().flat_map(|held| [held.voters, held.outgoing]);
+        let sets = sets.filter(|voters| !voters.is_empty());
+        sets.map(|voters| voters.into_iter().map(|node| node as u16).collect::<Vec<_>>())
+    };
+    // Where one node founds the cluster, only that node knows of it until the first entry is replicated.
+    let mut left = all.up().filter(|(node, _)| !lost.contains(node));
+    let is_founded = left.any(|(_, process)| voter_sets(process).next().is_some());
+    let mut sets = all
+        .up()
+        .flat_map(|(_, process)| voter_sets(process))
+        .chain(asked.clone());
+    is_founded
+        && !scripted.iter().any(Operation::changes_members)
+        && sets.all(|voters| 2 * lost.iter().filter(|node| voters.contains(&node.0)).count() < voters.len())
+}

@@ -1,0 +1,174 @@
+//! Raft's persistent state on disk, and the reports of it that the checkers need.
+
+use super::{Change, Journal, MemoryLog, Mistake, Options, Storable, encode};
+use crate::logbook::{LogWrite, Logbook, RecoveredState, Role};
+use checker::properties::Observation;
+use simulator::{Context, DiskImage, NodeId, SyncToken};
+
+/// What a message says of its sender's vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Vote {
+    /// The sender has voted for itself in this term, and asks for the receiver's vote.
+    Requested(u64),
+    /// The sender votes for the receiver in this term.
+    Granted(u64),
+}
+
+/// A [`Journal`] of [`Change`]s, which tells its [`Logbook`] what the node holds in memory, what has become durable,
+/// and which votes leave. `T` is the receipt of a batch, as in a journal.
+#[derive(Clone)]
+pub struct DurableLog<P: Storable, T = ()> {
+    /// The node's logbook. Roles, the commit index and configurations are the caller's to report.
+    pub book: Logbook,
+    journal: Journal<Change<P>, P::Message, (Vec<LogWrite>, T)>,
+    /// The changes that are not written yet, and the reports of those that are in no batch yet.
+    staged: Vec<Change<P>>,
+    reports: Vec<LogWrite>,
+    mistake: Option<Mistake>,
+}
+
+impl<P: Storable, T> DurableLog<P, T> {
+    /// Opens the log at boot, and returns it with the state that survived. `founding` is the snapshot that this node's
+    /// log begins with, if the library needs one: see [`System::founded_at`](crate::system::System::founded_at).
+    #[track_caller]
+    pub fn recover(
+        image: &DiskImage<'_>,
+        founding: Option<P::Snapshot>,
+        options: &Options,
+        ctx: &mut Context<'_, P>,
+    ) -> (Self, MemoryLog<P>) {
+        let (journal, changes) = Journal::recover(image, options);
+        let mut memory = MemoryLog::new(founding);
+        changes.iter().for_each(|change| memory.apply(change));
+        let (hard, snapshot) = (memory.hard(), memory.covered());
+        let entries = memory.entries_from(snapshot.index + 1).unwrap_or_default();
+        let found = RecoveredState {
+            term: hard.term,
+            vote: hard.vote.map(|node| node.0.into()),
+            snapshot,
+            entries: entries.iter().map(P::mark).collect(),
+            commit: hard.commit,
+        };
+        let log = Self {
+            book: Logbook::new(found, ctx).with_founders(options.founders),
+            journal,
+            staged: Vec::new(),
+            reports: Vec::new(),
+            mistake: options.mistake,
+        };
+        (log, memory)
+    }
+
+    /// Reports that the node's log has changed in memory, and keeps the change for the next [`flush`](Self::flush).
+    /// Report the role and term first. If the library reads from a [`MemoryLog`], apply the change there too.
+    #[track_caller]
+    pub fn stage(&mut self, mut change: Change<P>, ctx: &mut Context<'_, P>) {
+        let vote = |vote: Option<NodeId>| vote.map(|node| node.0.into());
+        let report = LogWrite {
+            hard: change.hard().map(|hard| (hard.term, vote(hard.vote))),
+            installed: change.snapshot.as_ref().map(P::last_covered),
+            entries: change.entries.iter().map(P::mark).collect(),
+        };
+        if let Some(last) = report.installed {
+            self.book.installed(last, ctx);
+        }
+        self.book.appended(&report.entries, ctx);
+        self.reports.push(report);
+        // A driver that makes one of these mistakes believes in the report all the same.
+        match self.mistake {
+            Some(Mistake::TermForgotten) => change.hard = None,
+            Some(Mistake::VoteForgotten) => change.hard = change.hard.map(|(term, _, commit)| (term, 0, commit)),
+            Some(Mistake::OwnEntriesForgotten) if self.book.role() == Role::Leader => change.entries.clear(),
+            Some(Mistake::SnapshotNotWritten) => change.snapshot = None,
+            _ => {}
+        }
+        if change.hard.is_some() || change.snapshot.is_some() || !change.entries.is_empty() {
+            self.staged.push(change);
+        }
+    }
+
+    /// Writes the staged changes, syncs them, and queues a batch behind them, as [`Journal::flush`] does.
+    #[track_caller]
+    pub fn flush(&mut self, messages: Vec<(NodeId, P::Message)>, receipt: T, ctx: &mut Context<'_, P>) {
+        self.write(ctx);
+        let until = self.journal.sync(ctx);
+        self.queue(until, messages, receipt, ctx);
+    }
+
+    /// Like [`flush`](Self::flush), for changes of which the library says that they need no sync. They are reported as
+    /// durable with the batches before them, so the checkers notice if a crash loses something that mattered.
+    #[track_caller]
+    pub fn defer(&mut self, messages: Vec<(NodeId, P::Message)>, receipt: T, ctx: &mut Context<'_, P>) {
+        self.write(ctx);
+        self.queue(SyncToken(0), messages, receipt, ctx);
+    }
+
+    /// Like [`Journal::release`], and reports that the batch's changes are durable.
+    pub fn release(&mut self, ctx: &mut Context<'_, P>) -> Option<T> {
+        let batch = self.journal.pop()?;
+        let (reports, receipt) = batch.receipt;
+        reports.into_iter().for_each(|report| self.book.durable(report));
+        self.send(batch.messages, ctx);
+        Some(receipt)
+    }
+
+    /// Sends messages that need not wait, and reports the votes among them.
+    pub fn send(&mut self, messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
+        for (to, message) in messages {
+            if let Some(vote) = P::find_vote(&message) {
+                let (term, candidate) = match vote {
+                    Vote::Requested(term) => (term, ctx.id().0.into()),
+                    Vote::Granted(term) => (term, to.0.into()),
+                };
+                self.book.note(Observation::VoteCast { term, candidate });
+            }
+            ctx.send(to, message);
+        }
+    }
+
+    /// Writes a snapshot that the node took itself. It needs no sync, because the entries are on the disk too. If the
+    /// library reads from a [`MemoryLog`], compact that as well.
+    #[track_caller]
+    pub fn compact(&mut self, snapshot: &P::Snapshot, ctx: &mut Context<'_, P>) {
+        let bytes = if ctx.tracing() { encode(snapshot).len() } else { 0 };
+        self.book.snapshot(P::last_covered(snapshot), bytes as u64, ctx);
+        let mut change = Change::new(None, Some(snapshot.clone()), Vec::new());
+        change.is_own = true;
+        self.staged.push(change);
+        self.write(ctx);
+    }
+
+    /// Returns whether no batch is left to release.
+    pub fn is_idle(&self) -> bool {
+        self.journal.is_idle()
+    }
+
+    /// Iterates over the receipts of the batches that are not released yet.
+    pub fn receipts(&self) -> impl Iterator<Item = &T> {
+        self.journal.receipts().map(|(_, receipt)| receipt)
+    }
+
+    /// Call this from `Process::on_sync`.
+    pub fn synced(&mut self, token: SyncToken) {
+        self.journal.synced(token);
+    }
+
+    /// Call this from `Process::on_sync_failed`. It restarts the node.
+    pub fn sync_failed(&mut self, token: SyncToken, ctx: &mut Context<'_, P>) {
+        self.journal.sync_failed(token, ctx);
+    }
+
+    #[track_caller]
+    fn write(&mut self, ctx: &mut Context<'_, P>) {
+        for change in self.staged.drain(..) {
+            self.journal.append(&change, ctx);
+        }
+    }
+
+    fn queue(&mut self, until: SyncToken, messages: Vec<(NodeId, P::Message)>, receipt: T, ctx: &mut Context<'_, P>) {
+        let reports = std::mem::take(&mut self.reports);
+        let early = self.journal.queue(until, messages, (reports, receipt));
+        self.send(early, ctx);
+    }
+}

@@ -1,0 +1,142 @@
+//! Parts for putting a consensus library under test, so that an adapter holds only what is its library's own. Each
+//! part works without the others.
+//!
+//! | part | what it does |
+//! |---|---|
+//! | [`Service`] | the state machine and its clients: sessions, waiting requests, reads at an index, snapshots |
+//! | [`Journal`] | records of any type on disk, and the messages that wait for their sync |
+//! | [`DurableLog`] | a journal of Raft's hard state, entries and snapshots, which reports to the checkers |
+//! | [`MemoryLog`] | what a durable log recovers, and the storage of a library that asks for one |
+//! | [`defaults!`] | the methods of [`System`](crate::system::System) that are alike for all libraries |
+//! | [`settings!`] | a struct of settings that scenarios can set |
+//! | [`Mistake`] | the usual mistakes of a driver, planted in these parts |
+//!
+//! A node's [`Process`] has [`Request`] and [`Response`] as its types, and [`Options`] in its configuration. With a
+//! Raft library, it calls the parts like this:
+//!
+//! | when | call |
+//! |---|---|
+//! | at boot | [`DurableLog::recover`] and [`Service::new`]; [`Service::restore`] if there is a snapshot |
+//! | a request arrives | [`Service::proposed`] or [`Service::read`] if the library takes it, else [`Service::refuse`] |
+//! | after each input | [`set_role`] on the log's `book`, [`DurableLog::stage`] with what to store, [`committed`], [`Service::apply`] for each committed entry, and [`DurableLog::flush`] with what to send |
+//! | a sync completes | [`DurableLog::synced`], or [`DurableLog::sync_failed`] |
+//! | after a flush or a sync | [`DurableLog::release`], until it returns `None` |
+//! | [a snapshot is due](Service::is_snapshot_due) | [`Service::snapshot`] and [`DurableLog::compact`] |
+//!
+//! Any other replicated log takes a [`Journal`] in place of the durable log, and applies entries with
+//! [`Service::execute`] and [`Service::decide`]. The guide's chapter "Testing a third-party crate" has a whole adapter.
+//!
+//! [`set_role`]: crate::logbook::Logbook::set_role
+//! [`committed`]: crate::logbook::Logbook::committed
+
+mod defaults;
+mod durable;
+mod journal;
+mod memory;
+#[doc(hidden)]
+pub mod provided;
+mod service;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+#[doc(inline)]
+pub use crate::{__kit_defaults as defaults, __kit_settings as settings};
+pub use defaults::{assume_peers, can_lose, scenarios_with_peers};
+pub use durable::{DurableLog, Vote};
+pub use journal::Journal;
+pub use memory::{Change, HardState, MemoryLog, Storable};
+pub use service::{Request, Response, Service, State};
+pub use settings::SNAPSHOT_EVERY;
+pub use simulator::trace::events::LogMark;
+
+use crate::scenario::SettingValue;
+use crate::system::Cluster;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use simulator::{Context, Duration, Process};
+
+crate::planted_bugs! {
+    /// A usual mistake of a driver, which the kit's parts make when `--bug` names it. A system lists those of the parts
+    /// that it uses, with `bugs` in [`defaults!`]. One that no sweep finds shows a gap in the scenarios.
+    ///
+    /// [`Journal`] makes the first two, [`DurableLog`] the first six, and [`Service`] the last four.
+    #[non_exhaustive]
+    pub enum Mistake {
+        SentBeforeSync = "sent-before-sync", "messages are sent before the state they depend on is durable", breaks "committed-durable";
+        SyncFailureIgnored = "sync-failure-ignored", "a sync that fails counts as done", breaks "committed-immutable";
+        TermForgotten = "term-forgotten", "term and vote are not written", breaks "monotonic-term";
+        VoteForgotten = "vote-forgotten", "the term is written and the vote is not", breaks "one-durable-vote";
+        OwnEntriesForgotten = "own-entries-forgotten", "a leader sends its entries and does not write them", breaks "committed-immutable";
+        SnapshotNotWritten = "snapshot-not-written", "a leader's snapshot is installed and not written", breaks "committed-immutable";
+        AnsweredBeforeCommit = "answered-before-commit", "a write is answered when it is proposed", breaks "linearizable";
+        ReadOnLeadersWord = "read-on-leaders-word", "a read is served without asking a quorum", breaks "linearizable";
+        ReadBeforeApplied = "read-before-applied", "a read is served before its read index is applied", breaks "linearizable";
+        SnapshotWithoutSessions = "snapshot-without-sessions", "a snapshot has the values but not the client sessions", breaks "linearizable";
+    }
+}
+
+/// What the kit's parts, and most libraries, need to know of a run. It can serve as a [`Process::Config`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The number of founding members, which are the nodes from `n0` on.
+    pub founders: u16,
+    /// The scenario's interval between heartbeats.
+    pub heartbeat: Duration,
+    /// The scenario's shortest election timeout.
+    pub election_min: Duration,
+    /// The scenario's longest election timeout.
+    pub election_max: Duration,
+    /// The setting [`SNAPSHOT_EVERY`], or 0 if the system does not declare it.
+    pub snapshot_every: u64,
+    /// The mistake that the parts make in this run.
+    pub mistake: Option<Mistake>,
+}
+
+impl Options {
+    /// Reads the options, in [`System::boot`](crate::system::System::boot).
+    pub fn of(cluster: &Cluster<'_>) -> Self {
+        let (times, node) = (&cluster.scenario.cluster, cluster.node.map_or(0, |node| node.0));
+        Self {
+            founders: cluster.founders(),
+            heartbeat: Duration(times.heartbeat_ns),
+            election_min: Duration(times.election.min_ns),
+            election_max: Duration(times.election.max_ns),
+            snapshot_every: match cluster.scenario.setting_of(node, SNAPSHOT_EVERY.name) {
+                Some(SettingValue::Number(entries)) => entries,
+                _ => 0,
+            },
+            mistake: Mistake::of(cluster),
+        }
+    }
+
+    /// Draws an election timeout from the node's random stream.
+    pub fn draw_election_timeout<P: Process>(&self, ctx: &mut Context<'_, P>) -> Duration {
+        Duration(self.election_min.0 + ctx.random() % (self.election_max.0 - self.election_min.0 + 1))
+    }
+}
+
+/// Encodes a value, such as a command or a [`State`], for a library that replicates bytes.
+///
+/// # Panics
+/// Panics if `postcard` cannot serialize the value.
+#[track_caller]
+pub fn encode(value: &impl Serialize) -> Vec<u8> {
+    match postcard::to_allocvec(value) {
+        Ok(bytes) => bytes,
+        Err(error) => panic!("a value cannot be encoded: {error}"),
+    }
+}
+
+/// Decodes what [`encode`] returned.
+///
+/// # Panics
+/// Panics if the bytes are not those of a `T`.
+#[track_caller]
+pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> T {
+    match postcard::from_bytes(bytes) {
+        Ok(value) => value,
+        Err(error) => panic!("{} bytes cannot be decoded: {error}", bytes.len()),
+    }
+}
