@@ -39,7 +39,7 @@ impl Process for Talker {
 
     fn on_timer(&mut self, ctx: &mut Context<'_, Self>) {
         (0..self.records).for_each(|_| ::log::warn!(target: "talker", "{self}"));
-        ctx.trace("between", || ());
+        ctx.trace("crash", || ());
         let _span = ::tracing::info_span!("tick", node = ctx.id().0).entered();
         ::tracing::trace!(target: "talker", view = 3, "{self}");
     }
@@ -94,6 +94,31 @@ fn records_go_to_their_event_and_untraced_worlds_format_none() {
     assert_eq!(
         [elsewhere, between_steps],
         [(traced.digest(), traced.last_event(), 0); 2]
+    );
+}
+
+#[test]
+fn state_rides_on_the_event_that_was_handled_and_not_on_its_effects() {
+    let mut world = create_world(0, true);
+    let node = NodeId(0);
+    world.show_state(node, |talker| [talker.records]);
+    world.step();
+    world.show_state(node, |talker| [talker.records + 1]);
+    world.show_state(node, |_| -> u8 { panic!("the node has handled nothing since") });
+    let describe = |event: &TraceEvent| {
+        let update = event.state_update().unwrap_or_default();
+        let changes: String = update.changes.iter().map(ToString::to_string).collect();
+        format!("{} {} {changes}", event.kind, update.is_fresh)
+    };
+    let events: Vec<String> = world.take_trace().iter().map(describe).collect();
+    assert_eq!(
+        events,
+        [
+            "boot true ",
+            "boot false ",
+            "timer false state: [0] → [1]",
+            "own:crash false "
+        ]
     );
 }
 
