@@ -81,6 +81,10 @@ impl ExactlyOnce {
                 "effect-lost",
                 format!("took it for a duplicate, although that entry has executed it; n{other} processed it first"),
             ),
+            _ if reply != answer && other == step.node => (
+                "answer-differs",
+                "gave a different answer than the first time".to_owned(),
+            ),
             _ if reply != answer => (
                 "answer-differs",
                 format!("gave a different answer than n{other} gave the first time"),

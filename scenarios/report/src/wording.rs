@@ -12,6 +12,12 @@ use squall_engine::system::PlantedBug;
 /// Decimal numbers from this length on are a saturated sum, a raw hash or a time in nanoseconds.
 const DIGITS_ABSURD: usize = 10;
 
+/// The same for a story, which quotes the system's messages. Their identifiers may pack a count above 32 bits.
+const DIGITS_ABSURD_IN_STORY: usize = 13;
+
+/// How the largest integers begin, in whatever unit they are shown.
+const SATURATED: [&str; 3] = ["1844674407", "9223372036", "4294967295"];
+
 /// Runs a failing seed, and returns each flaw of its message, its details and its story, with the words around it.
 ///
 /// # Panics
@@ -42,22 +48,21 @@ pub fn find_flaws_of_run(scenario: &Scenario, seed: u64, bug: Option<&'static Pl
     for property in checker::properties::PROPERTIES {
         story = story.replace(property.source, "");
     }
-    let texts = [
-        ("message", &failure.message),
-        ("details", &failure.details),
-        ("story", &story),
-    ];
-    let flaws = texts
-        .into_iter()
-        .flat_map(|(part, text)| find_flaws(text).into_iter().map(move |flaw| format!("{part}: {flaw}")));
-    flaws.collect()
+    let mut flaws = find_flaws(&format!("{} {}", failure.message, failure.details));
+    let of_story = scan(&story, DIGITS_ABSURD_IN_STORY);
+    flaws.extend(of_story.iter().map(|flaw| format!("in the story, {flaw}")));
+    flaws
 }
 
 /// Returns each flaw of a text, with the words around it.
 pub fn find_flaws(text: &str) -> Vec<String> {
+    scan(text, DIGITS_ABSURD)
+}
+
+fn scan(text: &str, digits_absurd: usize) -> Vec<String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let flaw_at = |at: usize| {
-        let flaw = judge(words[at], words.get(at + 1).copied().unwrap_or_default())?;
+        let flaw = judge(words[at], words.get(at + 1).copied().unwrap_or_default(), digits_absurd)?;
         let around = words[at.saturating_sub(4)..words.len().min(at + 5)].join(" ");
         Some(format!("{flaw} in `{around}`"))
     };
@@ -69,7 +74,7 @@ fn squeeze(text: &str) -> String {
 }
 
 /// Returns what is wrong with a word, given the next one.
-fn judge(word: &str, next: &str) -> Option<&'static str> {
+fn judge(word: &str, next: &str, digits_absurd: usize) -> Option<&'static str> {
     let names = || word.split(|c: char| !c.is_alphanumeric());
     let is_capitalised = |name: &str| name.starts_with(char::is_uppercase);
     let is_camel_case = |name: &str| {
@@ -104,7 +109,8 @@ fn judge(word: &str, next: &str) -> Option<&'static str> {
     let mut wholes = wholes.filter_map(|number| number.split('.').next());
     let is_absurd = |number: &str| {
         let digits = number.trim_end_matches(['n', 'u', 'm', 's']);
-        digits.len() >= DIGITS_ABSURD && digits.bytes().all(|digit| digit.is_ascii_digit()) || number == "n65535"
+        let is_large = digits.len() >= digits_absurd || SATURATED.iter().any(|start| digits.starts_with(start));
+        is_large && digits.bytes().all(|digit| digit.is_ascii_digit()) || number == "n65535"
     };
     wholes.any(is_absurd).then_some("an absurd number")
 }

@@ -15,7 +15,11 @@ fn no_failure_of_a_planted_bug_holds_debug_output_or_an_absurd_number() {
         assert!(!rows.is_empty(), "add a failing seed of {} to wording.txt", bug.id);
         for row in rows {
             let builtin = raft_kv::find(row[1]).unwrap();
-            let scenario = parse(builtin.name, builtin.text, &[], &raft_kv::known()).unwrap();
+            let overrides = row[3..].iter().filter_map(|set| set.split_once('='));
+            let overrides: Vec<_> = overrides
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .collect();
+            let scenario = parse(builtin.name, builtin.text, &overrides, &raft_kv::known()).unwrap();
             let found = find_flaws_of_run(&scenario, row[2].parse().unwrap(), Some(bug));
             flaws.extend(found.iter().map(|flaw| format!("{}: {flaw}", row.join(" "))));
         }

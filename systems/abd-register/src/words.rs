@@ -52,5 +52,10 @@ fn describe(tag: Tag) -> String {
         boot,
         operation,
     } = tag;
+    if number == 0 {
+        return "initial value".to_owned();
+    }
+    // The upper half repeats the boot.
+    let operation = operation as u32;
     format!("version {number} (operation {operation} of n{node} in its boot {boot})")
 }

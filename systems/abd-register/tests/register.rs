@@ -40,6 +40,7 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
     let mut storm = storm();
     // One check at the end gives the same verdict for less. The other tests check online.
     storm.expect.online = false;
+    let mut told = std::collections::BTreeSet::new();
     for bug in info().bugs {
         let options = RunOptions {
             bug: Some(bug),
@@ -50,7 +51,11 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
         let expected = ["linearizable/register", "tags-grow/older"];
         assert!(expected.contains(&failure.signature.as_str()), "{}: {failure}", bug.id);
         assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);
-        let flaws = squall::wording::find_flaws_of_run(&storm, seed, Some(bug));
+        // A story costs more than the search, so only the first of each signature is read.
+        let flaws = match told.insert(failure.signature) {
+            true => squall::wording::find_flaws_of_run(&storm, seed, Some(bug)),
+            false => squall::wording::find_flaws(&format!("{} {}", failure.message, failure.details)),
+        };
         assert!(flaws.is_empty(), "{}: {}", bug.id, flaws.join("\n"));
     }
 }

@@ -27,6 +27,7 @@ fn it_serves_every_model_in_every_scenario_for_any_system() {
 #[test]
 fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
     let storm = parsed("storm.toml", include_str!("storm.toml"), &[]);
+    let mut told = std::collections::BTreeSet::new();
     for bug in info().bugs {
         let options = RunOptions {
             bug: Some(bug),
@@ -36,7 +37,11 @@ fn each_mutant_is_found_and_the_code_without_it_passes_the_same_seed() {
         let (seed, failure) = found.unwrap_or_else(|| panic!("`{}` is not found in 300 seeds", bug.id));
         assert_eq!(Some(failure.property.as_str()), bug.breaks, "{}: {failure}", bug.id);
         assert_eq!(run(&storm, seed, RunOptions::default()).failure, None, "{}", bug.id);
-        let flaws = squall::wording::find_flaws_of_run(&storm, seed, Some(bug));
+        // A story costs more than the search, so only the first of each signature is read.
+        let flaws = match told.insert(failure.signature) {
+            true => squall::wording::find_flaws_of_run(&storm, seed, Some(bug)),
+            false => squall::wording::find_flaws(&format!("{} {}", failure.message, failure.details)),
+        };
         assert!(flaws.is_empty(), "{}: {}", bug.id, flaws.join("\n"));
     }
 }
