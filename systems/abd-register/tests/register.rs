@@ -133,6 +133,7 @@ fn a_mutant_fails_a_property_test_and_is_kept() {
     let failure = squall::check_seeds!(check, 64).unwrap_err();
     assert!(failure.contains("linearizable/register"), "{failure}");
     assert!(check.kept().unwrap_err().contains("kept from before"));
+    assert_eq!(check.skip_property("linearizable").kept(), Ok(()));
 }
 
 #[test]

@@ -198,10 +198,13 @@ impl Check {
         for path in paths.into_iter().filter(is_json) {
             let shown = path.display();
             let text = fs::read_to_string(&path).map_err(|error| format!("{shown}: cannot be read: {error}"))?;
-            let capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
+            let mut capsule = Capsule::parse("the capsule", &text).map_err(|error| format!("{shown}: {error}"))?;
             if capsule.origin.scenario != self.name {
                 continue;
             }
+            // A capsule may be older than the decision to skip the property that it breaks.
+            let checked = &self.scenario.expect.properties;
+            capsule.scenario.expect.properties.retain(|name| checked.contains(name));
             let ended = self.watch(&format!("the capsule {shown}"), move || {
                 capsule.run(RunOptions::default()).failure
             });
