@@ -16,7 +16,7 @@ use squall_report::explanation::{LAST, render_columns, render_story, sentences};
 use squall_report::when::WhenResult;
 use squall_search::forks::{self, ForkBudget, ForkObserver, ForkSource};
 use squall_search::store::rerun;
-use squall_story::explain::{self, NoSuchEvent, Question, Sentence};
+use squall_story::explain::{self, Explanation, NoSuchEvent, Question, Reported, Sentence};
 use squall_story::timeline::Timeline;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -93,12 +93,17 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         last: args.last.into(),
     };
     let explanation = explain::explain(&timeline, question).map_err(|error| refuse_event("--at", &error))?;
-    output::result(global, &explanation, || {
+    let reported = explain::collect_reported(&timeline, &explanation);
+    let document = ExplainResult {
+        explanation: &explanation,
+        reported: &reported,
+    };
+    output::result(global, &document, || {
         let columns = render_columns(&explanation.columns, args.legend, layout());
         if args.columns {
             columns
         } else {
-            render_story(&explanation, &trace.header, layout()) + &columns
+            render_story(&explanation, &reported, &trace.header, layout()) + &columns
         }
     })?;
     Ok(exit::PASSED)
@@ -143,6 +148,15 @@ fn explain_when(args: &ExplainArgs, timeline: &Timeline<'_>, global: &Global) ->
 
 fn refuse_event(option: &str, error: &NoSuchEvent) -> CliError {
     CliError::Usage(format!("{option}: {error}"))
+}
+
+/// The JSON output of `squall explain`.
+#[derive(Debug, Serialize)]
+struct ExplainResult<'e> {
+    #[serde(flatten)]
+    explanation: &'e Explanation,
+    #[serde(flatten)]
+    reported: &'e Reported,
 }
 
 /// The JSON output of `squall explain --why`.

@@ -7,7 +7,7 @@ use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, hanging, indented, wrapped};
 use squall_engine::capsule::Capsule;
-use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Sentence};
+use squall_story::explain::{self, Columns, Explanation, NodeSummary, Question, Reported, Sentence};
 use squall_story::timeline::{Timeline, seconds};
 use std::fmt::Write as _;
 use std::iter::once;
@@ -24,13 +24,16 @@ pub(crate) const SHRUNK: &str = "shrunk";
 /// Renders the explanation of a trace as plain text for a file.
 pub fn plain_text(trace: &Trace, layout: Layout) -> String {
     let question = Question { at: None, last: LAST };
-    let explanation = explain::explain(&Timeline::new(trace), question).expect("no event was asked for");
-    let whole = render_story(&explanation, &trace.header, layout) + &render_columns(&explanation.columns, true, layout);
+    let timeline = Timeline::new(trace);
+    let explanation = explain::explain(&timeline, question).expect("no event was asked for");
+    let reported = explain::collect_reported(&timeline, &explanation);
+    let whole = render_story(&explanation, &reported, &trace.header, layout)
+        + &render_columns(&explanation.columns, true, layout);
     strip_str(&whole).to_string()
 }
 
 /// Renders an explanation up to the heading of its columns.
-pub fn render_story(explanation: &Explanation, header: &TraceHeader, layout: Layout) -> String {
+pub fn render_story(explanation: &Explanation, reported: &Reported, header: &TraceHeader, layout: Layout) -> String {
     let mut text = head(explanation, header, layout);
     if let Some(moment) = &explanation.moment {
         let _ = writeln!(
@@ -40,6 +43,7 @@ pub fn render_story(explanation: &Explanation, header: &TraceHeader, layout: Lay
             moment.seq
         );
         text += &nodes(explanation, layout);
+        text += &render_state(explanation, reported, layout);
         text += &indented(&hanging(&explanation.remarks.join("\n"), layout.width - 2), 2);
     }
     let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
@@ -131,7 +135,7 @@ fn tables(columns: &[Vec<String>], left: usize, width: usize) -> String {
     (1..shown[0].len()).for_each(|number| table.row(row(number)));
     match rest {
         [] => table.text(),
-        _ => table.text() + "\n" + &tables(&[&shown[..1], rest].concat(), 1, width),
+        _ => table.text() + "\n" + &tables(&[&shown[..1], rest].concat(), left.saturating_sub(count) + 1, width),
     }
 }
 
@@ -195,6 +199,23 @@ fn nodes(explanation: &Explanation, layout: Layout) -> String {
     tables(&columns, if tells.log { 3 } else { 2 }, layout.width)
 }
 
+/// Renders the state that the system shows of each node, as a table of its own.
+fn render_state(explanation: &Explanation, reported: &Reported, layout: Layout) -> String {
+    if reported.state.is_empty() {
+        return String::new();
+    }
+    let names = explanation.nodes.iter().map(|node| format!("  {}", node.node));
+    let mut columns = vec![once("  node".to_owned()).chain(names).collect::<Vec<_>>()];
+    for column in &reported.state {
+        let cells = column
+            .cells
+            .iter()
+            .map(|cell| cell.as_deref().unwrap_or("–").to_owned());
+        columns.push(once(column.name.clone()).chain(cells).collect());
+    }
+    format!("\n{}", tables(&columns, columns.len(), layout.width))
+}
+
 /// Truncates `text` to at most `most` characters at a word boundary.
 fn cut(text: &str, most: usize) -> String {
     if text.chars().count() <= most {
@@ -213,7 +234,11 @@ pub fn sentences(sentences: &[Sentence], layout: Layout) -> String {
     let indent = times + seqs + places + 9;
     let mut text = String::new();
     for one in sentences {
-        let lines = wrapped(&one.text, layout.width.saturating_sub(indent).max(40));
+        let room = layout.width.saturating_sub(indent).max(40);
+        let parts = one.split_parts();
+        let mut lines = wrapped(parts[0], room);
+        // The changes of state and each log record begin a line.
+        lines.extend(hanging(&parts[1..].join("\n"), room).lines().map(str::to_owned));
         let _ = writeln!(
             text,
             "  {DIM}{:>times$}  #{:<seqs$}{DIM:#}  {:<places$}  {}",

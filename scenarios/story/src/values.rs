@@ -5,6 +5,7 @@
 //! at the top is still named.
 
 use serde_json::{Map, Value};
+use squall_base::text::counted;
 
 /// How much of a value is shown.
 #[derive(Clone, Copy, Debug)]
@@ -16,10 +17,11 @@ struct Detail {
 }
 
 /// The levels of detail that are tried, fullest first.
-const DETAILS: [Detail; 4] = [
+const DETAILS: [Detail; 5] = [
     Detail { items: 12, depth: 6 },
     Detail { items: 3, depth: 4 },
     Detail { items: 1, depth: 3 },
+    Detail { items: 1, depth: 2 },
     Detail { items: 1, depth: 1 },
 ];
 
@@ -69,19 +71,48 @@ fn render(value: &Value, detail: Detail) -> String {
     };
     match value {
         Value::Null => "none".to_owned(),
+        Value::String(text) if text == "None" => "none".to_owned(),
         Value::String(text) => render_string(text),
         // The largest number stands for "never" or "no limit", and its twenty digits say nothing.
         Value::Number(number) if number.as_u64() == Some(u64::MAX) => "max".to_owned(),
         Value::Number(_) | Value::Bool(_) => value.to_string(),
         Value::Array(items) if items.is_empty() => "empty".to_owned(),
+        // A few numbers, such as the members of a view, are shorter than their count.
+        Value::Array(items) if items.len() <= 3 && items.iter().all(Value::is_number) => {
+            format!("[{}]", abridge(items, 3, |item| render(item, inner)))
+        }
         Value::Array(items) if inner.depth == 0 => {
-            format!("[{}]", squall_base::text::counted(items.len() as u64, "item"))
+            format!("[{}]", counted(items.len() as u64, "item"))
         }
         Value::Array(items) => format!("[{}]", render_items(items, inner)),
         Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
         Value::Object(fields) if is_operation(fields) => crate::timeline::operations::asked(value),
-        Value::Object(_) if inner.depth == 0 => "(…)".to_owned(),
+        // The name of a variant needs no brackets, and is worth keeping at any depth.
+        Value::Object(fields)
+            if fields.len() == 1 && fields.keys().all(|name| name.starts_with(char::is_uppercase)) =>
+        {
+            render_fields(fields, detail)
+        }
+        Value::Object(fields) if inner.depth == 0 => summarize(fields, inner),
         Value::Object(fields) => format!("({})", render_fields(fields, inner)),
+    }
+}
+
+/// Describes a map by its size, and a struct by the fields that have no parts.
+fn summarize(fields: &Map<String, Value>, detail: Detail) -> String {
+    if fields.keys().all(|name| name.parse::<i128>().is_ok()) {
+        return format!("({})", counted(fields.len() as u64, "item"));
+    }
+    let is_simple = |(_, value): &(&String, &Value)| !value.is_object() && !value.is_array();
+    let simple: Map<String, Value> = fields
+        .iter()
+        .filter(is_simple)
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
+    match render_fields(&simple, detail) {
+        told if simple.len() == fields.len() => format!("({told})"),
+        told if told.is_empty() => "(…)".to_owned(),
+        told => format!("({told}, …)"),
     }
 }
 
@@ -170,6 +201,6 @@ mod tests {
             describe_parts(&message, 60),
             "view 2, log [… 499 more, (op 500, view 1)], tail [7]"
         );
-        assert_eq!(describe(&message, 5), "(…)");
+        assert_eq!(describe(&message, 15), "(view 2, …)");
     }
 }

@@ -329,6 +329,7 @@ impl Told<'_> {
                     wrong.push(format!("explain at {until}: {remark:?}, and {leaders:?} lead"));
                 }
             }
+            wrong.extend(wrong_origin(remark, &held));
             if remark.contains(" of term ") && remark.contains("entry") {
                 if self.report.failure.is_none() {
                     wrong.push(format!("a divergence of a run that passed: {remark}"));
@@ -592,6 +593,26 @@ fn wrong_ingredients(told: &Explanation, held: &[Option<&ObservedNode>]) -> Vec<
         }
     }
     wrong
+}
+
+/// Returns a discrepancy if a remark about a leader's first commit, or about the snapshot behind a state, is false.
+fn wrong_origin(remark: &str, held: &[Option<&ObservedNode>]) -> Option<String> {
+    let number = |text: &str| text.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u64>().ok();
+    let node = number(remark.strip_prefix('n')?)?;
+    let core = held.get(node as usize)?.as_ref()?.core.as_ref()?;
+    let after = |words: &str| number(remark.split_once(words)?.1);
+    let holds = match (
+        after("its own term, which begins at entry "),
+        after("a snapshot up to entry "),
+    ) {
+        (Some(first), _) => {
+            let is_own = |index: u64| core.term_at(index) == Some(core.term);
+            core.role == "leader" && core.commit < first && is_own(first) && !is_own(first - 1)
+        }
+        (_, Some(index)) => core.snapshot >= index && core.applied >= index,
+        _ => true,
+    };
+    (!holds).then(|| format!("{remark:?} is not so"))
 }
 
 /// Parses a cut's label into the links between nodes that it cuts.

@@ -40,6 +40,21 @@ fn a_failure_is_told_in_the_words_of_views() {
     ] {
         assert!(told.contains(said), "{said}: {told}");
     }
+    // The new primary goes wrong when the last node joins: it keeps its own empty state, though others report more.
+    let json = printed(&["explain", trace, "--format", "json"]);
+    let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
+    for said in [
+        "state (position 128, view 4",
+        "is now installing",
+        "state.view 0 → 8",
+        "state.position",
+    ] {
+        assert!(told.contains(said), "{said}: {told}");
+    }
+    assert!(
+        json.contains(r#""path": "state.view""#) && json.contains(r#""reported": ["#),
+        "{json}"
+    );
     for word in ["leader", "leads", "follower", "vote", "term ", "entries"] {
         assert!(!ran.contains(word) && !told.contains(word), "{word}: {ran}{told}");
     }

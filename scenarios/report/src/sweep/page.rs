@@ -271,7 +271,14 @@ fn explanation(story: &str) -> String {
     let (steps, after) = rest.split_once("\n\n").unwrap_or((rest, ""));
     let mut list = String::new();
     for line in steps.lines() {
-        list += if line.starts_with(CONTINUED) { " " } else { "<li>" };
+        let is_part = ["state: ", "log: "]
+            .iter()
+            .any(|lead| line.trim_start().starts_with(lead));
+        list += match line.starts_with(CONTINUED) {
+            true if is_part => "<br>",
+            true => " ",
+            false => "<li>",
+        };
         list += &escape(line.trim());
     }
     format!(

@@ -7,12 +7,14 @@
 use super::evidence::Evidence;
 use super::ingredients;
 use super::narrative::{Involved, last_hops};
+use super::own_clues;
 use super::past::Past;
 use super::phrases;
 use super::steps::listed;
-use super::suspects::{Suspects, has_text};
+use super::suspects::has_text;
 use crate::timeline::Row;
 use serde_json::Value;
+use simulator::trace::events::Violated;
 use std::collections::BTreeSet;
 
 /// The maximum number of a node's steps that are searched for a suspect, counted from the explained one.
@@ -22,14 +24,8 @@ const REPLIES_MAX: usize = 4;
 /// The number of hops by which a value is followed back from the step that took it in.
 const VALUE_HOPS: usize = 2;
 
-/// Collects the clues. `cast` holds the nodes involved, and `told` the steps that the story has so far.
-pub(crate) fn find(
-    past: Past<'_>,
-    suspects: &Suspects,
-    named: &Involved,
-    cast: &BTreeSet<usize>,
-    told: &BTreeSet<Row>,
-) -> Evidence {
+/// Collects the clues. `cast` holds the nodes involved.
+pub(crate) fn find(past: Past<'_>, named: &Involved, cast: &BTreeSet<usize>) -> Evidence {
     let mut found = Evidence::default();
     let root = past.scene.units.root(past.focus);
     found.add(repetition(past, root));
@@ -37,21 +33,19 @@ pub(crate) fn find(
     for &node in cast {
         found.events.extend(lost_writes(past, node));
     }
-    let is_known =
-        |violated: &simulator::trace::events::Violated| !ingredients::of_property(&violated.property).is_empty();
+    let is_known = |violated: &Violated| !ingredients::of_property(&violated.property).is_empty();
     if past.is_failure() && !past.scene.violated.as_ref().is_some_and(is_known) {
         found.events.extend(precedent(past, root));
     }
-    // The reports of a replicated log say more than its messages do, and `narrative` has followed them.
-    if past.scene.tells.log {
-        return found;
-    }
+    // A wrong answer is noticed at the client, and is the fault of the node that sent it.
+    let culprit = past.node_of(root).or_else(|| past.peer_of(root));
     for &node in cast {
-        let is_named = named.nodes.contains(&node);
-        found.events.extend(follow_suspects(past, suspects, node, is_named));
-    }
-    for &step in told.iter().filter(|step| **step <= past.focus) {
-        found.events.extend(other_replies(past, step));
+        let is_named = culprit == Some(node) || past.is_failure() && named.nodes.contains(&node);
+        found.add([own_clues::find(past, node, culprit == Some(node))]);
+        // The reports of a replicated log say more than its messages do, and `narrative` has followed them.
+        if !past.scene.tells.log {
+            found.events.extend(follow_suspects(past, node, is_named));
+        }
     }
     found
 }
@@ -141,7 +135,8 @@ fn lost_writes(past: Past<'_>, node: usize) -> Vec<Row> {
 
 /// Returns the steps in which a node first heard of each suspect text and, if the violation names the node, the last
 /// steps whose messages had a suspect number.
-fn follow_suspects(past: Past<'_>, suspects: &Suspects, node: usize, is_named: bool) -> Vec<Row> {
+fn follow_suspects(past: Past<'_>, node: usize, is_named: bool) -> Vec<Row> {
+    let suspects = &past.scene.units.suspects;
     let arrivals = past.latest(node, &["deliver", "request"]).take(SEARCHED_MAX);
     let content = |row: Row| Some((row, past.event(row).fields.value("message")?));
     let arrivals: Vec<(Row, Value)> = arrivals.filter_map(content).collect();
@@ -173,15 +168,30 @@ fn find_request(past: Past<'_>, root: Row) -> Option<Row> {
 }
 
 /// If this step handles a reply, returns the earlier replies to the same broadcast, which complete its quorum.
-fn other_replies(past: Past<'_>, root: Row) -> Vec<Row> {
-    let broadcast = |arrival: Row| Some(past.scene.units.root(find_request(past, arrival)?));
-    let Some((node, asked)) = past.node_of(root).zip(broadcast(root)) else {
+pub(crate) fn other_replies(past: Past<'_>, root: Row) -> Vec<Row> {
+    let Some((node, request)) = past.node_of(root).zip(find_request(past, root)) else {
         return Vec::new();
     };
-    let arrivals = past
-        .until(root)
-        .latest(node, &["deliver"])
-        .take_while(|row| *row > asked);
-    let others = arrivals.filter(|row| *row != root && broadcast(*row) == Some(asked));
-    others.take(REPLIES_MAX).collect()
+    let (units, field) = (&past.scene.units, |row: Row, name| past.event(row).fields.value(name));
+    let arrivals = past.until(root).latest(node, &["deliver"]);
+    let alike = arrivals
+        .take_while(|row| *row > units.root(request))
+        .filter(|row| *row != root && field(*row, "type") == field(root, "type"));
+    let replies = alike.filter_map(|row| Some((row, find_request(past, row)?)));
+    let replies: Vec<(Row, Row)> = replies
+        .filter(|(_, sent)| units.root(*sent) == units.root(request))
+        .collect();
+    // One step may broadcast many requests, such as one per slot. If none is the same, each peer got its own version.
+    let is_same = |sent: Row| field(sent, "message") == field(request, "message");
+    let is_broadcast = units
+        .members(units.root(request))
+        .any(|row| row != request && past.event(row).kind == "send" && is_same(row));
+    let belongs =
+        |(row, sent): &(Row, Row)| is_same(*sent) || !is_broadcast && past.peer_of(*row) != past.peer_of(root);
+    replies
+        .into_iter()
+        .filter(belongs)
+        .map(|(row, _)| row)
+        .take(REPLIES_MAX)
+        .collect()
 }

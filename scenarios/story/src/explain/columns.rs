@@ -6,17 +6,19 @@ use super::{Row, Scene};
 use crate::timeline::Timeline;
 use crate::timeline::state::{DisplayStatus, NodeState, ReportedState, RoleName};
 use serde::Serialize;
+use simulator::TraceEvent;
 use simulator::trace::events::TracedRole;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The marks and their meanings.
-const MARKS: [(char, &str); 9] = [
+const MARKS: [(char, &str); 10] = [
     ('^', "role"),
     ('v', "vote"),
     ('+', "append"),
     ('-', "truncation"),
     ('=', "commit"),
     ('@', "snapshot"),
+    ('~', "change of its data"),
     ('o', "start"),
     ('!', "failure"),
     ('*', "anything else"),
@@ -60,7 +62,7 @@ pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], l
             scene
                 .units
                 .rows(*root)
-                .any(|row| mark(&timeline.events[row].kind).is_some())
+                .any(|row| mark(timeline.events[row], scene.tells).is_some())
         })
         .collect();
     let mut missing = vec![last; nodes];
@@ -74,7 +76,7 @@ pub(crate) fn columns(scene: &Scene<'_, '_>, focus: Option<Row>, told: &[Row], l
             continue;
         };
         let root = scene.units.root(row);
-        if missing[node] > 0 && mark(&timeline.events[row].kind).is_some() && seen.insert(root) {
+        if missing[node] > 0 && mark(timeline.events[row], scene.tells).is_some() && seen.insert(root) {
             chosen.insert(root);
             missing[node] -= 1;
         }
@@ -202,9 +204,9 @@ fn legend(tells: ReportedState, letters: &Letters, used: &BTreeSet<(String, Stri
 
 /// Returns the steps that changed a node, and the faults.
 pub(crate) fn changes(timeline: &Timeline<'_>, units: &Steps<'_, '_>) -> BTreeSet<Row> {
-    let events = timeline.events.iter().enumerate();
+    let (events, tells) = (timeline.events.iter().enumerate(), ReportedState::of(timeline));
     let changing = events.filter(|(_, event)| {
-        mark(&event.kind).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
+        mark(event, tells).is_some() || matches!(&*event.kind, "cut" | "mend" | "impair-links" | "restore")
     });
     changing.map(|(row, _)| units.root(row)).collect()
 }
@@ -225,7 +227,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
     };
     let kinds: BTreeMap<char, ()> = rows
         .iter()
-        .filter_map(|row| Some((mark(&timeline.events[*row].kind)?, ())))
+        .filter_map(|row| Some((mark(timeline.events[*row], scene.tells)?, ())))
         .collect();
     let marks: String = kinds.keys().collect();
     let marks = if marks.is_empty() { "*".to_owned() } else { marks };
@@ -235,7 +237,7 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
     // There is little room beside the columns, and the effect is more informative than the cause.
     let effects = scene.units.effects(root);
     let text = if effects.is_empty() {
-        sentence.text
+        scene.units.describe_changes(root).unwrap_or(sentence.text)
     } else {
         listed(&effects)
     };
@@ -248,9 +250,9 @@ fn line(scene: &Scene<'_, '_>, letters: &Letters, root: Row, used: &mut BTreeSet
     })
 }
 
-/// Returns the mark for an event kind that changes a node.
-fn mark(kind: &str) -> Option<char> {
-    Some(match kind {
+/// Returns the mark for an event that changes a node.
+fn mark(event: &TraceEvent, tells: ReportedState) -> Option<char> {
+    Some(match &*event.kind {
         "role" | "stand" => '^',
         "vote" => 'v',
         "append" => '+',
@@ -260,6 +262,9 @@ fn mark(kind: &str) -> Option<char> {
         "boot" | "restart" | "resume" => 'o',
         "violation" => '!',
         "crash" | "exit" | "pause" | "torn" | "lost" => '*',
+        _ if event.is_own() && event.node.is_some() => '*',
+        // The state of a replicated log changes with its commits, which have a mark already.
+        _ if !tells.log && event.state_update().is_some_and(|update| !update.changes.is_empty()) => '~',
         _ => return None,
     })
 }

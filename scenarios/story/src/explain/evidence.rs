@@ -74,7 +74,9 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
             Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
             Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
             Ingredient::Reads => {
-                found.add(reads::confirmation(past, node));
+                // If the step answers no read, the failure is about one that is waiting.
+                let waiting = || progress::unanswered(past, &BTreeSet::from([node]));
+                found.add(reads::confirmation(past, node).or_else(waiting));
                 found.add(past.nodes().filter_map(|peer| reads::premature_reply(past, node, peer)));
             }
             Ingredient::Votes => {

@@ -4,6 +4,7 @@
 use super::sentences::Sentence;
 use super::steps::Steps;
 use crate::timeline::{Row, Timeline, seconds};
+use simulator::TraceEvent;
 use std::collections::BTreeMap;
 
 /// The maximum number of steps in a round.
@@ -82,8 +83,8 @@ fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
 /// Summarizes a step without its numbers and names.
 fn shape(timeline: &Timeline<'_>, units: &Steps<'_, '_>, root: Row) -> String {
     let rows = units.rows(root);
-    let told =
-        rows.filter(|row| *row == root || matches!(&*timeline.events[*row].kind, "role" | "stand" | "vote" | "crash"));
+    let is_telling = |event: &TraceEvent| event.is_own() || matches!(&*event.kind, "role" | "stand" | "vote" | "crash");
+    let told = rows.filter(|row| *row == root || is_telling(timeline.events[*row]));
     let words = told.map(|row| {
         let event = timeline.events[row];
         let field = |name| event.fields.text(name).unwrap_or_default();
@@ -123,7 +124,7 @@ pub(crate) fn fold_sentences(sentences: &[Sentence], telling: &[u64]) -> Vec<Sen
         let end = at + length * times;
         let mut first = sentences[at..at + length].to_vec();
         let manner = if exact.is_some() { "" } else { " with changing numbers" };
-        first[length - 1].text += &count_round(length, times, manner, sentences[end - 1].t);
+        first[length - 1].add_note(&count_round(length, times, manner, sentences[end - 1].t));
         told.extend(first);
         if exact.is_none() {
             told.extend_from_slice(&sentences[end - length..end]);
@@ -177,7 +178,7 @@ fn fold_items(items: Vec<String>, mask: Mask) -> Vec<String> {
 enum Mask {
     /// Durations, and the number of a client's attempt.
     Times,
-    /// All but those in the names of nodes and clients.
+    /// All but those in the names of nodes.
     Numbers,
     /// All.
     NumbersAndNames,
@@ -189,7 +190,7 @@ fn blur(text: &str, mask: Mask) -> String {
     let is_unit = |word: &str| ["ns", "µs", "ms", "s"].contains(&bare(word).as_str());
     let is_name = |word: &str| {
         bare(word)
-            .strip_prefix(['n', 'c'])
+            .strip_prefix('n')
             .is_some_and(|rest| rest.parse::<u16>().is_ok())
     };
     let words: Vec<&str> = text.split(' ').collect();

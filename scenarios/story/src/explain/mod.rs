@@ -2,9 +2,11 @@
 //!
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
 //! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `folded` counts
-//! what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so the explanation agrees with the page and
-//! the exports. `ingredients` says what each property adds to its explanation.
+//! what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so the
+//! explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation, and
+//! `reported` what the system's own events, state and log records add.
 
+mod changes;
 mod clues;
 mod columns;
 mod elections;
@@ -13,11 +15,13 @@ mod folded;
 mod ingredients;
 mod narrative;
 mod origins;
+mod own_clues;
 mod past;
 mod phrases;
 mod progress;
 mod reads;
 mod remarks;
+mod reported;
 mod sentences;
 mod steps;
 mod suspects;
@@ -25,10 +29,12 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub use changes::Change;
 pub use columns::{Columns, Line};
 #[doc(hidden)]
 pub use folded::fold_repeats;
 pub use phrases::span;
+pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentences::Sentence;
 pub use table::IngredientColumn;
 
@@ -42,6 +48,7 @@ use simulator::TraceEvent;
 use simulator::trace::events::Violated;
 use squall_base::names;
 use steps::Steps;
+use suspects::Suspects;
 
 /// Selects what to explain in a trace.
 #[derive(Clone, Copy, Debug)]
@@ -169,12 +176,13 @@ pub struct LogSummary {
 /// # Errors
 /// Fails if the requested event is not in the trace.
 pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
-    let scene = Scene::new(timeline);
+    let mut scene = Scene::new(timeline);
     let focus = match question.at {
         // Include the event's immediate effects.
         Some(seq) => Some(scene.units.end(scene.row_of(seq)?)),
         None => scene.focus(),
     };
+    scene.units.suspects = focus.map(|row| Suspects::of(scene.past(row))).unwrap_or_default();
     let (header, footer) = (&timeline.trace.header, &timeline.trace.footer);
     // A trace that is truncated after the violation still shows the verdict.
     let verdict = match &scene.violated {
@@ -390,13 +398,13 @@ impl<'t, 'a> Scene<'t, 'a> {
             if let Some(note) = progress::step_down(self.past(focus), root)
                 && let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq)
             {
-                sentence.text += &format!("; {note}");
+                sentence.add_note(&format!("; {note}"));
             }
         }
         for (root, round) in &told.rounds {
             let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
             if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
-                sentence.text += &folded::count_round(round.steps, round.times, "", last);
+                sentence.add_note(&folded::count_round(round.steps, round.times, "", last));
             }
         }
         let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
@@ -404,7 +412,7 @@ impl<'t, 'a> Scene<'t, 'a> {
             .last_mut()
             .filter(|_| is_last && verdict.starts_with("panic/"))
         {
-            last.text += ", and panics";
+            last.add_note(", and panics");
         }
         let telling: Vec<u64> = told
             .telling

@@ -5,8 +5,7 @@
 
 use super::folded::{Round, fold};
 use super::ingredients;
-use super::suspects::Suspects;
-use super::{Row, Scene, clues, evidence};
+use super::{Row, Scene, clues, evidence, own_clues};
 use crate::timeline::Timeline;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
@@ -47,18 +46,23 @@ pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrativ
     let members = latest_members(scene, focus);
     let tells = |event: &TraceEvent| {
         let is_of_member = scene.timeline.lane_of(event).is_none_or(|lane| members.contains(&lane));
-        is_of_member
-            && matches!(
-                &*event.kind,
-                "role" | "stand" | "crash" | "restart" | "install" | "truncate" | "heal"
-            )
+        let is_change = matches!(
+            &*event.kind,
+            "role" | "stand" | "crash" | "restart" | "install" | "truncate" | "heal"
+        );
+        is_of_member && is_change
     };
     let telling = events.iter().enumerate().filter(|(_, event)| tells(event));
     let all: BTreeSet<Row> = telling.map(|(row, _)| scene.units.root(row)).collect();
     let all: Vec<Row> = all.into_iter().collect();
     let (told, rounds) = fold(scene.timeline, &scene.units, &all);
     let left_out = told.len().saturating_sub(STORY_STEPS_MAX);
-    let evidence = evidence::of_recovery(scene.past(focus), &members);
+    let mut evidence = evidence::of_recovery(scene.past(focus), &members);
+    evidence.add(
+        members
+            .iter()
+            .map(|node| own_clues::find(scene.past(focus), *node, true)),
+    );
     let mut units: BTreeSet<Row> = evidence.events.iter().map(|row| scene.units.root(*row)).collect();
     let telling = units.clone();
     units.extend(&told[left_out..]);
@@ -115,18 +119,24 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let decisive = roots(&evidence.events);
     told.extend(&decisive);
     let from = told.first().map_or(0, |row| scene.timeline.events[*row].t);
-    told.extend(relevant_faults(scene, from, focus, &cast));
+    let faults = relevant_faults(scene, from, focus, &cast);
+    told.extend(&faults);
     // These may lie far back, so they must not widen the span in which faults count.
     told.extend(cast.iter().flat_map(|node| foundations(scene, *node, focus)));
-    let found = clues::find(past, &Suspects::of(past), &named, &cast, &told);
+    let found = clues::find(past, &named, &cast);
     evidence.remarks.extend(found.remarks);
     let clues = roots(&found.events);
     told.extend(&clues);
+    if !scene.tells.log {
+        let steps = told.iter().filter(|step| **step <= focus);
+        let replies: Vec<Row> = steps.flat_map(|step| clues::other_replies(past, *step)).collect();
+        told.extend(replies);
+    }
     told.retain(|row| *row <= focus);
-    // Keep the chain and the decisive events. Drop the context before the clues, and of each the oldest first.
+    // Keep the chain and the decisive events. Drop the context before clues and faults, and of each the oldest first.
     let can_go = |row: &Row| !chain.contains(row) && !decisive.contains(row);
     let mut dropped: Vec<Row> = told.iter().copied().filter(can_go).collect();
-    dropped.sort_by_key(|row| clues.contains(row));
+    dropped.sort_by_key(|row| clues.contains(row) || faults.contains(row));
     dropped.truncate(told.len().saturating_sub(STORY_STEPS_MAX));
     Narrative {
         units: told.into_iter().filter(|row| !dropped.contains(row)).collect(),

@@ -4,6 +4,7 @@ use super::folded::fold_clauses;
 use super::ingredients::Ingredient;
 use super::origins;
 use super::phrases::{self, MATCH_INDEX, carried};
+use super::reported::LEADS;
 use super::steps::{Steps, is_from_leader, listed};
 use crate::timeline::{Row, Timeline};
 use serde::Serialize;
@@ -22,6 +23,30 @@ pub struct Sentence {
     pub place: String,
     /// What happened, phrased with `place` as the subject.
     pub text: String,
+}
+
+impl Sentence {
+    /// Splits the text into what happened, the changes of state, and each log record.
+    pub fn split_parts(&self) -> Vec<&str> {
+        let (mut parts, mut rest) = (Vec::new(), self.text.as_str());
+        while let Some(end) = find_reported(rest) {
+            parts.push(&rest[..end]);
+            rest = &rest[end + "; ".len()..];
+        }
+        parts.push(rest);
+        parts
+    }
+
+    /// Adds to what happened, before the changes of state and the log records.
+    pub(crate) fn add_note(&mut self, note: &str) {
+        self.text
+            .insert_str(find_reported(&self.text).unwrap_or(self.text.len()), note);
+    }
+}
+
+/// Returns where the changes of state or a log record begin in a sentence.
+fn find_reported(text: &str) -> Option<usize> {
+    LEADS.iter().filter_map(|lead| text.find(lead)).min()
 }
 
 /// How much a sentence says of the messages that its step sent to other nodes.
@@ -57,9 +82,12 @@ impl Steps<'_, '_> {
             text += &more;
         }
         let mut effects = self.effects(root);
+        // A system's own events do not say what it sent, as the reports of a replicated log do.
+        let own = self.members(root).filter(|row| self.timeline.events[*row].is_own());
+        let is_unexplained = effects.len() <= own.count();
         let is_verdict = |row: &Row| self.timeline.events[*row].kind == "violation";
         let verdict = self.members(root).find(is_verdict).and_then(|_| effects.pop());
-        let telling = match (&verdict, effects.is_empty()) {
+        let telling = match (&verdict, is_unexplained) {
             (Some(_), _) => Telling::Contents,
             (None, true) if self.ingredients.contains(&Ingredient::Exchange) => Telling::Contents,
             (None, true) => Telling::Kinds,
@@ -85,7 +113,7 @@ impl Steps<'_, '_> {
             seq: event.seq,
             t: event.t,
             place: phrases::at(event),
-            text,
+            text: text + &self.describe_reported(root),
         }
     }
 
@@ -174,12 +202,11 @@ impl Steps<'_, '_> {
         let mut told = self.sentences(roots);
         for &root in roots {
             let seq = self.timeline.events[root].seq;
-            if let Some(became) = self
-                .lost_write_note(root, end)
-                .or_else(|| self.unsynced_write_note(root, end).map(str::to_owned))
+            let unsynced = self.unsynced_write_note(root, end).map(str::to_owned);
+            if let Some(became) = unsynced.or_else(|| self.lost_write_note(root, end))
                 && let Some(sentence) = told.iter_mut().find(|sentence| sentence.seq == seq)
             {
-                sentence.text += &became;
+                sentence.add_note(&became);
             }
         }
         told
@@ -282,7 +309,7 @@ impl Steps<'_, '_> {
             }
         }
         for (place, note) in notes {
-            told[place].text += &note;
+            told[place].add_note(&note);
         }
         told
     }

@@ -3,6 +3,7 @@
 //! into words.
 
 use super::ingredients::{self, Ingredient};
+use super::suspects::Suspects;
 use crate::timeline::{Row, Timeline, place};
 
 /// The maximum length of a causal chain.
@@ -19,6 +20,8 @@ pub(crate) struct Steps<'t, 'a> {
     next: Vec<Row>,
     /// What the failure is about, which decides how much detail sentences have.
     pub ingredients: Vec<Ingredient>,
+    /// The values at fault, which decide which changes of state a sentence keeps.
+    pub suspects: Suspects,
 }
 
 impl<'t, 'a> Steps<'t, 'a> {
@@ -52,6 +55,7 @@ impl<'t, 'a> Steps<'t, 'a> {
             roots,
             next,
             ingredients: ingredients::of_failure(timeline),
+            suspects: Suspects::default(),
         }
     }
 
@@ -143,7 +147,9 @@ impl<'t, 'a> Steps<'t, 'a> {
 
     /// If this step is only a completed sync, returns the step that made the write.
     pub(crate) fn written(&self, root: Row) -> Option<Row> {
-        let is_done = self.timeline.events[root].kind == "sync" && self.effects(root).is_empty();
+        let is_done = self.timeline.events[root].kind == "sync"
+            && self.effects(root).is_empty()
+            && self.describe_reported(root).is_empty();
         let cause = self.timeline.causes[root].filter(|_| is_done)?;
         Some(self.roots[cause])
     }

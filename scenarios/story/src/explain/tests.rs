@@ -1,4 +1,5 @@
 mod causes;
+mod own;
 mod wording;
 
 use super::*;

@@ -237,6 +237,9 @@ fn cut(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
             .filter(|end| end.node().is_some())
             .map(ToString::to_string)
             .collect();
+        if nodes.is_empty() {
+            return side.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+        }
         let clients = side.len() - nodes.len();
         let more = if clients > 0 {
             format!(" +{}", squall_base::text::counted(clients as u64, "client"))

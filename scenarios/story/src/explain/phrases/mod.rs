@@ -13,7 +13,7 @@ use crate::timeline::state::ActiveMembers;
 use crate::timeline::{Row, Timeline, operations, place};
 use crate::values;
 use messages::{answer, reply, request};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use simulator::TraceEvent;
 use simulator::trace::events::{Append, Configured, Recovered, StatusChanged, Truncate, TypedEvent};
 
@@ -74,6 +74,9 @@ fn number(value: Option<&Value>) -> String {
 
 /// Describes an event's effect, or returns `None` if it adds nothing to the description of its trigger.
 pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String> {
+    if let Some(own) = event.to_own() {
+        return Some(plain(&report(&own.name, own.fields)));
+    }
     let field = |name: &str| number(event.fields.get(name));
     let words = match &*event.kind {
         "role" => {
@@ -239,7 +242,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
         "history" => "the history of the clients is checked".to_owned(),
         _ => faults::describe(timeline, event)
             .or_else(|| effect(event, about))
-            .unwrap_or_else(|| other(event)),
+            .unwrap_or_else(|| report(&event.kind, event.fields.to_map())),
     };
     plain(&words)
 }
@@ -310,11 +313,13 @@ pub(crate) fn members(members: &ActiveMembers) -> String {
     words
 }
 
-/// Describes an event of an unknown kind by its name and its fields.
-fn other(event: &TraceEvent) -> String {
-    match values::describe_parts(&Value::Object(event.fields.to_map()), TEXT_MAX / 2) {
-        fields if fields.is_empty() => format!("reports {}", event.kind),
-        fields => format!("reports {} ({fields})", event.kind),
+/// Describes an event that has no meaning here by its name and its fields.
+fn report(name: &str, fields: Map<String, Value>) -> String {
+    // That is how the trace keeps a value that is no struct.
+    let bare = fields.get("value").filter(|_| fields.len() == 1).cloned();
+    match values::describe_parts(&bare.unwrap_or(Value::Object(fields)), TEXT_MAX / 2) {
+        parts if parts.is_empty() => format!("reports {name}"),
+        parts => format!("reports {name} ({parts})"),
     }
 }
 

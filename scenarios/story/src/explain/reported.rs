@@ -1,0 +1,203 @@
+//! What a system says of its own nodes: its events, the changes of its state and its log records. This module puts
+//! them into a step's sentence, and collects them as data. `own_clues` selects steps by them.
+
+use super::changes::{Change, read_changes};
+use super::steps::Steps;
+use super::table::IngredientColumn;
+use super::{Explanation, phrases};
+use crate::timeline::{Row, Timeline};
+use crate::values;
+use serde::Serialize;
+use serde_json::{Map, Value};
+use simulator::trace::LogRecord;
+
+/// What introduces the changes of state in a sentence, and each log record.
+pub(super) const LEADS: [&str; 2] = ["; state: ", "; log: "];
+
+/// The most changes, and log records, in one sentence.
+const CHANGES_MAX: usize = 5;
+const RECORDS_MAX: usize = 3;
+/// The most fields of the state in the table of nodes, and the most characters of each.
+const FIELDS_MAX: usize = 12;
+const CELL_MAX: usize = 44;
+
+/// What the system itself reports of the nodes and steps in an [`Explanation`].
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Reported {
+    /// The state that the system shows at the explained moment: one column per field, with a short text per node.
+    pub state: Vec<IngredientColumn>,
+    /// The steps of the story in which the system reports anything.
+    #[serde(rename = "reported")]
+    pub steps: Vec<ReportedStep>,
+}
+
+/// What the system reports in one step.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ReportedStep {
+    /// The sequence number of the step's first event, as in the story.
+    pub seq: u64,
+    /// The system's own events.
+    pub events: Vec<ReportedEvent>,
+    /// The changes in the node's state. For a restart, they are the differences from before the crash.
+    pub changes: Vec<Change>,
+    /// The records of the `log` and `tracing` crates.
+    pub log: Vec<LogRecord>,
+}
+
+/// An event that the system named itself.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct ReportedEvent {
+    /// Its name.
+    pub name: String,
+    /// Its fields.
+    pub fields: Map<String, Value>,
+}
+
+/// Collects what the system reports of the moment and the steps of an explanation of this timeline.
+pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> Reported {
+    let units = Steps::new(timeline);
+    let row_of = |seq: u64| timeline.events.iter().position(|event| event.seq == seq);
+    let report = |root: Row| {
+        let events = units.rows(root).filter_map(|row| timeline.events[row].to_own());
+        let events = events.map(|own| ReportedEvent {
+            name: own.name,
+            fields: own.fields,
+        });
+        ReportedStep {
+            seq: timeline.events[root].seq,
+            events: events.collect(),
+            changes: read_changes(timeline, root).list,
+            log: timeline.events[root].log_records(),
+        }
+    };
+    let steps = explanation.story.iter().filter_map(|one| row_of(one.seq)).map(report);
+    let is_silent = |step: &ReportedStep| step.events.is_empty() && step.changes.is_empty() && step.log.is_empty();
+    let moment = explanation.moment.as_ref().and_then(|moment| row_of(moment.seq));
+    Reported {
+        state: moment.map_or_else(Vec::new, |root| tabulate(timeline, root)),
+        steps: steps.filter(|step| !is_silent(step)).collect(),
+    }
+}
+
+/// Returns the state of all nodes after a step, with one column per field.
+fn tabulate(timeline: &Timeline<'_>, root: Row) -> Vec<IngredientColumn> {
+    let states: Vec<Option<Value>> = (0..timeline.nodes())
+        .map(|node| timeline.state_at(node, root))
+        .collect();
+    let mut columns = Vec::new();
+    add_columns("", &states.iter().map(Option::as_ref).collect::<Vec<_>>(), &mut columns);
+    columns.retain(|column| column.cells.iter().flatten().any(|cell| cell != "empty"));
+    if columns.len() > FIELDS_MAX {
+        // What all nodes agree on is the least likely to explain a failure.
+        columns.sort_by_key(|column| {
+            let mut cells = column.cells.iter().flatten();
+            let first = cells.next();
+            cells.all(|cell| Some(cell) == first)
+        });
+        columns.truncate(FIELDS_MAX);
+    }
+    columns
+}
+
+/// Adds a column for these values of the nodes, or one for each of their fields if they are structs too large for it.
+fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<IngredientColumn>) {
+    let known = || values.iter().flatten();
+    // The keys of a map are data, and a capital begins the name of a variant.
+    let is_struct = |value: &&Value| {
+        let fields = value.as_object().filter(|fields| !fields.is_empty());
+        fields.is_some_and(|fields| fields.keys().all(|name| name.starts_with(char::is_lowercase)))
+    };
+    let is_long = |value: &&Value| values::describe(value, usize::MAX).chars().count() > CELL_MAX;
+    if known().all(is_struct) && (path.is_empty() || !path.contains('.') && known().any(is_long)) {
+        let names = known().filter_map(|value| value.as_object()).flat_map(Map::keys);
+        for name in names.collect::<std::collections::BTreeSet<_>>() {
+            let inner: Vec<Option<&Value>> = values.iter().map(|value| (*value)?.get(name)).collect();
+            let dot = if path.is_empty() { "" } else { "." };
+            add_columns(&format!("{path}{dot}{name}"), &inner, columns);
+        }
+        return;
+    }
+    let cell = |value: &Option<&Value>| Some(phrases::plain(&values::describe((*value)?, CELL_MAX)));
+    let name: String = path.chars().take(CELL_MAX).collect();
+    columns.push(IngredientColumn {
+        name: phrases::plain(if name.is_empty() { "shows" } else { &name }),
+        cells: values.iter().map(cell).collect(),
+    });
+}
+
+impl Steps<'_, '_> {
+    /// Returns the end of a step's sentence: what it changed in the node's state, and what it logged.
+    pub(crate) fn describe_reported(&self, root: Row) -> String {
+        let [state, log] = LEADS;
+        let mut text = String::new();
+        if let Some(changes) = self.describe_changes(root) {
+            let is_restart = self.timeline.events[root].kind == "restart";
+            let since = if is_restart { "since before it stopped, " } else { "" };
+            text += &format!("{state}{since}{changes}");
+        }
+        let records = self.timeline.events[root].log_records();
+        let records = records
+            .iter()
+            .map(|record| (record.level, phrases::plain(&record.to_string())));
+        let (records, more) = keep_first_by(count_equal(records), RECORDS_MAX);
+        text.extend(records.iter().map(|record| format!("{log}{record}")));
+        if more > 0 {
+            text += &format!(" (and {})", squall_base::text::counted(more as u64, "more record"));
+        }
+        text
+    }
+
+    /// Lists a step's changes. If there are too many, those that bear on the failure are kept.
+    pub(crate) fn describe_changes(&self, root: Row) -> Option<String> {
+        let changes = read_changes(self.timeline, root);
+        let rank = |change: &Change| {
+            let has_text = self.suspects.texts.iter().any(|text| change.has_text(text));
+            // A field at the top, such as a view or a commit number, sums up what lies deeper.
+            let depth = change.path.matches(['.', '[']).count();
+            (
+                !has_text,
+                !change.has_number(&self.suspects),
+                depth,
+                !change.is_backward(),
+            )
+        };
+        let described = changes
+            .list
+            .iter()
+            .map(|change| (rank(change), phrases::plain(&change.describe())));
+        let (mut kept, more) = keep_first_by(described.collect(), CHANGES_MAX);
+        kept.first()?;
+        let more = changes.more.saturating_add(more as u64);
+        kept.extend((more > 0).then(|| format!("and {more} more")));
+        Some(kept.join(", "))
+    }
+}
+
+/// Replaces equal texts with the first of them and a count.
+fn count_equal<R>(items: impl Iterator<Item = (R, String)>) -> Vec<(R, String)> {
+    let mut counted: Vec<(R, String, usize)> = Vec::new();
+    for (rank, text) in items {
+        match counted.iter_mut().find(|(_, known, _)| *known == text) {
+            Some((_, _, count)) => *count += 1,
+            None => counted.push((rank, text, 1)),
+        }
+    }
+    let label = |(rank, text, count)| match count {
+        1 => (rank, text),
+        _ => (rank, format!("{text} ({count} times)")),
+    };
+    counted.into_iter().map(label).collect()
+}
+
+/// Returns the `most` texts of the lowest ranks in their original order, and the number of the others.
+fn keep_first_by<R: Ord>(items: Vec<(R, String)>, most: usize) -> (Vec<String>, usize) {
+    let more = items.len().saturating_sub(most);
+    let mut items: Vec<_> = items.into_iter().enumerate().collect();
+    items.sort_by(|(_, (one, _)), (_, (other, _))| one.cmp(other));
+    items.truncate(most);
+    items.sort_by_key(|(place, _)| *place);
+    (items.into_iter().map(|(_, (_, text))| text).collect(), more)
+}
