@@ -136,16 +136,16 @@ pub(crate) fn fold_sentences(sentences: &[Sentence], telling: &[u64]) -> Vec<Sen
 }
 
 /// Folds the repeated clauses of a sentence into the first of them.
-pub(crate) fn fold_clauses(clauses: Vec<String>) -> Vec<String> {
+pub(crate) fn fold_clauses(clauses: &[String]) -> Vec<String> {
     fold_items(clauses, Mask::NumbersAndNames)
 }
 
 /// Folds remarks that differ only in their numbers.
-pub(crate) fn fold_remarks(remarks: Vec<String>) -> Vec<String> {
+pub(crate) fn fold_remarks(remarks: &[String]) -> Vec<String> {
     fold_items(remarks, Mask::Numbers)
 }
 
-fn fold_items(items: Vec<String>, mask: Mask) -> Vec<String> {
+fn fold_items(items: &[String], mask: Mask) -> Vec<String> {
     let mut groups: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (place, item) in items.iter().enumerate() {
         groups.entry(blur(item, mask)).or_default().push(place);
@@ -265,7 +265,7 @@ mod tests {
         let answers = (0..7).map(|client| format!("answers c{client}: done"));
         let clauses = answers.chain(["fails to sync", "stops", "fails to sync"].map(String::from));
         assert_eq!(
-            fold_clauses(clauses.collect()),
+            fold_clauses(&clauses.collect::<Vec<_>>()),
             [
                 "answers c0: done (and 5 more like it)",
                 "answers c6: done",

@@ -52,7 +52,7 @@ pub(crate) fn remarks(scene: &Scene<'_, '_>, focus: Row, told: &Narrative) -> Ve
             in_force.push(format!("{label}, for the last {}", span(now - band.from)));
         }
     }
-    remarks.extend(fold_remarks(in_force));
+    remarks.extend(fold_remarks(&in_force));
     remarks.extend(configurations(scene, focus, &name));
     remarks.extend(told.remarks.iter().cloned());
     remarks.extend(differing(scene, focus, &name));

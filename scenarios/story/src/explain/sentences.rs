@@ -71,7 +71,7 @@ impl Steps<'_, '_> {
                 _ => Some((row, phrases::effect(self.timeline.events[row], &self.ingredients)?)),
             })
             .map(|(row, effect)| effect + &self.votes(row) + &self.dropped(row) + self.haste(row));
-        fold_clauses(clauses.collect())
+        fold_clauses(&clauses.collect::<Vec<_>>())
     }
 
     /// Describes a step in one sentence.
@@ -176,7 +176,7 @@ impl Steps<'_, '_> {
         let clauses = receivers
             .iter()
             .map(|(what, names)| format!("{what} to {}", names.join(" ")));
-        fold_clauses(clauses.collect())
+        fold_clauses(&clauses.collect::<Vec<_>>())
     }
 
     /// Says that a compaction did not wait for the disk, if disks matter.
