@@ -47,13 +47,13 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         FaultClass::SyncError => "disk.error (ratio of syncs, 0%); kind: disk-error [for, target = \"any\"]",
         FaultClass::DiskFull => "kind: disk-full [for, target = \"any\"]",
         FaultClass::LyingSync => {
-            "kind: disk-lie [for], with crashes; disk.distrust (false); budget.damage (\"minority\"; \"unlimited\")"
+            "kind: disk-lie [for, target = \"any\"], with crashes; disk.distrust (false); budget.damage (\"minority\"; \"unlimited\")"
         }
         FaultClass::BitRot => {
-            "kind: disk-rot [how = \"any\", \"bits\", \"tail\" or \"sector\"]; disk.rot_age (duration, 1s); budget.damage"
+            "kind: disk-rot [how = \"any\", \"bits\", \"tail\" or \"sector\"; target]; disk.rot_age (duration, 1s); budget.damage"
         }
         FaultClass::UnreadableSector => "as bit-rot",
-        FaultClass::MisdirectedWrite => "kind: disk-misdirect; disk.rot_age (duration, 1s); budget.damage",
+        FaultClass::MisdirectedWrite => "kind: disk-misdirect [target]; disk.rot_age (duration, 1s); budget.damage",
         FaultClass::LostWrite => "with crashes: disk.lost (ratio, 50%)",
         FaultClass::TornWrite => "with crashes: disk.torn (ratio, 0%)",
         FaultClass::KeptWrite => "with crashes: 100% minus disk.lost and disk.torn",
@@ -69,7 +69,7 @@ pub const fn knobs(class: FaultClass) -> &'static str {
         FaultClass::CutWrite => "as disk-crash, where it is in the middle of a write",
         FaultClass::CrashLoop => "kind: crash-loop [for, target = \"any\", up = \"0ms..100ms\", times = 5]",
         FaultClass::Wipe => {
-            "kind: wipe [for, identity = \"new\" (with [operator] and cluster.spares) or \"old\"]; budget.damage"
+            "kind: wipe [for, target, identity = \"new\" (with [operator] and cluster.spares) or \"old\"]; budget.damage"
         }
         FaultClass::Upgrade => {
             "kind: upgrade [for, gap = \"200ms..1s\", flips = all of \"pre-vote\", \"check-quorum\", \"batches\", \"window\", \

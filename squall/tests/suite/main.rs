@@ -5,6 +5,7 @@ mod architecture;
 mod assumptions;
 mod catalogue;
 mod disks;
+mod fault_keys;
 mod faults;
 mod leases;
 mod lives;

@@ -13,13 +13,16 @@ impl Damageable {
     /// Draws the set from `all` nodes, of which `nodes` are initial members.
     ///
     /// The set is a minority of the smallest voter count the run can reach, so every configuration keeps a majority
-    /// with reliable disks. If the scenario lifts the budget, it contains every node.
+    /// with reliable disks. If the scenario lifts the budget, it contains every node. The nodes that faults name are
+    /// always in it.
     pub fn draw(scenario: &Scenario, nodes: u16, all: u16, seed: u64) -> Self {
         let mut order: Vec<u16> = (0..all).collect();
         if scenario.budget.damage == Damage::Minority {
             Stream::new(seed, "budget", 0).shuffle(&mut order);
             let fewest = scenario.fewest_voters(nodes.into()) as usize;
-            order.truncate((fewest - 1) / 2);
+            let is_named = |node: &u16| scenario.list_victims().any(|victim| victim == u32::from(*node));
+            order.sort_by_key(|node| !is_named(node));
+            order.truncate(order.partition_point(is_named).max((fewest - 1) / 2));
         }
         Self(order.into_iter().fold(0, |mask, node| mask | 1 << node))
     }

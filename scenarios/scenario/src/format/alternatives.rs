@@ -210,6 +210,7 @@ impl Scenario {
             let swarm = chosen.swarm.take();
             chosen = parse(name, &chosen.to_toml(), &drawn, &self.known)?;
             chosen.swarm = swarm;
+            chosen.settings.is_swarm_unbounded = self.settings.is_swarm_unbounded;
         }
         for list in of_system {
             let settings = self.known.settings;

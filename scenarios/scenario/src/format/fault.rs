@@ -175,8 +175,8 @@ pub enum FaultKind {
         target: Target,
         /// `for`: time until the restart; 1 us to 1 h.
         lasts: DurationRange,
-        /// `max_down`: a crash is skipped if it would leave more than this many nodes down; 1 to 7. The largest limit
-        /// of any fault applies to all, and `power-loss` and `recovery.lasting` lift it. For `None`, see
+        /// `max_down`: a crash is skipped if it would leave more than this many nodes down; 1 to 10. The largest
+        /// limit of any fault applies to all, and `power-loss` and `recovery.lasting` lift it. For `None`, see
         /// [`FaultKind::max_down_of`].
         max_down: Option<u32>,
     },

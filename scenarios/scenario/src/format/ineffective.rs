@@ -106,7 +106,9 @@ impl Prerequisites {
             ends,
             unsynced: ends,
             nodes: cluster.nodes.largest() + cluster.spares.largest(),
-            damage: scenario.budget.damage == Damage::Unlimited || fewest >= 3,
+            damage: scenario.budget.damage == Damage::Unlimited
+                || fewest >= 3
+                || scenario.list_victims().next().is_some(),
         }
     }
 }
@@ -184,11 +186,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
         );
     }
     let alone = prerequisites.nodes == 1;
-    let destroys = matches!(
-        fault.kind,
-        FaultKind::Wipe { .. } | FaultKind::Disk(DiskKind::Lie { .. } | DiskKind::Rot { .. } | DiskKind::Misdirect)
-    );
-    if destroys && !prerequisites.damage {
+    if fault.kind.destroys_data() && !prerequisites.damage {
         let why = "with fewer than three voters there is no minority whose disks may be damaged";
         let remedy = "write nodes = 3 or more in [cluster], or min_voters = 3 or more in [operator], or damage = \"unlimited\" in [budget]";
         return idle("", why, remedy);

@@ -35,6 +35,7 @@ mod descriptions;
 mod disk_fault;
 mod error;
 mod fault;
+mod fault_extras;
 mod feasible;
 mod flips;
 mod impair;
@@ -68,6 +69,8 @@ pub use disk_fault::{DiskKind, RotForm};
 pub use document::line_of;
 pub use error::{Place, Problem, ScenarioError};
 pub use fault::{Direction, Fault, FaultKind, Fires, Identity, Side, Split, Target, Thaw, Trigger, When};
+#[doc(hidden)]
+pub use fault_extras::FaultExtras;
 pub use flips::{Flip, Flips};
 pub use impair::{Impaired, Impairment};
 pub use ineffective::{Ineffective, idle};

@@ -35,25 +35,26 @@ impl Scenario {
             // Permanently lost nodes are already chosen to leave a quorum.
             return nodes;
         }
-        let limit = |fault: &Fault| match fault.kind {
+        let limit = |(index, fault): (usize, &Fault)| match fault.kind {
             FaultKind::Crash { max_down, .. } => FaultKind::max_down_of(max_down, nodes),
             FaultKind::CrashAtDisk { .. } | FaultKind::CrashLoop { .. } | FaultKind::Wipe { .. } => {
-                FaultKind::max_down_of(None, nodes)
+                FaultKind::max_down_of(self.extras(index).max_down, nodes)
             }
             FaultKind::PowerLoss { .. } => nodes,
-            _ => 1,
+            _ => self.extras(index).max_down.unwrap_or(1),
         };
-        self.faults.iter().map(limit).max().unwrap_or(nodes)
+        self.faults.iter().enumerate().map(limit).max().unwrap_or(nodes)
     }
 }
 
-fn list_spans(index: usize, fault: &Fault, nodes: u32) -> Vec<Span> {
+fn list_spans(scenario: &Scenario, index: usize, nodes: u32) -> Vec<Span> {
+    let fault = &scenario.faults[index];
     let (When::At { ns }, Some(lasts)) = (fault.when, fault.kind.lasts()) else {
         return Vec::new();
     };
     let node = match fault.kind.target() {
         Some(Target::Node(node)) => Some(node),
-        _ => None,
+        _ => scenario.extras(index).victim,
     };
     let span = |state| Span {
         fault: index,
@@ -90,9 +91,8 @@ fn list_spans(index: usize, fault: &Fault, nodes: u32) -> Vec<Span> {
 /// Returns the warnings for a scenario with one size of the cluster.
 pub(super) fn find_overlaps(scenario: &Scenario) -> Vec<Warning> {
     let nodes = scenario.cluster.nodes.largest() + scenario.cluster.spares.largest();
-    let faults = scenario.faults.iter().enumerate();
-    let mut spans: Vec<Span> = faults
-        .flat_map(|(index, fault)| list_spans(index, fault, nodes))
+    let mut spans: Vec<Span> = (0..scenario.faults.len())
+        .flat_map(|index| list_spans(scenario, index, nodes))
         .collect();
     spans.retain(|span| span.from_ns < scenario.time.chaos_ns);
     spans.sort_by_key(|span| span.from_ns);
@@ -137,9 +137,6 @@ fn find_same_node(span: &Span, active: &[&Span]) -> Option<(String, String)> {
 fn find_too_many(span: &Span, active: &[&Span], max_down: u32) -> Option<(String, String)> {
     let down = active.iter().filter(|other| other.state == State::Down).count();
     let why = format!("is skipped if earlier faults still keep {max_down} of the nodes down, the limit of `max_down`");
-    let remedy = format!(
-        "write max_down = {} in a `crash` fault, or start it later",
-        (down + 1).min(7)
-    );
+    let remedy = format!("write max_down = {} in a `crash` fault, or start it later", down + 1);
     (span.state == State::Down && down >= max_down as usize).then_some((why, remedy))
 }

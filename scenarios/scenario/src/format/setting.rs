@@ -8,6 +8,7 @@
 //! [`log`](super::log) declares the settings common to replicated logs.
 
 use super::error::ReadError;
+use super::fault_extras::ExtrasTable;
 use super::quantity::{self, DURATION, Family, RATIO, SIZE};
 use super::read::section::Section;
 use super::{KnownNames, OFF, Result, Scenario};
@@ -300,7 +301,13 @@ impl Setting {
 
 /// The settings of a scenario's system, in the order in which the system declares them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings(Vec<SettingValue>);
+pub struct Settings {
+    values: Vec<SettingValue>,
+    /// Keys of the faults. Users can write `Fault` as a literal, so it has no room for them.
+    pub(super) extras: ExtrasTable,
+    /// `swarm.beyond_assumptions`, for which `Swarm` has no room either.
+    pub(crate) is_swarm_unbounded: bool,
+}
 
 /// The first key of `[system]`, which selects the system.
 pub(super) const NAME: &str = "name";
@@ -314,7 +321,12 @@ pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownName
     cluster.only(known.cluster_keys)?;
     let read = |setting: &Setting| setting.read(if setting.is_in_cluster() { &cluster } else { &section });
     let values: Result<Vec<SettingValue>> = known.settings.iter().map(read).collect();
-    Ok((known, Settings(values?)))
+    let settings = Settings {
+        values: values?,
+        extras: ExtrasTable::new(),
+        is_swarm_unbounded: false,
+    };
+    Ok((known, settings))
 }
 
 /// Returns the vocabulary of the system that the section names.
@@ -337,19 +349,19 @@ impl Settings {
     /// The value of a setting; `None` if the system declares none of that name.
     pub fn get(&self, known: &KnownNames, name: &str) -> Option<SettingValue> {
         let at = known.settings.iter().position(|setting| setting.name == name)?;
-        self.0.get(at).copied()
+        self.values.get(at).copied()
     }
 
     /// Sets the value of the system's setting at index `at`.
     #[doc(hidden)]
     pub fn set(&mut self, at: usize, value: SettingValue) {
-        self.0[at] = value;
+        self.values[at] = value;
     }
 
     /// Iterates over the settings as `(index, setting, value)`.
     #[doc(hidden)]
     pub fn each<'k>(&self, known: &'k KnownNames) -> impl Iterator<Item = (usize, &'k Setting, SettingValue)> {
-        let values = self.0.clone();
+        let values = self.values.clone();
         known
             .settings
             .iter()

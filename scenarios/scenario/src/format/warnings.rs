@@ -76,6 +76,14 @@ pub fn find_breach_warnings(scenario: &Scenario) -> Vec<Warning> {
         let breaches = Assumptions::find(&variant, &parameters).find_breaches(&variant, &parameters);
         add_new(&mut all, breaches.iter().map(|breach| breach.warning().clone()));
     }
+    if scenario.swarm.is_some() && scenario.settings.is_swarm_unbounded && !expects_failure(scenario) {
+        let what = format!(
+            "the swarm may draw what {} does not claim to survive",
+            scenario.known.system
+        );
+        let remedy = "remove `beyond_assumptions`, or expect failures that are no bugs";
+        all.push(Warning::new("swarm.beyond_assumptions", &what, remedy));
+    }
     all
 }
 
@@ -109,7 +117,11 @@ fn list_variants(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
 
 /// Warns of classes that `[swarm]` lists and that no seed draws, because the system does not survive them.
 fn find_undrawn_classes(scenario: &Scenario) -> Option<Warning> {
-    let listed = scenario.swarm.as_ref()?.classes.as_ref()?;
+    let swarm = scenario
+        .swarm
+        .as_ref()
+        .filter(|_| !scenario.settings.is_swarm_unbounded)?;
+    let listed = swarm.classes.as_ref()?;
     // A swarm itself sets `disk.distrust` with `disk-lie`, and turns leases off with the clock faults.
     let mut drawn = scenario.clone();
     drawn.disk.distrust = true;

@@ -120,7 +120,7 @@ pub const ABLATIONS: &[Ablation] = &[
     Ablation {
         name: "triggers",
         about: "no fault waits for a situation",
-        apply: |scenario| scenario.faults.retain(|fault| !matches!(fault.when, When::Reached(_))),
+        apply: |scenario| scenario.retain_faults(|_, fault| !matches!(fault.when, When::Reached(_))),
     },
     Ablation {
         name: "white-box",
@@ -155,7 +155,7 @@ const NETWORK: [&str; 10] = [
 ];
 
 fn without(scenario: &mut Scenario, is_out: impl Fn(&FaultKind) -> bool) {
-    scenario.faults.retain(|fault| !is_out(&fault.kind));
+    scenario.retain_faults(|_, fault| !is_out(&fault.kind));
 }
 
 fn usual(scenario: &mut Scenario) {

@@ -169,6 +169,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("swarm.share", 40, Amount(5, 60, "%")),
     ("swarm.classes", 30, Value::SwarmClasses(30)),
     ("swarm.pairwise", 50, OfSchema),
+    ("swarm.beyond_assumptions", 15, OfSchema),
     ("swarm.favour", 25, Value::SwarmClasses(5)),
 
     ("expect.properties", 4, Value::Properties),
@@ -208,7 +209,8 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.hold.count", 60, Count(1, 100)),
     ("fault.hold.reversed", 50, OfSchema),
     ("fault.replay-old.messages", 60, Count(1, 200)),
-    ("fault.crash.max_down", 40, Count(1, 7)),
+    ("fault.*.stream", 15, Count(0, 8)),
+    ("fault.*.max_down", 40, Count(1, 7)),
     ("fault.crash-at-disk.within", 60, Count(1, 30)),
     ("fault.crash-at-disk.middle", 50, Word(&["0%", "50%", "100%"])),
     ("fault.crash-loop.up", 60, Span(0, 300 * MS)),

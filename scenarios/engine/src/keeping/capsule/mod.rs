@@ -353,7 +353,7 @@ fn signature(report: &RunReport) -> Option<&str> {
 #[doc(hidden)]
 pub fn fix_choices(mut scenario: Scenario, draw: &Parameters) -> Scenario {
     draw.fix(&mut scenario);
-    scenario.faults.clear();
+    scenario.retain_faults(|_, _| false);
     scenario.swarm = None;
     scenario.expect.fired = None;
     scenario.expect.reach.clear();

@@ -1,6 +1,7 @@
 //! Disk faults. Faults that destroy durable data only hit nodes within the damage budget.
 
 use super::{Planner, aim};
+use crate::parameters::small;
 use crate::scenario::{DiskKind, RotForm};
 use simulator::{DiskFault, FaultAction, NodeId, Target, Time};
 
@@ -38,8 +39,12 @@ impl Planner<'_> {
         }
     }
 
-    /// Picks a node whose data may be destroyed, or `None` if the cluster cannot tolerate any data loss.
+    /// Returns the node that the fault names, or else picks one whose data may be destroyed. Returns `None` if the
+    /// cluster cannot tolerate any data loss.
     pub(super) fn victim(&mut self) -> Option<NodeId> {
+        if let Some(named) = self.origin.and_then(|index| self.extras.get(index)?.victim) {
+            return Some(NodeId(small(named)));
+        }
         let damageable: Vec<_> = self.draw.damageable.iter().collect();
         self.stream.pick(&damageable).copied()
     }

@@ -18,7 +18,7 @@ mod until;
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub use trigger::{PendingAction, Triggers};
 
-use crate::scenario::{DurationRange, Fault, FaultKind, Scenario, Target, When};
+use crate::scenario::{DurationRange, Fault, FaultExtras, FaultKind, Scenario, Target, When};
 use crate::setup::Parameters;
 use simulator::{Duration, FaultAction, NodeId, PlannedFault, Stream, Time};
 
@@ -53,6 +53,8 @@ struct Planner<'a> {
     plan: Vec<(PlannedFault, Option<FaultOrigin>)>,
     /// The index of the `[[fault]]` being planned.
     origin: Option<usize>,
+    /// The keys of the scenario's faults that `Fault` does not hold.
+    extras: Vec<FaultExtras>,
     next_cut: u32,
     /// The baseline drift of each node's clock, in parts per million.
     rates: Vec<i32>,
@@ -68,6 +70,7 @@ impl<'a> Planner<'a> {
             stream: Stream::new(seed, "drift", 0),
             plan: Vec::new(),
             origin: None,
+            extras: (0..scenario.faults.len()).map(|index| scenario.extras(index)).collect(),
             next_cut: 0,
             rates: Vec::new(),
             version: 0,
@@ -99,9 +102,15 @@ impl Planner<'_> {
         Duration(self.stream.range(range.min_ns, range.max_ns))
     }
 
+    /// Returns the number of the stream of the fault at `index`, which is past the scenario's for a branch's fault.
+    fn find_stream(&self, index: usize) -> u64 {
+        let stream = self.extras.get(index).and_then(|extras| extras.stream);
+        stream.map_or(index as u64, u64::from)
+    }
+
     /// Plans the fault at index `number`, using that fault's own stream.
     fn numbered(&mut self, number: usize, fault: &Fault, seed: u64, end: Time) {
-        self.stream = Stream::new(seed, "nemesis", number as u64);
+        self.stream = Stream::new(seed, "nemesis", self.find_stream(number));
         self.origin = Some(number);
         self.fault(fault, end);
     }

@@ -56,7 +56,7 @@ struct Armed {
 }
 
 /// Arms those of `faults` that wait for a situation. They are numbered from `first`.
-fn arm(faults: &[Fault], first: usize, seed: u64) -> Vec<Armed> {
+fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<Armed> {
     let armed = |(fault, of): (usize, &Fault)| {
         let When::Reached(trigger) = of.when else { return None };
         Some(Armed {
@@ -65,7 +65,7 @@ fn arm(faults: &[Fault], first: usize, seed: u64) -> Vec<Armed> {
             trigger,
             kind: of.kind,
             left: trigger.limit,
-            stream: Stream::new(seed, "trigger", fault as u64),
+            stream: Stream::new(seed, "trigger", planner.find_stream(fault)),
         })
     };
     (first..).zip(faults).filter_map(armed).collect()
@@ -77,7 +77,7 @@ impl<'a> Triggers<'a> {
         let mut planner = Planner::new(scenario, draw, seed);
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
-        let armed = arm(&scenario.faults, 0, seed);
+        let armed = arm(&scenario.faults, 0, seed, &planner);
         let until = |fault: &Fault| fault.until.and_then(Situation::from_name);
         let until: Vec<Option<Situation>> = scenario.faults.iter().map(until).collect();
         let wanted = armed.iter().map(|armed| armed.situation);
@@ -125,9 +125,9 @@ impl<'a> Triggers<'a> {
         let first = scenario.faults.len();
         self.armed.retain(|armed| armed.fault < first);
         for armed in &mut self.armed {
-            armed.stream = Stream::new(seed, "trigger", armed.fault as u64);
+            armed.stream = Stream::new(seed, "trigger", self.planner.find_stream(armed.fault));
         }
-        self.armed.extend(arm(faults, first, seed));
+        self.armed.extend(arm(faults, first, seed, &self.planner));
         self.armed.iter().for_each(|armed| watcher.want(armed.situation));
         for (number, fault) in (first..).zip(faults) {
             self.planner.numbered(number, fault, seed, self.end);

@@ -78,7 +78,10 @@ pub fn resolve_with<'a>(
     if may_be_disrupted_forever(&drawn) && !is_demanded {
         drawn.expect.properties.retain(|property| property != RECOVERS);
     }
-    within::cut_back(&mut drawn, &chosen, seed);
+    within::withdraw_idle_triggers(&mut drawn);
+    if !scenario.settings.is_swarm_unbounded {
+        within::cut_back(&mut drawn, &chosen, seed);
+    }
     Ok(Cow::Owned(drawn))
 }
 
@@ -137,9 +140,9 @@ fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario,
     keep_check_quorum(&mut drawn, &swarm.overrides);
     // Some classes wait for situations that this system never reaches, which the parser would reject.
     let situations = drawn.known.situations;
-    drawn
-        .faults
-        .retain(|fault| !matches!(fault.when, When::Reached(trigger) if !situations.contains(&trigger.situation)));
+    drawn.retain_faults(
+        |_, fault| !matches!(fault.when, When::Reached(trigger) if !situations.contains(&trigger.situation)),
+    );
     // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
     // the last instant of the phase.
     let last = drawn.time.chaos_ns - 1;
@@ -175,6 +178,7 @@ fn keep_check_quorum(drawn: &mut Scenario, overrides: &[(String, String)]) {
 fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
+    drawn.settings.is_swarm_unbounded = false;
     if swarm.pairwise {
         pairwise::draw(&mut drawn, swarm, seed, added);
     } else {
@@ -232,6 +236,8 @@ pub fn difference(base: &Scenario, drawn: &Scenario) -> Vec<String> {
     for (section, line) in lines(&after).iter().filter(is_new) {
         match *section {
             FAULT if line.starts_with("kind") => said.push(format!("fault {line}")),
+            // It only makes up for the faults that were taken back.
+            FAULT if line.starts_with("stream") => {}
             FAULT => {
                 if let Some(last) = said.last_mut() {
                     last.push_str(", ");

@@ -47,7 +47,7 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[u
     if let Some(operator) = scenario.operator.as_mut().filter(|_| has_any(&chosen, &DESTRUCTIVE)) {
         operator.min_voters = operator.min_voters.max(scenario.cluster.nodes.smallest().min(3));
     }
-    scenario.faults.retain(|fault| match fault.when {
+    scenario.retain_faults(|_, fault| match fault.when {
         When::Reached(trigger) => known.situations.contains(&trigger.situation),
         When::At { .. } | When::Every(_) => true,
     });

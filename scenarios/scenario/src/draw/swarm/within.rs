@@ -3,7 +3,7 @@
 //! The draw comes first and is then cut back, so that a seed that stays within them draws the same as for any other
 //! system. What the file or an override asks for is never changed: that gets a warning instead.
 
-use crate::format::{Assumptions, Breach, FaultKind, Flip, Scenario, SettingValue, log};
+use crate::format::{Assumptions, Breach, Fault, FaultKind, Flip, Scenario, SettingValue, When, log};
 use crate::parameters::Parameters;
 
 /// The drawn values that an assumption may be about, apart from the system's settings. Each function puts back the
@@ -25,6 +25,16 @@ const RESTORERS: [fn(&mut Scenario, &Scenario); 6] = [
     },
 ];
 
+/// Properties and situations of which nearly every replicated log has some.
+const OF_A_LOG: [&str; 6] = [
+    "election-safety",
+    "log-matching",
+    "state-machine-safety",
+    "vote-granted",
+    "between-append-and-sync",
+    "leader-has-uncommitted-tail",
+];
+
 /// Keeps leases from meeting a node without check-quorum, which the file's own `[[node]]` or upgrade may bring about.
 pub(super) fn protect_leases(drawn: &mut Scenario) {
     if !drawn.log_rules().lease {
@@ -38,12 +48,26 @@ pub(super) fn protect_leases(drawn: &mut Scenario) {
     }
 }
 
+/// Takes back the faults that wait for situations which the system does not have. The run stays the same.
+pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
+    let (properties, situations) = (drawn.known.properties, drawn.known.situations);
+    // A system that reports a log reaches the situations of a log, even if it has listed none of them.
+    let has_log = properties.iter().any(|name| OF_A_LOG.contains(name));
+    if has_log && !situations.iter().any(|name| OF_A_LOG.contains(name)) {
+        return;
+    }
+    let is_idle = |fault: &Fault| matches!(fault.when, When::Reached(on) if !situations.contains(&on.situation));
+    while let Some(index) = drawn.faults.iter().position(is_idle) {
+        drawn.withdraw_fault(index);
+    }
+}
+
 /// Takes back as much of `drawn` as breaks an assumption. `given` is the scenario that it was drawn from.
 pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
     let is_drawn = |index: &usize| *index >= given.faults.len();
     let mut breaches = find_breaches(drawn, seed);
     while let Some(index) = breaches.iter().filter_map(|breach| breach.fault).find(is_drawn) {
-        drawn.faults.remove(index);
+        drawn.withdraw_fault(index);
         breaches = find_breaches(drawn, seed);
     }
     let mut left = breaches.len();
@@ -69,7 +93,7 @@ pub(super) fn cut_back(drawn: &mut Scenario, given: &Scenario, seed: u64) {
         scenario.cluster.nodes = given.cluster.nodes.clone();
         scenario.cluster.spares = given.cluster.spares.clone();
         scenario.operator = given.operator;
-        scenario.faults.truncate(given.faults.len());
+        scenario.retain_faults(|index, _| index < given.faults.len());
         scenario.apart = given.apart.clone();
     });
 }

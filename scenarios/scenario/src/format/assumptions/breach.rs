@@ -235,6 +235,12 @@ impl<'a> Check<'a> {
             let remedy = "set `budget.damage` to \"minority\", or say in `expect.verdict` how the runs should end";
             return Some(self.breach("budget.damage", &assumption, remedy));
         }
+        let voters = self.scenario.fewest_voters(self.parameters.nodes.into());
+        if 2 * damaged >= voters as usize && self.scenario.list_victims().next().is_some() {
+            let assumption =
+                format!("only a minority loses data, and the faults name {damaged} of as few as {voters} voters");
+            return Some(self.breach(path, &assumption, "name fewer nodes in `target`, or add voters"));
+        }
         // Any nodes may be drawn for the damage, so they may all be of one group.
         let groups = self.assumptions.groups.iter();
         let most = groups

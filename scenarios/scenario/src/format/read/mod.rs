@@ -10,7 +10,8 @@ mod operator;
 pub(super) mod section;
 
 use super::error::{Problem, ReadError, shown};
-use super::fault::{FaultKind, Identity, When};
+use super::fault::{Fault, FaultKind, Identity, When};
+use super::fault_extras::FaultExtras;
 use super::log::LogRules;
 use super::pace::Pace;
 use super::quantity::{self, DURATION};
@@ -79,7 +80,7 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
         chaos_ns: feasible::latest_start(&of_time, &time)?,
         ..time
     };
-    let faults = faults(&top, &cluster, &schedule, known)?;
+    let (faults, extras): (Vec<_>, Vec<_>) = faults(&top, &cluster, &schedule, known)?.into_iter().unzip();
     feasible::leases(&top, rules, &faults)?;
     let (operator, orders) = operator::operators(&top, &cluster, &schedule)?;
     let expect = expect(top.child("expect", "expect.", "[expect]")?, &faults, known)?;
@@ -96,7 +97,7 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
     if !is_exempt {
         feasible::removals(&top, &removals)?;
     }
-    Ok(Scenario {
+    let mut scenario = Scenario {
         known: *known,
         settings,
         name,
@@ -116,7 +117,13 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
         cluster,
         apart,
         time,
-    })
+    };
+    let of_swarm = top.child("swarm", "swarm.", "[swarm]")?;
+    scenario.settings.is_swarm_unbounded = of_swarm.flag("beyond_assumptions", false)?;
+    for (index, extras) in extras.into_iter().enumerate() {
+        scenario.set_extras(index, extras);
+    }
+    Ok(scenario)
 }
 
 /// Reads only `about`, for scenario listings. Returns an empty string if the key is absent.
@@ -336,7 +343,12 @@ fn mix(node: &TomlNode, model: Model) -> Result<Mix> {
     Ok(mix)
 }
 
-fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &KnownNames) -> Result<Vec<super::Fault>> {
+fn faults(
+    top: &Section<'_>,
+    cluster: &Cluster,
+    time: &Timing,
+    known: &KnownNames,
+) -> Result<Vec<(Fault, FaultExtras)>> {
     let Some(node) = top.get("fault") else {
         return Ok(Vec::new());
     };
@@ -357,7 +369,7 @@ fn faults(top: &Section<'_>, cluster: &Cluster, time: &Timing, known: &KnownName
         let FaultKind::Wipe {
             identity: Identity::New,
             ..
-        } = fault.kind
+        } = fault.0.kind
         else {
             return Ok(fault);
         };
@@ -382,7 +394,7 @@ pub(crate) fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swar
         return Ok(None);
     }
     let section = top.child("swarm", "swarm.", "[swarm]")?;
-    section.only(&["share", "classes", "pairwise", "favour"])?;
+    section.only(&["share", "classes", "pairwise", "favour", "beyond_assumptions"])?;
     let settings = known
         .settings
         .iter()
@@ -421,7 +433,7 @@ fn named(section: &Section<'_>, key: &str, known: &[&str], example: &str) -> Res
     words.into_iter().map(check).collect::<Result<Vec<_>>>().map(Some)
 }
 
-fn expect(section: Section<'_>, faults: &[super::Fault], known: &KnownNames) -> Result<Expect> {
+fn expect(section: Section<'_>, faults: &[Fault], known: &KnownNames) -> Result<Expect> {
     section.only(&[
         "properties",
         "skip",

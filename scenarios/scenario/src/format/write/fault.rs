@@ -4,13 +4,14 @@ use super::{Writer, word};
 use crate::format::OFF;
 use crate::format::disk_fault::DiskKind;
 use crate::format::fault::{Fault, FaultKind, Fires, Split, Target, When};
+use crate::format::fault_extras::FaultExtras;
 use crate::format::impair;
 use crate::format::quantity::{DURATION, format_range};
 use crate::format::read::fault::{DIRECTIONS, IDENTITIES, ROT_FORMS, SIDES, SPLITS, THAWS};
 use std::fmt::Display;
 
 /// Writes one section.
-pub(in crate::format) fn write_fault(out: &mut Writer<'_>, fault: &Fault) {
+pub(in crate::format) fn write_fault(out: &mut Writer<'_>, fault: &Fault, extras: FaultExtras) {
     out.section("[[fault]]");
     out.text("kind", fault.kind.name());
     match fault.when {
@@ -31,7 +32,13 @@ pub(in crate::format) fn write_fault(out: &mut Writer<'_>, fault: &Fault) {
     if let Some(situation) = fault.until {
         out.text("until", situation);
     }
-    if let Some(target) = fault.kind.target() {
+    if let Some(stream) = extras.stream {
+        out.raw("stream", stream);
+    }
+    if let Some(max_down) = extras.max_down {
+        out.raw("max_down", max_down);
+    }
+    if let Some(target) = fault.kind.target().or(extras.victim.map(Target::Node)) {
         out.text("target", &target.to_string());
     }
     if let Some(lasts) = fault.kind.lasts() {

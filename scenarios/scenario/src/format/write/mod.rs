@@ -38,8 +38,8 @@ impl Scenario {
             write_operator(&mut out, header, operator);
         }
         self.orders.iter().for_each(|order| write_order(&mut out, order));
-        for fault in &self.faults {
-            write_fault(&mut out, fault);
+        for (index, fault) in self.faults.iter().enumerate() {
+            write_fault(&mut out, fault, self.extras(index));
         }
         out.section("[recovery]");
         out.text("lasting", word(&PERMANENT_LOSSES, &self.recovery.lasting));
@@ -56,6 +56,9 @@ impl Scenario {
             if swarm.pairwise {
                 out.raw("pairwise", true);
                 out.texts("favour", &swarm.favour);
+            }
+            if self.settings.is_swarm_unbounded {
+                out.raw("beyond_assumptions", true);
             }
         }
         out.section("[expect]");

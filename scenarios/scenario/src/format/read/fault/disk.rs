@@ -11,9 +11,9 @@ pub(crate) const KINDS: [Kind; 6] = [
     ("disk-error", &["kind", "at", "every", "for", "target"]),
     ("disk-full", &["kind", "at", "every", "for", "target"]),
     ("disk-stall", &["kind", "at", "every", "for", "target"]),
-    ("disk-lie", &["kind", "at", "every", "for"]),
-    ("disk-rot", &["kind", "at", "every", "how"]),
-    ("disk-misdirect", &["kind", "at", "every"]),
+    ("disk-lie", &["kind", "at", "every", "for", "target"]),
+    ("disk-rot", &["kind", "at", "every", "how", "target"]),
+    ("disk-misdirect", &["kind", "at", "every", "target"]),
 ];
 
 pub(crate) const ROT_FORMS: [(&str, RotForm); 4] = [

@@ -19,9 +19,10 @@ use super::section::{Section, unknown_word};
 use super::{HOUR, MICROSECOND};
 use crate::format::error::{Problem, ReadError, shown};
 use crate::format::fault::{Fault, FaultKind, Fires, Target, When};
+use crate::format::fault_extras::FaultExtras;
 use crate::format::nearest::nearest;
 use crate::format::spec::{Cluster, DurationRange, Timing};
-use crate::format::{KnownNames, Result};
+use crate::format::{KnownNames, MAX_NODES, Result};
 
 /// A kind of fault with its keys.
 type Kind = (&'static str, &'static [&'static str]);
@@ -41,9 +42,9 @@ pub(in crate::format) fn kind_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The keys common to all kinds.
-const OF_ALL: [&str; 6] = {
+const OF_ALL: [&str; 7] = {
     let [when, probability, after, limit] = when::OF_TRIGGERS;
-    [when, probability, after, limit, "fires", "until"]
+    [when, probability, after, limit, "fires", "until", "stream"]
 };
 
 /// Reads the fault at the 0-based `index`.
@@ -53,7 +54,7 @@ pub(crate) fn fault(
     cluster: &Cluster,
     time: &Timing,
     known: &KnownNames,
-) -> Result<Fault> {
+) -> Result<(Fault, FaultExtras)> {
     let (prefix, title) = (format!("fault.{index}."), crate::format::numbered("fault", index));
     let section = Section::of(node, &prefix, &title, "[[fault]] above the keys of each")?;
     let Some((word, mark)) = section.text("kind", "\"crash\"")? else {
@@ -82,12 +83,45 @@ pub(crate) fn fault(
         Some(Some(rate)) => Fires::At(rate),
     };
     let until = when::until(&section, &kind, known)?;
-    Ok(Fault {
+    let fault = Fault {
         when,
         kind,
         fires,
         until,
-    })
+    };
+    Ok((fault, read_extras(&section, &kind, cluster)?))
+}
+
+fn read_extras(section: &Section<'_>, kind: &FaultKind, cluster: &Cluster) -> Result<FaultExtras> {
+    let optional = |key, bounds| {
+        let count = section.count(key, 1, bounds)?;
+        Ok(section.get(key).map(|_| count))
+    };
+    let mut extras = FaultExtras::default();
+    if kind.destroys_data() {
+        extras.victim = read_victim(section, cluster)?;
+    }
+    if kind.has_extra_max_down() {
+        extras.max_down = optional("max_down", 1..=MAX_NODES)?;
+    }
+    extras.stream = optional("stream", 0..=9_999)?;
+    Ok(extras)
+}
+
+/// Reads the `target` of a fault that destroys data.
+fn read_victim(section: &Section<'_>, cluster: &Cluster) -> Result<Option<u32>> {
+    match target(section, cluster)? {
+        Target::Any => Ok(None),
+        Target::Node(node) => Ok(Some(node)),
+        moving @ (Target::Leader | Target::Backup | Target::Observed) => Err(ReadError::unfit(
+            section.mark_of(&["target"]),
+            format!(
+                "`{}` is \"{moving}\", but the nodes that may lose data are fixed before the run",
+                section.path("target")
+            ),
+            "write \"any\" or a name such as \"n0\"; an [[operator]] with `transfer` can make that node the leader",
+        )),
+    }
 }
 
 fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster, known: &KnownNames) -> Result<FaultKind> {

@@ -1,26 +1,32 @@
 //! The keys and settings of process faults.
 
 use super::{Kind, lasts, target};
-use crate::format::Result;
 use crate::format::error::ReadError;
 use crate::format::fault::{FaultKind, Identity};
 use crate::format::flips;
 use crate::format::read::section::Section;
 use crate::format::read::{HOUR, WHOLE, millis};
 use crate::format::spec::Cluster;
+use crate::format::{MAX_NODES, Result};
 
 pub(crate) const KINDS: [Kind; 8] = [
     ("crash", &["kind", "at", "every", "for", "target", "max_down"]),
     ("pause", &["kind", "at", "every", "for", "target"]),
-    ("rolling-restart", &["kind", "at", "every", "for", "gap"]),
+    ("rolling-restart", &["kind", "at", "every", "for", "gap", "max_down"]),
     ("power-loss", &["kind", "at", "every", "for"]),
     (
         "crash-at-disk",
-        &["kind", "at", "every", "for", "target", "within", "middle"],
+        &["kind", "at", "every", "for", "target", "within", "middle", "max_down"],
     ),
-    ("crash-loop", &["kind", "at", "every", "for", "target", "up", "times"]),
-    ("wipe", &["kind", "at", "every", "for", "identity"]),
-    ("upgrade", &["kind", "at", "every", "for", "gap", "flips"]),
+    (
+        "crash-loop",
+        &["kind", "at", "every", "for", "target", "up", "times", "max_down"],
+    ),
+    (
+        "wipe",
+        &["kind", "at", "every", "for", "identity", "target", "max_down"],
+    ),
+    ("upgrade", &["kind", "at", "every", "for", "gap", "flips", "max_down"]),
 ];
 
 pub(crate) const IDENTITIES: [(&str, Identity); 2] = [("new", Identity::New), ("old", Identity::Old)];
@@ -34,7 +40,7 @@ pub(crate) fn settings(section: &Section<'_>, kind: &str, cluster: &Cluster) -> 
             target: target()?,
             lasts: lasts()?,
             max_down: {
-                let most = section.count("max_down", 1, 1..=7)?;
+                let most = section.count("max_down", 1, 1..=MAX_NODES)?;
                 section.get("max_down").map(|_| most)
             },
         },
