@@ -181,6 +181,23 @@ fn a_drawn_delay_yields_to_an_override_of_its_counterpart() {
 }
 
 #[test]
+fn a_default_that_fits_only_the_first_value_of_a_list_is_derived_again() {
+    for sections in [
+        "[network]\nlatency = [\"8us\", \"8ms\"]",
+        "[disk]\nsync = [\"100us\", \"5ms\"]\n[swarm]",
+        "[workload]\nmodel = [\"kv\", \"stack\", \"register\"]",
+        "[cluster]\nelection = [\"150ms..300ms\", \"10s..20s\"]",
+    ] {
+        let scenario = write("raft-kv", sections, &[]);
+        // A journal, a worker and a fleet read this text.
+        assert_eq!(read("raft-kv", &scenario.to_toml(), &[]), scenario);
+        for seed in 0..12 {
+            swarm::resolve(&scenario, seed).unwrap_or_else(|error| panic!("{error}"));
+        }
+    }
+}
+
+#[test]
 fn a_swarm_draws_no_lease_beside_the_clock_steps_of_its_file() {
     let scenario = write(
         "raft-kv",

@@ -12,7 +12,7 @@ use super::error::ReadError;
 use super::read::document::{self, TomlNode, TomlTable, TomlValue};
 use super::setting::{Setting, SettingValue};
 use super::write::quoted;
-use super::{KnownNames, Result, Scenario, ScenarioError, log, parse, read};
+use super::{KnownNames, Result, Scenario, ScenarioError, log, read, reread};
 use simulator::Stream;
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -208,7 +208,7 @@ impl Scenario {
             let drawn: Vec<_> = others.iter().map(draw).collect();
             // A swarm stores overrides to apply to the scenarios it draws, and must not pick up these ones.
             let swarm = chosen.swarm.take();
-            chosen = parse(name, &chosen.to_toml(), &drawn, &self.known)?;
+            chosen = reread(name, &chosen, &drawn)?;
             chosen.swarm = swarm;
             chosen.settings.is_swarm_unbounded = self.settings.is_swarm_unbounded;
         }

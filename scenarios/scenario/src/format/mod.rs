@@ -31,6 +31,7 @@
 mod alternatives;
 mod assumptions;
 mod catalog;
+mod derived;
 mod descriptions;
 mod disk_fault;
 mod error;
@@ -64,6 +65,7 @@ pub use alternatives::Alternatives;
 pub use assumptions::Breach;
 pub use assumptions::{Assumptions, DataLoss};
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
+pub(crate) use derived::reread;
 pub use disk_fault::{DiskKind, RotForm};
 #[doc(hidden)]
 pub use document::line_of;

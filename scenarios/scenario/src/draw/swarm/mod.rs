@@ -152,7 +152,7 @@ fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario,
         }
     }
     let name = format!("{} as drawn by seed {seed:#018x}", drawn.name);
-    let overridden = format::parse(&name, &drawn.to_toml(), &swarm.overrides, &drawn.known)?;
+    let overridden = format::reread(&name, &drawn, &swarm.overrides)?;
     Ok(overridden.of_seed(seed)?.into_owned())
 }
 

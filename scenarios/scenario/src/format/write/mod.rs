@@ -8,14 +8,23 @@ use super::quantity::{DURATION, Family, RATIO, SIZE, format, format_range};
 use super::rate::Expected;
 use super::read::{CLIENT_LINKS, DAMAGES, MODELS, PERMANENT_LOSSES, VERDICTS};
 use super::spec::{Choice, DurationRange, Operator, Order, Scenario, ScriptedOrder, Timing};
-use super::{OFF, SCHEMA, setting};
+use super::{OFF, SCHEMA, derived, setting};
 use fault::write_fault;
 use std::fmt::{Display, Write};
 
 impl Scenario {
     /// Returns TOML that [`parse`](super::parse) reads back as an equal scenario. Comments from the original file are
-    /// lost, and defaults are spelled out.
+    /// lost, and defaults are spelled out unless they fit only some values of a list.
     pub fn to_toml(&self) -> String {
+        let mut text = self.write_every_key();
+        if self.alternatives.iter().any(|list| !list.is_system_setting()) {
+            // Any other error is that of a scenario built by hand, and is reported by whoever reads the text.
+            let _ = derived::fit(&self.name, &mut text, &[], &self.known);
+        }
+        text
+    }
+
+    pub(super) fn write_every_key(&self) -> String {
         let mut out = Writer::new(&self.alternatives);
         out.text("schema", SCHEMA);
         out.text("name", &self.name);
