@@ -198,6 +198,28 @@ fn a_default_that_fits_only_the_first_value_of_a_list_is_derived_again() {
 }
 
 #[test]
+fn a_swarm_keeps_the_nodes_that_a_scripted_command_names() {
+    let scenario = write(
+        "raft-kv",
+        "[cluster]\nnodes = 6\n[[operator]]\nat = \"1s\"\ncampaign = \"n4\"\n[swarm]",
+        &[],
+    );
+    for seed in 0..30 {
+        let cluster = &swarm::resolve(&scenario, seed).unwrap().cluster;
+        assert!(cluster.nodes.smallest() + cluster.spares.smallest() > 4, "seed {seed}");
+    }
+}
+
+#[test]
+fn an_outage_from_distrust_alone_names_the_assumption() {
+    let sections = "[cluster]\nnodes = 1\n[time]\nchaos = \"2s\"\n[disk]\ndistrust = true\n\
+        [[fault]]\nkind = \"crash\"\nat = \"1s\"\nfor = \"2s\"\n\
+        [[fault]]\nkind = \"disk-misdirect\"\nat = \"1500ms\"\ntarget = \"n0\"";
+    let message = find_failure(&write("raft-kv", sections, &[]), 0).unwrap().message;
+    assert!(message.contains("only a minority loses data"), "{message}");
+}
+
+#[test]
 fn a_swarm_draws_no_lease_beside_the_clock_steps_of_its_file() {
     let scenario = write(
         "raft-kv",

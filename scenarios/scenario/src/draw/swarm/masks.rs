@@ -3,7 +3,7 @@
 use super::draws::Draws;
 use super::scales::Scales;
 use crate::features::LEASE_PPM;
-use crate::format::{Choice, DurationRange, PermanentLoss, Scenario, SettingValue, log};
+use crate::format::{Choice, DurationRange, Order, PermanentLoss, Scenario, SettingValue, log};
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -62,8 +62,10 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Dr
     let spares = draws.of(&[1, 2, 3]);
     let has_changes = has_changes || may_replace;
     let spares = if has_changes { spares } else { 0 };
-    // The file's own faults may name any of its nodes.
-    let (least, least_spares) = match scenario.faults.is_empty() {
+    // The file's own faults may name any of its nodes, and a scripted command needs those that it names.
+    let mut named = scenario.orders.iter().flat_map(|scripted| list_named(&scripted.order));
+    let (least, least_spares) = match scenario.faults.is_empty() && named.all(|node| u32::from(*node) < nodes + spares)
+    {
         true => (0, 0),
         false => (cluster.nodes.smallest(), cluster.spares.smallest()),
     };
@@ -86,6 +88,18 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Dr
         scenario.set(&log::LEASE, SettingValue::Off);
     }
     sync_times(scenario, draws);
+}
+
+fn list_named(order: &Order) -> impl Iterator<Item = &u16> {
+    let (first, second): (&[u16], &[u16]) = match order {
+        Order::Members { voters, learners } => (voters, learners),
+        Order::Add(node)
+        | Order::AddLearner(node)
+        | Order::Remove(node)
+        | Order::Transfer(node)
+        | Order::Campaign(node) => (std::slice::from_ref(node), &[]),
+    };
+    first.iter().chain(second)
 }
 
 pub(super) fn sync_times(scenario: &mut Scenario, draws: &mut Draws) {

@@ -209,9 +209,12 @@ impl<'a> Check<'a> {
                 )
             }
         };
+        // Too many nodes that distrust their disks stop a cluster at their next restart, with no damage done.
+        let is_survived = matches!(hazard, Hazard::Loss(loss) if self.assumptions.survives(loss));
+        let needs_no_damage = is_survived && self.scenario.disk.distrust;
         Some(Breach {
             fault,
-            evidence,
+            evidence: if needs_no_damage { &[] } else { evidence },
             ..breach
         })
     }
