@@ -23,18 +23,21 @@ test-queue: ## the tests of the queue and its commands, which compile SQLite and
 test-public: ## test against public histories and conformance files, in SQUALL_PUBLIC=DIR
 	SQUALL_PUBLIC="$(abspath $(SQUALL_PUBLIC))" $(TEST) --test suite -- --ignored public_
 
-test-guide: ## test the pages of the guide that need python3, or the program that `make outside` builds
+test-guide: ## test the pages of the guide that need python3, or the programs that `make test` builds
 	$(TEST) --test guide -- --ignored --skip fleets
 
 released: ## check that programs written against a release still compile (needs the git history)
 	tools/released/check
 
 outside: ## test a crate outside the workspace, and the mutation tool
+	cargo clippy --manifest-path examples/outside/Cargo.toml --target-dir target/apart --all-targets -- -D warnings
 	cargo test --manifest-path examples/outside/Cargo.toml --target-dir target/apart
 	cargo test --manifest-path tools/mutants/Cargo.toml --target-dir target/apart
 
 foreign: ## run the tests and a short sweep of the third-party consensus crates (needs protoc: Debian's protobuf-compiler)
 	@command -v protoc >/dev/null || { echo "no protoc: apt-get install protobuf-compiler"; exit 1; }
+	cargo fmt --manifest-path systems/foreign/Cargo.toml --all --check
+	cargo clippy --manifest-path systems/foreign/Cargo.toml --target-dir target/apart --all-targets -- -D warnings
 	cargo test --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
 	cargo build --all-targets --manifest-path systems/foreign/Cargo.toml --target-dir target/apart
 	target/apart/debug/raft-rs sweep --seeds 0..1 --out target/apart/sweeps/raft-rs
@@ -79,6 +82,7 @@ lint: ## formatting, and clippy with warnings denied
 
 lint-more: ## clippy without the default features, the documentation, and the fuzz targets (needs a C++ compiler)
 	cargo clippy --manifest-path tools/fuzz/Cargo.toml --target-dir target/apart -- -D warnings
+	cargo clippy -p simulator --features log,tracing -- -D warnings
 	cargo clippy -p squall-cli -p same-features --no-default-features -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps
 
@@ -122,7 +126,7 @@ bench-shrink: ## measure how far planted-bug failures shrink, for the table in d
 fuzz-checker: ## check 200,000 tiny random histories per model against brute force, longer ones with every method, 20,000 refusals per model, 100,000 histories per isolation level, 240,000 damaged files (hours)
 	cargo test --release -p checker --test suite -- --ignored --skip public_ --nocapture
 
-alarms: ## look for alarms without a bug in 20,000 generated scenario files, ten seeds each (about an hour)
+alarms: ## look for alarms without a bug in 20,000 generated scenario files, ten seeds each (about a quarter of an hour)
 	cargo run --release -p squall-generators -- alarms 20000
 
 pairs: ## count the pairs of features in a million runs (SEEDS=A..B for others) and write squall/pairs.json
@@ -150,5 +154,5 @@ package: ## write the .crate files and an archive of the binary to target/packag
 test-install: ## install from those packages and from git, outside the checkout, and try both (needs jq)
 	tools/package/test-install
 
-ci: ## what CI runs; ARGS=--all adds lint-more, test-install, mutants-slice, foreign and a campaign over commits
+ci: ## what CI runs; ARGS=--all adds lint-more, outside, test-install, mutants-slice, foreign and a campaign over commits
 	bash .ci/run $(ARGS)

@@ -20,11 +20,6 @@ fn squall() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
-/// The program that `make outside` builds.
-fn outside() -> PathBuf {
-    squall().with_file_name("../apart/debug/outside")
-}
-
 /// The program that `squall new system my-store` writes, which `make test` builds.
 fn my_store() -> PathBuf {
     squall().with_file_name("my-store")
@@ -65,9 +60,8 @@ impl Terminal {
         Self { folder, code: 0 }
     }
 
-    /// Returns a command's stdout and stderr. `cargo run --` runs the program in `examples/my-store`, and `cargo run
-    /// --release --` that in `examples/outside`. Sweeps get ample time to shrink, so that the result does not depend on
-    /// machine load.
+    /// Returns a command's stdout and stderr. `cargo run --` runs the program in `examples/my-store`. Sweeps get
+    /// ample time to shrink, so that the result does not depend on machine load.
     fn run(&mut self, command: &str) -> String {
         let beside = squall().with_file_name("");
         let script = format!(
@@ -78,12 +72,9 @@ impl Terminal {
                  command $program $command \"$@\"
              }}
              squall() {{ patient squall \"$@\"; }}
-             cargo() {{
-                 if [ $2 = -- ]; then shift 2; patient my-store \"$@\"; else shift 3; patient {} \"$@\"; fi
-             }}
+             cargo() {{ shift 2; patient my-store \"$@\"; }}
              (exit {}); {command}",
             beside.display(),
-            outside().display(),
             self.code
         );
         let mut shell = Command::new("sh");
@@ -211,9 +202,6 @@ fn hold(page: &str) {
     let text = fs::read_to_string(&path).expect("a page is text");
     if text.contains("$ cargo run -- ") {
         assert!(my_store().exists(), "{page} runs a program that `make test` builds");
-    }
-    if text.contains("$ cargo run --release") {
-        assert!(outside().exists(), "{page} runs a program that `make outside` builds");
     }
     if text.contains("$ python3") {
         let python = Command::new("python3").arg("--version").output();

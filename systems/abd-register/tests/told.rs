@@ -210,3 +210,26 @@ fn remedies_have_the_programs_own_name() {
         assert!(error.contains("`abd-register") && !error.contains("`squall"), "{error}");
     }
 }
+
+/// 1ba2e8a drew such faults for every system, and its traces hold them.
+#[test]
+fn a_trace_replays_whose_swarm_waited_for_a_situation_of_raft() {
+    let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let trace = folder.join("idle-trigger.jsonl").display().to_string();
+    printed(&[
+        "run",
+        "calm",
+        "--seed",
+        "1",
+        "--set",
+        "time.chaos=200ms",
+        "--trace",
+        &trace,
+    ]);
+    let idle = r#"[[fault]]\nkind = \"pause\"\nwhen = \"vote-granted\"\nfor = \"1s\"\n[recovery]"#;
+    let text = std::fs::read_to_string(&trace).unwrap().replacen("[recovery]", idle, 1);
+    assert!(text.contains("vote-granted"));
+    std::fs::write(&trace, text).unwrap();
+    let replayed = printed(&["replay", &trace]);
+    assert!(replayed.contains("PASS"), "{replayed}");
+}

@@ -42,7 +42,7 @@ pub const LEASE: Setting = Setting::ratio_or_off(
 )
 .in_cluster(12);
 
-/// Whether node 0 is preferred as the leader, node 1 next, and so on.
+/// Whether n0 is preferred as the leader, n1 next, and so on.
 pub const PRIORITIES: Setting = Setting::flag(
     "priorities",
     false,

@@ -19,6 +19,7 @@ use squall_engine::capsule::Capsule;
 use squall_engine::run::{RunOptions, guarded_with_sink};
 use squall_engine::scenario::{self, Scenario};
 use squall_engine::setup::Parameters;
+use squall_engine::situations::Situation;
 use squall_engine::swarm;
 use squall_engine::system::{self, Info};
 use std::borrow::Cow;
@@ -233,7 +234,8 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         "scenario in the header of {}",
         path.file_name().unwrap_or_default().display()
     );
-    let scenario = scenario::parse(&source, &run.toml, &[], &system.known)?;
+    let scenario = scenario::parse(&source, &run.toml, &[], &system.known)
+        .or_else(|error| parse_with_all_situations(&source, &run, system).ok_or(error))?;
     let bug = run
         .bug
         .as_deref()
@@ -250,4 +252,17 @@ pub fn read_subject(path: &Path, header: &TraceHeader, system: &Info) -> Result<
         },
         seed,
     ))
+}
+
+/// Reads a scenario that a swarm drew with faults that wait for situations which its system does not declare.
+fn parse_with_all_situations(source: &str, run: &RunDescription, default: &Info) -> Option<Scenario> {
+    let mut known = match &run.system {
+        Some(name) => system::find(name).ok()?.known,
+        None => default.known,
+    };
+    let names = Situation::all()
+        .map(Situation::name)
+        .chain(known.situations.iter().copied());
+    known.situations = names.collect::<Vec<_>>().leak();
+    scenario::parse(source, &run.toml, &[], &known).ok()
 }

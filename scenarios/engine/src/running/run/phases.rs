@@ -112,9 +112,12 @@ impl<S: System> Run<'_, S> {
         let fallen: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
         self.world.heal();
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
+        // The deadlines depend on the size that this seed drew, not on the list: its capsule must have the same ones.
+        let mut sized = self.scenario.clone();
+        self.draw.fix(&mut sized);
         self.phase = Phase::Recovery(Box::new(Recovering {
             struck,
-            progress: RecoveryProgress::new(self.system, self.scenario, self.faults_end, allowance, &self.world),
+            progress: RecoveryProgress::new(self.system, &sized, self.faults_end, allowance, &self.world),
             lost: retired.collect(),
         }));
         self.watcher.links(links::<S>(&self.world));
