@@ -220,6 +220,17 @@ fn an_outage_from_distrust_alone_names_the_assumption() {
 }
 
 #[test]
+fn what_a_swarm_drew_can_be_read_although_it_is_slower_than_the_bounds_of_its_file() {
+    let scenario = write(
+        "raft-kv",
+        "[cluster]\npre_vote = false\n[recovery]\ndurable = 4\n[swarm]",
+        &[],
+    );
+    let drawn = (0..20).map(|seed| read("raft-kv", &swarm::resolve(&scenario, seed).unwrap().to_toml(), &[]));
+    assert!(drawn.map(|drawn| drawn.recovery.durable).max() > Some(4));
+}
+
+#[test]
 fn a_swarm_draws_no_lease_beside_the_clock_steps_of_its_file() {
     let scenario = write(
         "raft-kv",

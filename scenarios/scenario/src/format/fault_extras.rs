@@ -55,7 +55,12 @@ impl Scenario {
 
     /// Iterates over the nodes that faults name for the loss of data.
     pub(crate) fn list_victims(&self) -> impl Iterator<Item = u32> {
-        let indexes = self.settings.extras.keys();
+        let fires = |index: &&usize| {
+            self.faults
+                .get(**index)
+                .is_some_and(|fault| !fault.when.is_late(self.time.chaos_ns))
+        };
+        let indexes = self.settings.extras.keys().filter(fires);
         indexes.filter_map(|index| self.extras(*index).victim)
     }
 

@@ -13,7 +13,12 @@ use super::pace::{CHANCE_MIN, Pace};
 use super::read::document::{SourceMark, TomlValue};
 use super::read::section::Section;
 use super::read::{HOUR, MILLISECOND, MINUTE, PERMANENT_LOSSES, SECOND, duration};
-use super::spec::{Cluster, Operator, Order, PermanentLoss, Recovery, ScriptedOrder, Timing, Verdict};
+use super::spec::{Cluster, Operator, Order, PermanentLoss, Recovery, Scenario, ScriptedOrder, Timing, Verdict};
+
+/// The longest `time.settle`.
+const LONGEST: u64 = 10 * MINUTE;
+/// The largest bound of `[recovery]`, in election timeouts.
+const BOUND_MAX: u32 = 100_000;
 
 /// Rejects a cluster whose elections cannot complete.
 pub(crate) fn elections(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<()> {
@@ -170,7 +175,6 @@ impl Removals<'_> {
 /// Reads `[time]`.
 pub(crate) fn time(section: &Section<'_>, pace: &Pace) -> Result<Timing> {
     section.only(&["chaos", "settle", "max_events", "max_time", "allow_late"])?;
-    const LONGEST: u64 = 10 * MINUTE;
     let least = pace.first_service_ns().min(LONGEST);
     let usual = (10 * SECOND).max(least.saturating_mul(2)).min(LONGEST);
     let timing = Timing {
@@ -207,9 +211,9 @@ pub(crate) fn latest_start(section: &Section<'_>, time: &Timing) -> Result<u64> 
 pub(crate) fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<Recovery> {
     section.only(&["lasting", "elect", "converge", "serve", "durable"])?;
     let bound = |key: &'static str, default: u32, least_ns: u64| {
-        let least = u32::try_from(least_ns.div_ceil(cluster.election.max_ns)).unwrap_or(u32::MAX);
-        let bound = section.count(key, default.max(least.min(MOST)), 1..=MOST)?;
-        if bound >= least.min(MOST) {
+        let least = count_timeouts(least_ns, cluster.election.max_ns);
+        let bound = section.count(key, default.max(least.min(BOUND_MAX)), 1..=BOUND_MAX)?;
+        if bound >= least.min(BOUND_MAX) {
             return Ok(bound);
         }
         Err(ReadError::unfit(
@@ -222,14 +226,41 @@ pub(crate) fn recovery(section: &Section<'_>, cluster: &Cluster, pace: &Pace) ->
             format!("write {least} or more, or leave it out"),
         ))
     };
-    const MOST: u32 = 100_000;
+    let [elect, converge, serve, durable] = list_least_times(pace);
     Ok(Recovery {
         lasting: section.word("lasting", PermanentLoss::None, &PERMANENT_LOSSES)?,
-        elect: bound("elect", 20, pace.election_ns)?,
-        converge: bound("converge", 40, pace.election_ns + pace.trip_ns)?,
-        serve: bound("serve", 40, pace.first_service_ns())?,
-        durable: bound("durable", 60, pace.first_service_ns())?,
+        elect: bound("elect", 20, elect)?,
+        converge: bound("converge", 40, converge)?,
+        serve: bound("serve", 40, serve)?,
+        durable: bound("durable", 60, durable)?,
     })
+}
+
+/// Raises the bounds that a swarm's draw has made impossible, so that what it drew can be read again. The run is the
+/// same, because no deadline comes before its pace allows.
+pub(crate) fn raise_bounds(scenario: &mut Scenario) {
+    let pace = Pace::of_scenario(scenario);
+    let (timeout_ns, recovery) = (scenario.cluster.election.max_ns, &mut scenario.recovery);
+    let bounds = [
+        &mut recovery.elect,
+        &mut recovery.converge,
+        &mut recovery.serve,
+        &mut recovery.durable,
+    ];
+    for (bound, least_ns) in bounds.into_iter().zip(list_least_times(&pace)) {
+        *bound = count_timeouts(least_ns, timeout_ns).min(BOUND_MAX).max(*bound);
+    }
+    scenario.time.settle_ns = pace.first_service_ns().min(LONGEST).max(scenario.time.settle_ns);
+}
+
+/// Returns the least time for `elect`, `converge`, `serve` and `durable`.
+fn list_least_times(pace: &Pace) -> [u64; 4] {
+    let service = pace.first_service_ns();
+    [pace.election_ns, pace.election_ns + pace.trip_ns, service, service]
+}
+
+fn count_timeouts(time_ns: u64, timeout_ns: u64) -> u32 {
+    u32::try_from(time_ns.div_ceil(timeout_ns)).unwrap_or(u32::MAX)
 }
 
 /// Formats a range that fits within a fault phase of `chaos_ns`.

@@ -73,6 +73,7 @@ pub use error::{Place, Problem, ScenarioError};
 pub use fault::{Direction, Fault, FaultKind, Fires, Identity, Side, Split, Target, Thaw, Trigger, When};
 #[doc(hidden)]
 pub use fault_extras::FaultExtras;
+pub(crate) use feasible::raise_bounds;
 pub use flips::{Flip, Flips};
 pub use impair::{Impaired, Impairment};
 pub use ineffective::{Ineffective, idle};

@@ -82,6 +82,7 @@ pub fn resolve_with<'a>(
     if !scenario.settings.is_swarm_unbounded {
         within::cut_back(&mut drawn, &chosen, seed);
     }
+    format::raise_bounds(&mut drawn);
     Ok(Cow::Owned(drawn))
 }
 
