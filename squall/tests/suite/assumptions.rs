@@ -186,6 +186,7 @@ fn a_default_that_fits_only_the_first_value_of_a_list_is_derived_again() {
         "[network]\nlatency = [\"8us\", \"8ms\"]",
         "[disk]\nsync = [\"100us\", \"5ms\"]\n[swarm]",
         "[workload]\nmodel = [\"kv\", \"stack\", \"register\"]",
+        "[time]\nallow_late = true\n[[fault]]\nkind = \"disk-misdirect\"\nat = [\"1s\", \"1m\"]",
         "[cluster]\nelection = [\"150ms..300ms\", \"10s..20s\"]",
     ] {
         let scenario = write("raft-kv", sections, &[]);

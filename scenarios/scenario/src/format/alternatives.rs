@@ -205,7 +205,9 @@ impl Scenario {
         };
         if !others.is_empty() {
             let draw = |list: &&Alternatives| (list.path.clone(), list.options[pick(list)].clone());
-            let drawn: Vec<_> = others.iter().map(draw).collect();
+            let mut drawn: Vec<_> = others.iter().map(draw).collect();
+            // Every combination has been read, so one that comes late was allowed to.
+            drawn.push(("time.allow_late".to_owned(), "true".to_owned()));
             // A swarm stores overrides to apply to the scenarios it draws, and must not pick up these ones.
             let swarm = chosen.swarm.take();
             chosen = reread(name, &chosen, &drawn)?;

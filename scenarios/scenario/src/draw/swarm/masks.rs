@@ -63,9 +63,9 @@ fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Dr
     let has_changes = has_changes || may_replace;
     let spares = if has_changes { spares } else { 0 };
     // The file's own faults may name any of its nodes, and a scripted command needs those that it names.
-    let mut named = scenario.orders.iter().flat_map(|scripted| list_named(&scripted.order));
-    let (least, least_spares) = match scenario.faults.is_empty() && named.all(|node| u32::from(*node) < nodes + spares)
-    {
+    let named = scenario.orders.iter().flat_map(|scripted| list_named(&scripted.order));
+    let has_named = named.max().is_none_or(|node| u32::from(*node) < nodes + spares);
+    let (least, least_spares) = match scenario.faults.is_empty() && has_named {
         true => (0, 0),
         false => (cluster.nodes.smallest(), cluster.spares.smallest()),
     };
