@@ -21,6 +21,10 @@ fn only_the_mistakes_fail() {
     for row in rows {
         let cells: Vec<_> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
         let (code, report) = sweep(&format!("{} --bug {} --seeds 0..{}", cells[2], cells[1], cells[4]));
-        assert!(code == Some(100) && report.contains(cells[3]), "{row}: {report}");
+        // A violation exits with 100, and a panic with 101.
+        assert!(
+            matches!(code, Some(100 | 101)) && report.contains(cells[3]),
+            "{row}: {report}"
+        );
     }
 }
