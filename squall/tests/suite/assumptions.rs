@@ -232,6 +232,18 @@ fn what_a_swarm_drew_can_be_read_although_it_is_slower_than_the_bounds_of_its_fi
 }
 
 #[test]
+fn an_ordered_campaign_needs_leases_on_all_nodes_or_none() {
+    let some = "[[node]]\nnodes = [\"n0\", \"n2\"]\nlease = \"1%\"\n";
+    let ordered = format!("{some}[[operator]]\nat = \"1s\"\ncampaign = \"n1\"");
+    assert_eq!(list_warned_keys(&write("raft-kv", &ordered, &[])), ["cluster.lease"]);
+    assert_eq!(
+        list_warned_keys(&write("raft-kv", &ordered, &[("cluster.lease", "1%")])),
+        [""; 0]
+    );
+    assert_eq!(list_warned_keys(&write("raft-kv", some, &[])), [""; 0]);
+}
+
+#[test]
 fn a_swarm_draws_no_lease_beside_the_clock_steps_of_its_file() {
     let scenario = write(
         "raft-kv",

@@ -2,7 +2,7 @@
 
 use super::limits::MAX_ENTRY_BYTES;
 use simulator::NodeId;
-use squall::scenario::{Damage, FaultKind, Flip, Order, Scenario};
+use squall::scenario::{Damage, FaultKind, Flip, Order, Scenario, log};
 use squall::system::{Assumptions, Cluster, DataLoss};
 use squall::verdict::RECOVERS;
 
@@ -40,6 +40,23 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
             "pre-vote is on if members are removed, since a removed node may otherwise depose every leader",
             "keep `cluster.pre_vote` on in all nodes all the time, or leave `recovers` out of `expect.properties`",
         )
+        .require(
+            !orders_campaigns(scenario) || has_leases_everywhere_or_nowhere(cluster),
+            "cluster.lease",
+            "all nodes or none have leases if campaigns are ordered, since a node without them obeys during a lease",
+            "give all nodes a `lease`, or none, or order no campaign",
+        )
+}
+
+fn orders_campaigns(scenario: &Scenario) -> bool {
+    let mut orders = scenario.orders.iter();
+    scenario.operator.is_some_and(|operator| operator.mix.campaign > 0)
+        || orders.any(|scripted| matches!(scripted.order, Order::Campaign(_)))
+}
+
+fn has_leases_everywhere_or_nowhere(cluster: &Cluster<'_>) -> bool {
+    let has_lease = |node| cluster.at(NodeId(node)).number_or_off(log::LEASE.name).is_some();
+    (1..cluster.nodes()).all(|node| has_lease(node) == has_lease(0))
 }
 
 fn do_commands_fit(cluster: &Cluster<'_>) -> bool {
