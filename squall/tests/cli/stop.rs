@@ -245,6 +245,25 @@ fn a_command_without_a_watch_of_its_own_still_ends_at_a_stuck_run() {
 }
 
 #[test]
+fn a_campaign_that_is_stopped_in_its_first_run_was_interrupted() {
+    let scenario = file("stop-campaign", "long-run.toml", LONG_RUN);
+    let folder = Path::new(&scenario).with_file_name("campaign");
+    let args = [
+        "campaign",
+        "run",
+        folder.to_str().unwrap(),
+        &scenario,
+        "--runs",
+        "5",
+        "--commit",
+        "abc",
+    ];
+    let (night, _) = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
+    assert_eq!(night.code, Some(143), "{night:?}");
+    assert!(folder.join("results.json").exists(), "{night:?}");
+}
+
+#[test]
 fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
     let scenario = file("stop-signal", "long-run.toml", LONG_RUN);
     let out = Path::new(&scenario).with_file_name("out");
@@ -261,6 +280,7 @@ fn a_signal_names_the_long_run_and_a_resumed_sweep_makes_it_again() {
     for (args, signal, code) in [
         (&first[..], Signal::TERM, 143),
         (&["--resume", folder], Signal::QUIT, 131),
+        (&["--resume", folder], Signal::USR1, 128 + Signal::USR1.as_raw()),
     ] {
         let (sweep, _) = Running::start(&[&["sweep", "-j", "1"], args].concat())
             .wait_for_work(100)

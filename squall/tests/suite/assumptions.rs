@@ -221,6 +221,28 @@ fn an_outage_from_distrust_alone_names_the_assumption() {
 }
 
 #[test]
+fn a_capsule_says_that_its_targets_were_too_many() {
+    let sections = "[cluster]\nnodes = 2\n[time]\nchaos = \"2s\"\n\
+        [[fault]]\nkind = \"wipe\"\nidentity = \"old\"\ntarget = \"n1\"\nat = \"1s\"\nfor = \"100ms\"";
+    let capsule = Capsule::of_seed("mine", &write("raft-kv", sections, &[]), 0, None).unwrap();
+    let message = capsule.run(RunOptions::default()).failure.unwrap().message;
+    assert!(message.contains("only a minority loses data"), "{message}");
+}
+
+#[test]
+fn a_warning_names_the_section_of_the_node_that_has_the_value() {
+    let node = "[[node]]\nnodes = [\"n1\"]\n";
+    let small = write("raft-kv", &format!("{node}max_entry_bytes = \"8B\""), &[]);
+    assert_eq!(list_warned_keys(&small), ["node.0.max_entry_bytes"]);
+    let drifting = write(
+        "raft-kv",
+        &format!("[clock]\ndrift = \"5%\"\n{node}lease = \"1%\""),
+        &[],
+    );
+    assert!(say(&find_warnings(&drifting)).contains("`node.0.lease`"));
+}
+
+#[test]
 fn what_a_swarm_drew_can_be_read_although_it_is_slower_than_the_bounds_of_its_file() {
     let scenario = write(
         "raft-kv",

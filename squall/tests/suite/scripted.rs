@@ -150,3 +150,28 @@ fn what_an_overridden_fault_phase_leaves_out_never_fires_and_is_no_goal() {
         scenario
     );
 }
+
+#[test]
+fn a_fault_that_is_left_undone_is_reported() {
+    let clog = |at, lasts| format!("[[fault]]\nkind = \"clog\"\ntarget = \"n1\"\nat = \"{at}\"\nfor = \"{lasts}\"\n");
+    for (sections, said) in [
+        (
+            "[[fault]]\nkind = \"rolling-restart\"\nat = \"2900ms\"\nfor = \"300ms\"".to_owned(),
+            "`fault.0` (rolling-restart at 2.9s) had reached 1 of the 3 nodes",
+        ),
+        (
+            "[[fault]]\nkind = \"crash-at-disk\"\nat = \"2900ms\"\nfor = \"1s\"\nwithin = 100000".to_owned(),
+            "`fault.0` (crash-at-disk at 2.9s) never fired",
+        ),
+        (
+            clog("500ms", "1s") + &clog("600ms", "100ms"),
+            "`fault.1` (clog at 600ms) met no message",
+        ),
+    ] {
+        let (_, deviations) = run_traced(&script(&sections), 1);
+        assert!(
+            matches!(&deviations[..], [only] if only.starts_with(said)),
+            "{deviations:?}"
+        );
+    }
+}

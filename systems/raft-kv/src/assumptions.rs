@@ -16,6 +16,8 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
     let scenario = cluster.scenario;
     let distrusts_all = scenario.disk.distrust && scenario.budget.damage == Damage::Unlimited;
     let must_recover = scenario.expect.properties.iter().any(|name| name == RECOVERS);
+    let too_small = find_too_small_entries(cluster);
+    let entry_key = too_small.map_or_else(String::new, |node| scenario.find_path(node, &MAX_ENTRY_BYTES));
     Assumptions::usual(scenario)
         .survive(DataLoss::Rot)
         .survive(DataLoss::Misdirect)
@@ -29,10 +31,10 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
             "set `budget.damage` to \"minority\", or `disk.distrust` to false",
         )
         .require(
-            !must_recover || do_commands_fit(cluster),
-            "system.max_entry_bytes",
+            !must_recover || too_small.is_none(),
+            &entry_key,
             "a short write fits into an entry",
-            &format!("raise `system.max_entry_bytes` to {OBJECT_COMMAND}B or more"),
+            &format!("raise `{entry_key}` to {OBJECT_COMMAND}B or more"),
         )
         .require(
             !must_recover || !removes_members(scenario) || has_pre_vote(scenario),
@@ -59,12 +61,13 @@ fn has_leases_everywhere_or_nowhere(cluster: &Cluster<'_>) -> bool {
     (1..cluster.nodes()).all(|node| has_lease(node) == has_lease(0))
 }
 
-fn do_commands_fit(cluster: &Cluster<'_>) -> bool {
+/// Returns a node into whose entries the commands do not fit.
+fn find_too_small_entries(cluster: &Cluster<'_>) -> Option<u16> {
     let largest = match cluster.scenario.workload.model.stores_strings() {
         true => STRING_COMMAND,
         false => OBJECT_COMMAND,
     };
-    (0..cluster.nodes()).all(|node| cluster.at(NodeId(node)).number(MAX_ENTRY_BYTES.name) >= largest)
+    (0..cluster.nodes()).find(|node| cluster.at(NodeId(*node)).number(MAX_ENTRY_BYTES.name) < largest)
 }
 
 fn removes_members(scenario: &Scenario) -> bool {

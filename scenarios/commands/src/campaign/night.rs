@@ -179,7 +179,7 @@ pub(crate) fn run(args: &NightArgs, global: &Global) -> Done {
     display.finish();
     let reports = std::mem::take(&mut runner.reports);
     let (ran, mut report) = merge_batches(&subjects, reports, interrupted.load(Ordering::Relaxed));
-    if ran.is_empty() && retried.is_empty() {
+    if ran.is_empty() && retried.is_empty() && !report.interrupted {
         let what = "the time was up before the first run began: nothing was tested".to_owned();
         return Err(CliError::Nothing(what));
     }

@@ -1,4 +1,4 @@
-//! Handles SIGINT (Ctrl-C), SIGTERM, SIGHUP and SIGQUIT.
+//! Handles SIGINT (Ctrl-C), SIGTERM, SIGHUP and SIGQUIT, and those that schedulers send ahead of a time limit.
 //!
 //! A command that can stop early with a partial result calls [`interruption`]: the first signal sets the flag, and a
 //! further Ctrl-C ends the process immediately. Other commands end at the first signal. Either way, the runs under way
@@ -91,13 +91,15 @@ fn handle_signal(signal: i32) {
 /// Fails if a handler cannot be installed.
 #[cfg(unix)]
 pub(crate) fn listen() -> io::Result<()> {
-    use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ};
+    use signal_hook::consts::{SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
     use signal_hook::iterator::Signals;
     signal_hook::flag::register(SIGXFSZ, Arc::default())?;
     let mut caught = vec![SIGINT, SIGTERM, SIGQUIT];
-    if !is_ignored(SIGHUP) {
-        caught.push(SIGHUP);
-    }
+    caught.extend(
+        [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM]
+            .into_iter()
+            .filter(|signal| !is_ignored(*signal)),
+    );
     let mut signals = Signals::new(caught)?;
     std::thread::Builder::new()
         .name("signals".to_owned())

@@ -58,7 +58,7 @@ fn timeout_spread(top: &Section<'_>, cluster: &Cluster, pace: &Pace) -> Result<(
              first one's request for votes is in flight",
             duration(spread)
         ),
-        "write `cluster.election` as a range that is several times as wide as `network.latency` and `disk.sync` together, as in \"150ms..300ms\"",
+        "write `cluster.election` as a range that is several times as wide as `network.latency` and `disk.sync` together, or lower those",
     ))
 }
 

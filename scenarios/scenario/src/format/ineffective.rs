@@ -188,8 +188,7 @@ fn of_fault(scenario: &Scenario, prerequisites: &Prerequisites, index: usize, fa
     let alone = prerequisites.nodes == 1;
     if fault.kind.destroys_data() && !prerequisites.damage {
         let why = "with fewer than three voters there is no minority whose disks may be damaged";
-        let remedy = "write nodes = 3 or more in [cluster], or min_voters = 3 or more in [operator], or damage = \"unlimited\" in [budget]";
-        return idle("", why, remedy);
+        return idle("", why, &scenario.advise_more_voters());
     }
     match fault.kind {
         FaultKind::Partition { split, clients, .. } if !clients && cuts_no_link(split, prerequisites.nodes) => {

@@ -111,6 +111,18 @@ pub(super) fn everywhere<'a>(
 }
 
 impl Scenario {
+    /// Returns the dotted path of the key from which `node` takes a setting, which may be in a `[[node]]` section.
+    #[doc(hidden)]
+    pub fn find_path(&self, node: u16, setting: &Setting) -> String {
+        let at = self.known.settings.iter().position(|own| own.name == setting.name);
+        let sets_it =
+            |apart: &NodeOverrides| apart.nodes.contains(&node) && apart.values.iter().any(|(of, _)| Some(*of) == at);
+        match self.apart.iter().position(sets_it) {
+            Some(section) => format!("node.{section}.{}", setting.name),
+            None => setting.path(),
+        }
+    }
+
     /// Returns the value of a setting on `node`, or `None` if the system declares no such setting.
     pub fn setting_of(&self, node: u16, name: &str) -> Option<SettingValue> {
         let at = self.known.settings.iter().position(|own| own.name == name)?;

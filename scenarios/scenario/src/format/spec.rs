@@ -82,6 +82,22 @@ impl Scenario {
         let taken = self.orders.iter().filter(takes_one).count() as u32;
         set.saturating_sub(taken).max(1)
     }
+
+    /// Says which keys to change for [`fewest_voters`](Self::fewest_voters) to be larger.
+    pub(super) fn advise_more_voters(&self) -> String {
+        let has = |is: fn(&Order) -> bool| self.orders.iter().any(|scripted| is(&scripted.order));
+        let mut advice = "raise `cluster.nodes`".to_owned();
+        if self.operator.is_some() {
+            advice += " and `operator.min_voters`";
+        }
+        if has(|order| matches!(order, Order::Members { .. })) {
+            advice += ", and list more voters in each `members` of an [[operator]]";
+        }
+        if has(|order| matches!(order, Order::Remove(_) | Order::AddLearner(_))) {
+            advice += " (each `remove` or `add_learner` counts as a voter less, since an `add` may fail)";
+        }
+        advice
+    }
 }
 
 /// `[recovery]`: the second phase of a run, after the faults have ended.

@@ -197,7 +197,7 @@ fn check_steps_back(scenario: &Scenario) -> Option<Warning> {
     let behind = back.min(highest);
     let path = format!("fault.{}.by", first?);
     let what = format!(
-        "the steps may set a clock back by {} in all, and its timers wait that long: a run that needs them after \
+        "the steps may set a clock back by {} in all (it stops at zero), and its timers wait that long: a run that needs them after \
          `time.max_time` ({}) is inconclusive",
         duration(behind),
         duration(time.max_time_ns)

@@ -1,7 +1,8 @@
 //! The scripted events of a run that did not happen once and at their time, each with the reason.
 
 use super::Run;
-use crate::scenario::{FaultKind, Order, When};
+use crate::nemesis::{EffectEvidence, FaultOrigin};
+use crate::scenario::{DiskKind, FaultKind, Order, When};
 use crate::system::System;
 use serde::Serialize;
 use simulator::{Duration, SkipReason};
@@ -40,7 +41,8 @@ impl<S: System> Run<'_, S> {
                 event: format!("{} at {}", describe(&scripted.order), Duration(scripted.at_ns)),
             })
         });
-        let faults = (0..self.scenario.faults.len()).filter_map(|index| self.find_skips(index));
+        let faults = (0..self.scenario.faults.len())
+            .filter_map(|index| self.find_skips(index).or_else(|| self.find_shortfall(index)));
         faults.chain(orders).collect()
     }
 
@@ -58,7 +60,7 @@ impl<S: System> Run<'_, S> {
             // Any other fault that repeats is meant to fire only where it can.
             _ => return None,
         };
-        let why = match (reason, fault.kind) {
+        let explain = |reason| match (reason, fault.kind) {
             (SkipReason::TooManyDown, _) => {
                 let most = self.scenario.max_down(self.draw.all_nodes().into());
                 format!("`max_down` allows {most} of the nodes to be down, and no more")
@@ -70,6 +72,13 @@ impl<S: System> Run<'_, S> {
             (SkipReason::AlreadySo, FaultKind::ReplayOld { .. }) => "no message had been sent".to_owned(),
             (SkipReason::AlreadySo, _) => "its node was already down".to_owned(),
         };
+        let mut whys = vec![explain(reason)];
+        for other in reasons.into_iter().map(explain) {
+            if !whys.contains(&other) {
+                whys.push(other);
+            }
+        }
+        let why = whys.join(", or ");
         let hits_each = matches!(
             fault.kind,
             FaultKind::PowerLoss { .. } | FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. }
@@ -83,6 +92,49 @@ impl<S: System> Run<'_, S> {
             path: format!("fault.{index}"),
             event,
             outcome: format!("was skipped{extent}: {why}"),
+        })
+    }
+
+    /// Returns the deviation of a scripted fault that began, and that the end of the fault phase left undone.
+    fn find_shortfall(&self, index: usize) -> Option<Deviation> {
+        let fault = &self.scenario.faults[index];
+        let When::At { ns } = fault.when else { return None };
+        let origins = self.origins.iter().flatten();
+        let planned: Vec<&FaultOrigin> = origins.filter(|origin| origin.fault == index).collect();
+        // A run that ended sooner had no time for it.
+        if planned.is_empty() || self.world.now() < self.faults_end {
+            return None;
+        }
+        let nodes = usize::from(self.draw.all_nodes());
+        let is_idle = |origin: &&FaultOrigin| match origin.shows_as {
+            EffectEvidence::AtOnce => false,
+            EffectEvidence::Link(id) => !self.world.is_effective(id),
+            EffectEvidence::Class(classes) => classes.iter().all(|class| self.world.exposure().count(*class) == 0),
+        };
+        let outcome = match fault.kind {
+            FaultKind::RollingRestart { .. } | FaultKind::Upgrade { .. } if planned.len() < nodes => {
+                format!(
+                    "had reached {} of the {nodes} nodes when `time.chaos` ended",
+                    planned.len()
+                )
+            }
+            _ if !planned.iter().all(is_idle) => return None,
+            FaultKind::CrashAtDisk { .. } => {
+                "never fired: its node made too few disk operations before `time.chaos` ended; lower `within`"
+                    .to_owned()
+            }
+            FaultKind::Disk(DiskKind::Misdirect) => {
+                "never fired: its node made no write that could go astray before `time.chaos` ended".to_owned()
+            }
+            _ if matches!(planned[0].shows_as, EffectEvidence::Link(_)) => {
+                "met no message: none was sent there, or another fault had already stopped it".to_owned()
+            }
+            _ => return None,
+        };
+        Some(Deviation {
+            path: format!("fault.{index}"),
+            event: format!("{} at {}", fault.kind.name(), Duration(ns)),
+            outcome,
         })
     }
 }

@@ -151,7 +151,9 @@ impl<S: System> Run<'_, S> {
         } else if steps > timing.max_events.into() {
             (
                 "events",
-                format!("the run stopped after {steps} events: `time.max_events` was exceeded"),
+                format!(
+                    "the run stopped after {steps} events: `time.max_events` was exceeded; raise it, or lower the load"
+                ),
             )
         } else if step.time.0 > timing.max_time_ns {
             let longest = simulator::Duration(timing.max_time_ns);

@@ -239,10 +239,16 @@ impl<'a> Check<'a> {
             return Some(self.breach("budget.damage", &assumption, remedy));
         }
         let voters = self.scenario.fewest_voters(self.parameters.nodes.into());
-        if 2 * damaged >= voters as usize && self.scenario.list_victims().next().is_some() {
-            let assumption =
-                format!("only a minority loses data, and the faults name {damaged} of as few as {voters} voters");
-            return Some(self.breach(path, &assumption, "name fewer nodes in `target`, or add voters"));
+        // Only named targets can exceed the budget. A capsule no longer has their names.
+        if 2 * damaged >= voters as usize {
+            let assumption = format!(
+                "only a minority loses data, and the faults may destroy that of {damaged} of as few as {voters} voters"
+            );
+            let remedy = format!(
+                "name fewer nodes in `target`, or {}",
+                self.scenario.advise_more_voters()
+            );
+            return Some(self.breach(path, &assumption, &remedy));
         }
         // Any nodes may be drawn for the damage, so they may all be of one group.
         let groups = self.assumptions.groups.iter();

@@ -69,7 +69,7 @@ impl Assumptions {
             remedies: BTreeMap::new(),
             clocks: bounds.min().map(|ppm| ClockBound {
                 ppm,
-                key: log::LEASE.path(),
+                key: find_lease_key(scenario, ppm),
             }),
             election: None,
             unmet: Vec::new(),
@@ -169,6 +169,13 @@ impl Assumptions {
     pub(crate) fn needs_clocks(&self) -> bool {
         self.clocks.is_some()
     }
+}
+
+/// Returns the key that sets the lease's bound of `ppm`.
+fn find_lease_key(scenario: &Scenario, ppm: u64) -> String {
+    let mut apart = scenario.apart.iter().flat_map(|apart| &apart.nodes);
+    let node = apart.find(|node| scenario.setting_of(**node, log::LEASE.name) == Some(SettingValue::Number(ppm)));
+    node.map_or_else(|| log::LEASE.path(), |node| scenario.find_path(*node, &log::LEASE))
 }
 
 type Declaration = &'static (dyn Fn(&Scenario, &Parameters) -> Assumptions + Sync);
