@@ -386,9 +386,9 @@ fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
 
 fn drawn(draw: &Parameters) -> Vec<String> {
     vec![
-        format!("{} nodes", draw.nodes),
-        format!("{} clients{}", draw.clients, if draw.sticky { " (sticky)" } else { "" }),
-        format!("{} keys", draw.keys),
+        squall_base::text::counted(draw.nodes.into(), "node"),
+        squall_base::text::counted(draw.clients.into(), "client") + if draw.sticky { " (sticky)" } else { "" },
+        squall_base::text::counted(draw.keys.into(), "key"),
         format!("{} operations each", draw.operations),
         format!("{} B values", draw.value_bytes),
     ]

@@ -13,7 +13,7 @@ use squall_base::text::grouped;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_report::bugs::chart;
 use squall_report::bugs::measurement::{BugsResult, describe_trial};
-use squall_search::bugs::{FinishedTrial, Plan, resume_in_full};
+use squall_search::bugs::{Finding, FinishedTrial, Plan, TrialProgress, resume_in_full};
 use squall_search::explore::Strategy;
 use squall_search::store::draft::Draft;
 use squall_search::store::trials::Trials;
@@ -68,6 +68,22 @@ fn tell_stuck(global: &Global, subjects: &[Subject], ended: &FinishedTrial, fail
     output::found(global, Some(found.seed), &found.scenario, failure, &replay);
 }
 
+/// Warns of a run that fails without any planted bug.
+fn tell_unrelated(subjects: &[Subject], finding: &Finding) {
+    let subject = subjects
+        .iter()
+        .find(|subject| subject.scenario.name == finding.scenario);
+    let replay = subject
+        .filter(|_| !finding.steered)
+        .map(|subject| subject.replay_line(finding.seed));
+    output::warn(&format_args!(
+        "{} fails with {} without any planted bug, so such runs do not count{}",
+        finding.scenario,
+        finding.signature,
+        replay.map_or_else(String::new, |line| format!("; replay: {line}"))
+    ));
+}
+
 /// Runs `squall bugs run`.
 pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
     let bugs = measuring::choose_bugs(&args.effort, global)?;
@@ -102,7 +118,7 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
     };
     let bar = measuring::create_bar(global);
     let mut omitted = 0;
-    let reports = resume_in_full(&plan, &known, &interrupted, |progress, ended, stuck| {
+    let observe = |progress: TrialProgress, ended: Option<&FinishedTrial>, stuck: Option<&Failure>| {
         omitted = progress.total - progress.done;
         if let Some(ended) = ended {
             if let Some(trials) = &mut trials {
@@ -114,7 +130,9 @@ pub(crate) fn run(args: &BugsRunArgs, global: &Global) -> Done {
             }
         }
         measuring::show_progress(bar.as_ref(), progress);
-    });
+    };
+    let warn = |finding: &Finding| progress::suspend(bar.as_ref(), || tell_unrelated(&subjects, finding));
+    let reports = resume_in_full(&plan, &known, &interrupted, observe, warn);
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }

@@ -3,7 +3,8 @@
 //! A *trial* runs one bug over its own seed range until a run fails or its CPU budget is spent. Scenarios are chosen by
 //! share or by a search (`trial`). Each bug gets several trials over disjoint ranges, and the same number of *blind*
 //! trials, which check only client-visible behaviour and assertions, not white-box properties. A trial that finds
-//! nothing is *censored*: it counts as longer than its budget and is never dropped.
+//! nothing is *censored*: it counts as longer than its budget and is never dropped. A run that fails without the bug
+//! too does not count.
 //!
 //! A trial runs on one thread and is charged only that thread's CPU time. Only the timings depend on the machine. This
 //! module owns trials and their statistics (`report`); it does not define runs, print, or write files.
@@ -26,9 +27,10 @@ use squall_engine::scenario::Scenario;
 use squall_engine::system::PlantedBug;
 use squall_engine::verdict::{Failure, FailureKind};
 use squall_engine::watchdog::{Crew, News, Orders};
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use trial::Standing;
+use trial::{Sent, Standing};
 
 /// The number of seeds in each range.
 pub const RANGE: u64 = 1 << 32;
@@ -141,15 +143,23 @@ pub fn resume(
     interrupted: &AtomicBool,
     mut observer: impl FnMut(TrialProgress, Option<&FinishedTrial>),
 ) -> Vec<BugReport> {
-    resume_in_full(plan, known, interrupted, |progress, ended, _| observer(progress, ended))
+    resume_in_full(
+        plan,
+        known,
+        interrupted,
+        |progress, ended, _| observer(progress, ended),
+        |_| {},
+    )
 }
 
-/// Like [`resume`], but the observer also receives the failure of a trial whose run was stuck.
+/// Like [`resume`], but the observer also receives the failure of a trial whose run was stuck. `on_unrelated`
+/// receives the first failure of each signature that happens without any bug too, and so is no trial's finding.
 pub fn resume_in_full(
     plan: &Plan<'_>,
     known: &[FinishedTrial],
     interrupted: &AtomicBool,
     mut observer: impl FnMut(TrialProgress, Option<&FinishedTrial>, Option<&Failure>),
+    mut on_unrelated: impl FnMut(&Finding),
 ) -> Vec<BugReport> {
     assert!(
         plan.jobs > 0 && plan.ranges > 0,
@@ -173,9 +183,16 @@ pub fn resume_in_full(
         ..Orders::new(interrupted)
     };
     let mut crew = start_crew(plan, &tasks, orders);
+    let mut unrelated = BTreeSet::new();
     while let Some(news) = crew.next() {
         let (ended, failure) = match news {
-            News::Done(ended) => (vec![ended], None),
+            News::Done(Sent::Ended(task, trial)) => (vec![(task, trial)], None),
+            News::Done(Sent::Unrelated(finding)) => {
+                if unrelated.insert(finding.signature.clone()) {
+                    on_unrelated(&finding);
+                }
+                continue;
+            }
             News::Stuck(stuck) => {
                 replace_thread(&mut crew);
                 let failure = stuck.position.to_failure(orders.stuck_after);
@@ -204,7 +221,7 @@ pub fn resume_in_full(
 }
 
 /// Starts the threads that run the trials. They get a copy of the plan, since they may outlive it.
-fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Crew<'a, Standing, (TrialKey, Trial)> {
+fn start_crew<'a>(plan: &Plan<'_>, tasks: &[TrialKey], orders: Orders<'a>) -> Crew<'a, Standing, Sent> {
     let is_gated = |task: &TrialKey| plan.bugs[task.bug].is_gated();
     let can_share = |one: &TrialKey, other: &TrialKey| {
         is_gated(one) && is_gated(other) && (one.range, one.blind) == (other.range, other.blind)

@@ -149,3 +149,28 @@ fn a_bug_of_the_ladder_changes_nothing_before_its_gate_opens() {
         assert_eq!(digest(Some(rung)), plain, "{}", rung.id);
     }
 }
+
+#[test]
+fn a_run_that_fails_without_the_bug_too_is_told_and_does_not_find_it() {
+    let text = "schema = \"squall-scenario/1\"\nname = \"wiped\"\n[cluster]\nnodes = 1\n[time]\nchaos = \"1s\"\n\
+        [[fault]]\nkind = \"wipe\"\nidentity = \"old\"\ntarget = \"n0\"\nat = \"500ms\"\nfor = \"100ms\"";
+    let wiped = parse("wiped", text, &[], &raft_kv::known()).unwrap();
+    let plan = Plan {
+        bugs: &[squall_engine::system::of(&wiped).bug("L2").unwrap()],
+        scenarios: std::slice::from_ref(&wiped),
+        budget: Duration::from_secs(60),
+        blind_budget: Duration::ZERO,
+        strategy: None,
+        ablation: None,
+        runs: 3,
+        ranges: 1,
+        first_range: 0,
+        blind: false,
+        jobs: 1,
+    };
+    let mut told = Vec::new();
+    let tell = |finding: &Finding| told.push(finding.seed);
+    let reports = resume_in_full(&plan, &[], &AtomicBool::new(false), |_, _, _| {}, tell);
+    assert_eq!((reports[0].times_found(), reports[0].trials[0].runs), (0, 3));
+    assert_eq!(told, [0]);
+}

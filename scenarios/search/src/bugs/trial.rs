@@ -15,6 +15,14 @@ use squall_engine::verdict::FailureKind;
 use squall_engine::watchdog::{Hand, PROCESS, TIMEOUT};
 use std::time::Duration;
 
+/// What a search tells its measurement.
+pub(super) enum Sent {
+    /// A trial has ended.
+    Ended(TrialKey, Trial),
+    /// A run fails without any bug.
+    Unrelated(Finding),
+}
+
 /// What becomes of the open trials of a search if the run under way is stuck.
 #[derive(Clone, Debug)]
 pub(super) struct Standing {
@@ -39,7 +47,7 @@ impl Standing {
 
 /// Runs the trials of `keys`, which are one trial or those of gated bugs over one range, and sends each as it ends. An
 /// interrupted trial says nothing, and is not sent; the result is then `None`.
-pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<Standing, (TrialKey, Trial)>) -> Option<()> {
+pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<Standing, Sent>) -> Option<()> {
     let scenarios = plan.scenarios;
     let watch = ThreadStopwatch::start();
     let (TrialKey { bug, range, blind }, is_shared) = (keys[0], keys.len() > 1);
@@ -82,8 +90,19 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<Standing, (Tri
             (runs, events) = (runs + 1, events + outcome.events);
             search.learn(&outcome);
             let cpu = watch.cpu().saturating_sub(uncharged);
+            // The bug explains a failure only if the same run passes without it.
+            let mut unrelated = finding(&outcome, scenario, blind);
+            if unrelated.is_some() && !is_shared {
+                let standing = Standing {
+                    open: open.iter().map(|(key, _)| (*key, false)).collect(),
+                    trial: trial((runs, events), cpu, None),
+                };
+                let again = Batch::of(outcome.candidate.clone());
+                let control = hand.attend(standing, || again.run(scenario, RunOptions { bug: None, ..options }))?;
+                unrelated = finding(&control[0], scenario, blind);
+            }
             let mut at = 0;
-            while let Some((key, gate)) = open.get(at) {
+            while let Some((key, gate)) = open.get(at).filter(|_| unrelated.is_none()) {
                 let found = if is_shared && opens(gate, &outcome) {
                     let standing = Standing {
                         open: open.iter().map(|(other, _)| (*other, other.bug == key.bug)).collect(),
@@ -96,15 +115,21 @@ pub(super) fn run(plan: &Plan<'_>, keys: &[TrialKey], hand: &Hand<Standing, (Tri
                     finding(&outcome, scenario, blind)
                 };
                 match found {
-                    Some(_) => hand.send((open.remove(at).0, trial((runs, events), cpu, found))),
+                    Some(_) => hand.send(Sent::Ended(open.remove(at).0, trial((runs, events), cpu, found))),
                     None => at += 1,
                 }
+            }
+            if let Some(finding) = unrelated {
+                hand.send(Sent::Unrelated(finding));
             }
             uncharged = watch.cpu().saturating_sub(cpu);
         }
     }
     for (key, _) in open {
-        hand.send((key, trial((runs, events), watch.cpu().saturating_sub(uncharged), None)));
+        hand.send(Sent::Ended(
+            key,
+            trial((runs, events), watch.cpu().saturating_sub(uncharged), None),
+        ));
     }
     Some(())
 }
