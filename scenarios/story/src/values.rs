@@ -86,6 +86,7 @@ fn render(value: &Value, detail: Detail) -> String {
         }
         Value::Array(items) => format!("[{}]", render_items(items, inner)),
         Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
+        Value::Object(fields) if count_partial(fields).is_some() => render_partial(fields, inner),
         Value::Object(fields) if is_operation(fields) => crate::timeline::operations::asked(value),
         // The name of a variant needs no brackets, and is worth keeping at any depth.
         Value::Object(fields)
@@ -95,6 +96,26 @@ fn render(value: &Value, detail: Detail) -> String {
         }
         Value::Object(fields) if inner.depth == 0 => summarize(fields, inner),
         Value::Object(fields) => format!("({})", render_fields(fields, inner)),
+    }
+}
+
+/// The key under which a trace says how many earlier items of a long list or map it leaves out.
+pub(crate) const HIDDEN: &str = "…";
+
+/// Returns the size of a list or map of which the trace has only the end, or `None` for any other object.
+pub(crate) fn count_partial(fields: &Map<String, Value>) -> Option<u64> {
+    Some(fields.get(HIDDEN)?.as_u64()?.saturating_add(fields.len() as u64 - 1))
+}
+
+/// Describes such a list or map by its size and its last item.
+fn render_partial(fields: &Map<String, Value>, detail: Detail) -> String {
+    let size = counted(count_partial(fields).unwrap_or(0), "item");
+    let numbered = fields
+        .iter()
+        .filter_map(|(name, value)| Some((name.parse::<i128>().ok()?, value)));
+    match numbered.max_by_key(|(key, _)| *key).filter(|_| detail.depth > 0) {
+        Some((key, last)) => format!("[{size}, the last {key} = {}]", render(last, detail)),
+        None => format!("[{size}]"),
     }
 }
 
@@ -177,6 +198,12 @@ fn abridge<T>(items: &[T], most: usize, render: impl Fn(&T) -> String) -> String
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_list_whose_start_is_hidden_has_its_whole_length() {
+        let log = json!({"…": 400, "400": 7, "401": 8});
+        assert_eq!(describe(&log, 60), "[402 items, the last 401 = 8]");
+    }
 
     #[test]
     fn every_shape_has_words() {

@@ -7,7 +7,7 @@ use super::suspects::{Suspects, has_text};
 use crate::timeline::{Row, Timeline};
 use crate::values;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use simulator::trace::StateChange;
 use std::collections::BTreeSet;
 
@@ -142,7 +142,27 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, depth: usi
     match (before, after) {
         _ if before == after => {}
         (Some(Value::Object(before)), Some(Value::Object(after))) if depth > 0 => {
-            for name in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
+            let is_partial = before.contains_key(values::HIDDEN) || after.contains_key(values::HIDDEN);
+            let size = |fields| Value::from(values::count_partial(fields).unwrap_or(Map::len(fields) as u64));
+            if is_partial {
+                compare(
+                    &format!("{path}.length"),
+                    Some(&size(before)),
+                    Some(&size(after)),
+                    0,
+                    found,
+                );
+            }
+            // An item that only one side shows may just be hidden on the other.
+            let is_known = |name: &&String| {
+                !is_partial || *name != values::HIDDEN && before.contains_key(*name) && after.contains_key(*name)
+            };
+            for name in before
+                .keys()
+                .chain(after.keys())
+                .filter(is_known)
+                .collect::<BTreeSet<_>>()
+            {
                 let path = match (path, name.starts_with(char::is_alphabetic)) {
                     ("", true) => name.clone(),
                     (_, true) => format!("{path}.{name}"),
@@ -156,5 +176,23 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, depth: usi
             before: before.cloned(),
             after: after.cloned(),
         }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_restart_that_shows_more_of_a_log_changes_only_what_it_lost() {
+        let list = |before: Value, after: Value| {
+            let mut found = Vec::new();
+            compare("log", Some(&before), Some(&after), DEPTH_MAX, &mut found);
+            found.iter().map(Change::describe).collect::<Vec<_>>()
+        };
+        let before = json!({"…": 9, "9": 1, "10": 1});
+        assert_eq!(list(before.clone(), json!({"…": 8, "8": 1, "9": 1, "10": 1})), [""; 0]);
+        assert_eq!(list(before, json!({"…": 8, "8": 1, "9": 1})), ["log.length 11 → 10"]);
     }
 }
