@@ -414,7 +414,7 @@ fn the_first_violation_is_final_and_says_where() {
     let mut feed = led();
     let violation = feed.observe(2, Observation::Term { term: 0 }).unwrap_err();
     assert_eq!((violation.node, violation.term, violation.index), (2, Some(0), None));
-    assert_eq!(violation.message, "node 2 went from term 1 back to term 0.");
+    assert_eq!(violation.message, "n2 went from term 1 back to term 0.");
     assert_eq!(feed.observe(1, Observation::Crashed).unwrap_err(), violation);
     assert_eq!(feed.properties.at_rest(At::default()).unwrap_err(), violation);
 }

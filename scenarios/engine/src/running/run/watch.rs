@@ -178,7 +178,10 @@ impl<S: System> Run<'_, S> {
     /// Feeds a client's new invocations and responses to the online check.
     fn look_at(&mut self, client: ClientId) {
         if let (Some(online), Some(kv)) = (&mut self.online, self.world.client(client).client()) {
+            // With thousands of operations of unknown outcome this takes seconds, and no user's code is stuck.
+            self.world.pulse().enter(Stage::Concluding);
             online.look(client.0, kv);
+            self.world.pulse().enter(Stage::Checking);
         }
     }
 
