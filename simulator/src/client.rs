@@ -151,7 +151,7 @@ impl<'a, C: Client> ClientContext<'a, C> {
         self.host.tracing()
     }
 
-    /// Adds an event of your own to the trace, as [`Context::trace`](crate::Context::trace) does, and returns its number.
+    /// Adds your own event to the trace, as [`Context::trace`](crate::Context::trace) does, and returns its number.
     ///
     /// `fields` returns an object and is called only when tracing is on. Call this method even when tracing is off,
     /// because each call consumes an event number.

@@ -1,7 +1,7 @@
 //! Attaches records of the `log` and `tracing` crates to the event during which they were written.
 //!
 //! Turn on the feature `log` or `tracing`; there is nothing to call. Records are taken only while a node or a client
-//! handles an event of a run whose trace keeps remarks, and only from that run's thread. They are no part of the digest.
+//! handles an event of a run whose trace keeps remarks, and only from that run's thread. They are not in the digest.
 //!
 //! | | without such a run | with your own logger or subscriber |
 //! |---|---|---|

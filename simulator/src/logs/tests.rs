@@ -1,4 +1,4 @@
-//! A logger belongs to a whole process, so the tests that install one, or read its level, run in a process of their own.
+//! A logger belongs to a whole process, so tests that install one or read its level run in a process of their own.
 
 use super::*;
 use crate::trace::TraceEvent;

@@ -60,6 +60,8 @@ fn help_groups_the_commands_as_the_reference_does() {
             .filter_map(|name| name.trim_matches('`').split(' ').next());
         expected.extend(names.map(|name| format!("{heading}: {name}")));
     }
+    // The reference may give each subcommand a row.
+    expected.dedup();
     let help = squall(&["-h"]).out;
     let mut shown = Vec::new();
     for group in help

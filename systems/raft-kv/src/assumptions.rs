@@ -16,7 +16,7 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
     let scenario = cluster.scenario;
     let distrusts_all = scenario.disk.distrust && scenario.budget.damage == Damage::Unlimited;
     let must_recover = scenario.expect.properties.iter().any(|name| name == RECOVERS);
-    let too_small = find_too_small_entries(cluster);
+    let too_small = must_recover.then(|| find_too_small_entries(cluster)).flatten();
     let entry_key = too_small.map_or_else(String::new, |node| scenario.find_path(node, &MAX_ENTRY_BYTES));
     Assumptions::usual(scenario)
         .survive(DataLoss::Rot)
@@ -31,7 +31,7 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
             "set `budget.damage` to \"minority\", or `disk.distrust` to false",
         )
         .require(
-            !must_recover || too_small.is_none(),
+            too_small.is_none(),
             &entry_key,
             "a short write fits into an entry",
             &format!("raise `{entry_key}` to {OBJECT_COMMAND}B or more"),

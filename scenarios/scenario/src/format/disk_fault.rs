@@ -3,8 +3,8 @@
 use super::fault::Target;
 use super::spec::DurationRange;
 
-/// A kind of disk fault. Kinds without a target destroy durable data. They hit the node that the file names, or else one
-/// that `[budget]` allows.
+/// A kind of disk fault. Kinds without a target destroy durable data. They hit the node that the file names, or else
+/// one that `[budget]` allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskKind {
     /// `disk-error`: every sync of one node fails with an I/O error.

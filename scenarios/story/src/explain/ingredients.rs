@@ -78,10 +78,11 @@ fn infer(timeline: &Timeline<'_>, violated: &Violated) -> Vec<Ingredient> {
     ]
     .join(" ");
     let text = text.to_lowercase();
-    // "Ready" is no read.
+    // "Ready" is no read, and "voters" speaks of members, not of votes.
     let words: Vec<&str> = text
         .split(|c: char| !c.is_alphabetic())
         .filter(|word| *word != "ready")
+        .map(|word| if word.starts_with("voter") { "member" } else { word })
         .collect();
     let is_spoken = |stem: &&str| words.iter().any(|word| word.starts_with(stem));
     let mut found = Vec::new();

@@ -1,10 +1,10 @@
 //! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
 //!
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
-//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `folded` counts
-//! what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so the
-//! explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation, and
-//! `reported` what the system's own events, state and log records add.
+//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `folded`
+//! counts what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so
+//! the explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation,
+//! and `reported` what the system's own events, state and log records add.
 
 mod changes;
 mod clues;

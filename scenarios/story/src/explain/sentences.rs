@@ -197,7 +197,7 @@ impl Steps<'_, '_> {
             .then(|| format!("{sends} (attempt {})", self.attempts(root)))
     }
 
-    /// Like [`sentences`](Self::sentences), but also notes writes that a crash loses or that are not yet durable at `end`.
+    /// Like [`sentences`](Self::sentences), but also notes writes that a crash loses or that are volatile at `end`.
     pub(crate) fn story(&self, roots: &[Row], end: Row) -> Vec<Sentence> {
         let mut told = self.sentences(roots);
         for &root in roots {

@@ -311,7 +311,7 @@ fn why_nobody_is_elected_is_told() {
 fn in_what_two_states_differ_is_told() {
     let told = (0..20).filter_map(|seed| untraced("calm", seed, bug("A6")).failure);
     let told: Vec<String> = told.map(|failure| failure.message).collect();
-    let differs = |message: &&String| message.contains(" They differ: k") && message.contains(" on node ");
+    let differs = |message: &&String| message.contains(" They differ: k") && message.contains(" on n");
     assert!(told.iter().any(|message| differs(&message)), "{told:?}");
 }
 

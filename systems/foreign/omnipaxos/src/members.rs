@@ -59,7 +59,7 @@ impl Server {
             .map_or(members.nodes.len() / 2 + 1, |quorum| quorum.write_quorum_size)
     }
 
-    /// Proposes the voters that an operator asks for; the library has no learners. Returns whether it took the proposal.
+    /// Proposes the voters that an operator asks for; the library has no learners. Returns whether it accepted.
     pub(super) fn reconfigure(&mut self, request: &Request) -> bool {
         let now: Vec<u16> = self.members().map(|node| node.0).collect();
         let (voters, _) = request.operation.members_after(&now, &[]).expect("it changes members");

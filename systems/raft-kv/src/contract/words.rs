@@ -108,7 +108,7 @@ impl Words for Refusal {
 }
 
 impl Words for Body {
-    /// A reply has all its fields, since it may differ from the right one in any. A request has only its kind and place.
+    /// A reply has all its fields, since it may differ from the right one in any. A request has its kind and place.
     fn words(&self) -> String {
         let granted = |granted: bool| if granted { "granted" } else { "refused" };
         let aside =

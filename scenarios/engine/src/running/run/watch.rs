@@ -12,6 +12,7 @@ use crate::workloads::WorldOf;
 use crate::workloads::client::Client;
 use crate::workloads::history::{self, ClientHistory};
 use checker::properties::{At, Observation, Violation};
+use simulator::pulse::Stage;
 use simulator::trace::events::{StatusChanged, Verdict, Violated};
 use simulator::{ClientId, Digest, NodeId, Step, StepKind, Time};
 use std::collections::{BTreeMap, BTreeSet};
