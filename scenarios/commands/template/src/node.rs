@@ -230,7 +230,7 @@ impl Node {
             ctx.trace("decides", || Decides { entry });
             // The session and the sequence number identify a command.
             let identity = [u64::from(session).to_le_bytes(), sequence.to_le_bytes()];
-            self.decided.push(identity.as_flattened());
+            self.decided.push_named(identity.as_flattened(), command.clone());
             // A retry is in the log twice. The store applies it once, and repeats its reply.
             let reply = self.store.apply(command);
             if let (Some(client), Some(reply)) = (self.waiting.remove(&entry), reply) {
