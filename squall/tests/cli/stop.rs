@@ -260,6 +260,7 @@ fn a_campaign_that_is_stopped_in_its_first_run_was_interrupted() {
     ];
     let (night, _) = Running::start(&args).wait_for_work(100).stop(Signal::TERM);
     assert_eq!(night.code, Some(143), "{night:?}");
+    assert!(night.out.contains("INTERRUPTED before"), "{night:?}");
     assert!(folder.join("results.json").exists(), "{night:?}");
 }
 

@@ -93,6 +93,8 @@ impl NightResult<'_> {
     pub fn text(&self, all: bool, layout: Layout) -> String {
         let mut text = match self.sweep.has_run() {
             true => self.sweep.text(all, layout),
+            // A shell's codes above 128 are those of signals.
+            false if self.exit_code > 128 => "INTERRUPTED before any new seed had ended\n".to_owned(),
             false => "no new seed was run: the time was up\n".to_owned(),
         };
         if self.waiting > 0 {
