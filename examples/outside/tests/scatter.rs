@@ -1,5 +1,10 @@
 //! Tests what Squall tells a user about a system's assumptions and its determinism. They need only `squall-engine`.
 
+#![expect(
+    clippy::disallowed_types,
+    reason = "the system under test must send in the order of a `HashSet`"
+)]
+
 use outside::{Request, Response};
 use serde::Serialize;
 use squall::check::Check;

@@ -11,6 +11,7 @@ use squall::logbook::{LogWrite, Logbook, RecoveredState};
 use squall::prelude::*;
 use std::collections::{BTreeMap, VecDeque};
 
+#[expect(clippy::large_enum_variant, reason = "nearly every input is a message")]
 enum Input {
     Timeout,
     Message(Message),

@@ -105,7 +105,7 @@ fn a_committed_command_is_lost_when_a_follower_handles_two_messages_at_once() {
     servers[1].node.handle_election_timeout();
     let messages = servers[1].execute();
     let others: Link =
-        |from, to, message| ![0, 4].contains(&from) && ![0, 4].contains(&to) && !(to == 3 && has_entries(message));
+        |from, to, message| !([0, 4].contains(&from) || [0, 4].contains(&to) || to == 3 && has_entries(message));
     let new = entries_to_4(deliver(&mut servers, messages, others));
     assert!(servers[1].node.role().is_leader());
 
