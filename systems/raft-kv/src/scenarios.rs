@@ -87,4 +87,6 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "pairwise",
     "storm",
     "swarm",
+    "pairwise-2",
+    "swarm-2",
 ];

@@ -105,13 +105,18 @@ pub fn file() -> String {
          and for the service `none_of_them_happens_where_it_is_off`.\n\n\
          ## What a swarm draws from\n\n\
          Each seed of a scenario with `[swarm]` has each of these classes on or off, and draws its intensity.\n\
-         Opt-in classes are drawn only by a pairwise swarm, or where `[swarm] classes` names them.\n\n\
+         With `edition = 1`, only a pairwise swarm draws the opt-in classes, and none draws those of edition 2, unless\n\
+         `[swarm] classes` names them.\n\n\
          | class | what it does |\n|---|---|\n",
         OFF[0], OFF[1]
     );
     for class in CLASSES {
-        let opt_in = if class.is_opt_in() { " (opt-in)" } else { "" };
-        let _ = writeln!(text, "| `{}` | {}{opt_in} |", class.name, class.about);
+        let note = match class.edition() {
+            1 if class.is_opt_in() => " (opt-in)".to_owned(),
+            1 => String::new(),
+            edition => format!(" (edition {edition})"),
+        };
+        let _ = writeln!(text, "| `{}` | {}{note} |", class.name, class.about);
     }
     text
 }

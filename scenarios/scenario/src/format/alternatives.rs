@@ -213,6 +213,7 @@ impl Scenario {
             chosen = reread(name, &chosen, &drawn)?;
             chosen.swarm = swarm;
             chosen.settings.is_swarm_unbounded = self.settings.is_swarm_unbounded;
+            chosen.settings.swarm_edition = self.settings.swarm_edition;
         }
         for list in of_system {
             let settings = self.known.settings;

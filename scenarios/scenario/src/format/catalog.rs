@@ -34,7 +34,7 @@ macro_rules! files {
 }
 
 /// The name and text of each scenario in `catalog/`, from gentlest to harshest. These work with any system: they need
-/// no optional capability and never destroy synced data.
+/// no optional capability, and only the two swarms destroy synced data, of a system that claims to survive that.
 pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "calm",
     "bad-network",
@@ -54,6 +54,8 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "pauses",
     "clocks",
     "storm",
+    "pairwise",
+    "swarm",
 ];
 
 impl Builtin {

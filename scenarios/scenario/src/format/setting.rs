@@ -307,6 +307,8 @@ pub struct Settings {
     pub(super) extras: ExtrasTable,
     /// `swarm.beyond_assumptions`, for which `Swarm` has no room either.
     pub(crate) is_swarm_unbounded: bool,
+    /// `swarm.edition`.
+    pub(crate) swarm_edition: u32,
 }
 
 /// The first key of `[system]`, which selects the system.
@@ -325,6 +327,7 @@ pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownName
         values: values?,
         extras: ExtrasTable::new(),
         is_swarm_unbounded: false,
+        swarm_edition: 1,
     };
     Ok((known, settings))
 }
@@ -372,6 +375,12 @@ impl Settings {
 }
 
 impl Scenario {
+    /// Returns `swarm.edition`: which generation of classes and rules a swarm draws by. A released edition never
+    /// changes, so a seed of the same text stays the same run. It is 1 without `[swarm]`, and once a seed has drawn.
+    pub fn swarm_edition(&self) -> u32 {
+        self.settings.swarm_edition
+    }
+
     /// Returns the value of a setting, or its default if the system does not declare it.
     pub fn setting(&self, setting: &Setting) -> SettingValue {
         let value = self.settings.get(&self.known, setting.name);

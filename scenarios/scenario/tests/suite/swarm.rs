@@ -193,7 +193,7 @@ fn a_pairwise_draw_is_a_scenario_like_any_other() {
 fn every_two_ingredients_that_do_not_conflict_meet_in_a_few_rounds() {
     let scenario = pairwise();
     let swarm = scenario.swarm.as_ref().unwrap();
-    let all = ingredients::all(&scenario.known, swarm);
+    let all = ingredients::all(&scenario, swarm);
     let mut met = vec![vec![false; all.len()]; all.len()];
     for seed in 0..1_000 {
         let drawn = drawn(&scenario, seed);

@@ -170,6 +170,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("swarm.classes", 30, Value::SwarmClasses(30)),
     ("swarm.pairwise", 50, OfSchema),
     ("swarm.beyond_assumptions", 15, OfSchema),
+    ("swarm.edition", 60, Count(2, 2)),
     ("swarm.favour", 25, Value::SwarmClasses(5)),
 
     ("expect.properties", 4, Value::Properties),

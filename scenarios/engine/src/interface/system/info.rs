@@ -2,7 +2,9 @@
 
 use super::System;
 use super::bug::{NotPlanted, PlantedBug, UnknownBug};
-use crate::scenario::{Builtin, CLUSTER_KEYS, KnownNames, Model, Scenario, Setting, UnknownScenario, nearest};
+use crate::scenario::{
+    Builtin, CLUSTER_KEYS, FOR_ANY_SYSTEM, KnownNames, Model, Scenario, Setting, UnknownScenario, nearest,
+};
 use crate::situations::Situation;
 use std::sync::RwLock;
 
@@ -96,6 +98,19 @@ fn keys(settings: &'static [Setting], in_cluster: bool) -> impl Iterator<Item = 
     here.map(|setting| setting.name)
 }
 
+/// Returns a system's scenarios. One of its own takes the place of a generic one of the same name, so a system that
+/// adds to the generic catalogue keeps its names when the catalogue grows.
+fn list_scenarios<S: System>(system: &S) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let mut all = system.scenarios();
+    let own: Vec<_> = all
+        .iter()
+        .copied()
+        .filter(|one| !FOR_ANY_SYSTEM.contains(one))
+        .collect();
+    all.retain(|one| own.contains(one) || own.iter().all(|(name, _)| *name != one.0));
+    all.into_iter()
+}
+
 fn known_of(name: &str) -> Option<KnownNames> {
     find(name).ok().map(|info| info.known)
 }
@@ -157,7 +172,7 @@ impl Info {
             situations,
             log_properties,
             own_properties,
-            scenarios: system.scenarios().into_iter().map(builtin).collect(),
+            scenarios: list_scenarios(system).map(builtin).collect(),
             bugs: system.bugs(),
             ladder: system.ladder(),
             drills: system.drills(),

@@ -82,7 +82,7 @@ pub trait System: Sized + Send + Sync + 'static {
     fn answer(&self, response: ResponseOf<Self>) -> Answer;
 
     /// Returns the name and source text of each built-in scenario. These run when the user names none. Defaults to the
-    /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM).
+    /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM). If you add to them, yours replace those of the same name.
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         crate::scenario::FOR_ANY_SYSTEM.to_vec()
     }

@@ -5,9 +5,9 @@
 //! round.
 
 use super::draws::Draws;
-use super::{CLASSES, design};
+use super::{design, editions};
 use crate::features::{Feature, exclusion, triple_exclusion};
-use crate::format::{KnownNames, Swarm};
+use crate::format::{Scenario, Swarm};
 
 /// A feature or a fault class.
 #[derive(Clone, Debug)]
@@ -47,25 +47,24 @@ const NEEDS: [(&[&str], &str); 8] = [
 ];
 
 /// Returns everything that a swarm chooses from.
-pub fn all(known: &KnownNames, swarm: &Swarm) -> Vec<Ingredient> {
+pub fn all(scenario: &Scenario, swarm: &Swarm) -> Vec<Ingredient> {
     // These overrides apply last, and would be refused with another data type.
     let is_of_strings =
         |(path, _): &(String, String)| path.starts_with("workload.mix") || path == "workload.value_bytes";
-    let mut features = Feature::all(known);
+    let mut features = Feature::all(&scenario.known);
     features.retain(|feature| *feature != Feature::Objects || !swarm.overrides.iter().any(is_of_strings));
     let features = features.into_iter().map(|feature| Ingredient {
         name: feature.name(),
         feature: Some(feature),
     });
-    let classes = CLASSES.iter().map(|class| Ingredient {
-        name: class.name.to_owned(),
-        feature: None,
-    });
-    let is_allowed = |class: &Ingredient| swarm.classes.as_ref().is_none_or(|listed| listed.contains(&class.name));
+    let classes = editions::list_classes(scenario, swarm)
+        .into_iter()
+        .map(|(_, class)| Ingredient {
+            name: class.name.to_owned(),
+            feature: None,
+        });
     // The codec is a setting, and so already among the features.
-    features
-        .chain(classes.filter(|class| class.name != "codec").filter(is_allowed))
-        .collect()
+    features.chain(classes.filter(|class| class.name != "codec")).collect()
 }
 
 /// Returns the ingredients of `seed`, with those at the indexes `added`.

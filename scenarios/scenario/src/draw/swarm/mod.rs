@@ -9,6 +9,8 @@
 //! A *pairwise* swarm does not leave combinations to chance. Its seeds go through a covering `design` of features and
 //! classes (`ingredients`, `pairwise`), and its faults follow the protocol's time `scales`.
 //!
+//! Which classes there are depends on the swarm's edition (`editions`).
+//!
 //! Each class and the masks draw from separate streams, so adding a class does not shift the others. What goes
 //! beyond the system's assumptions is taken back (`within`). The exception is removing members without pre-vote, which
 //! is safe but need not be live.
@@ -16,6 +18,7 @@
 mod classes;
 mod design;
 mod draws;
+mod editions;
 #[doc(hidden)]
 pub mod ingredients;
 mod masks;
@@ -50,7 +53,7 @@ pub fn ingredients_of(scenario: &Scenario, seed: u64, added: &[usize]) -> Vec<us
     let Some(swarm) = scenario.swarm.as_ref().filter(|swarm| swarm.pairwise) else {
         return Vec::new();
     };
-    let all = ingredients::all(&scenario.known, swarm);
+    let all = ingredients::all(scenario, swarm);
     let chosen = ingredients::choose(&all, swarm, seed, added);
     (0..all.len())
         .filter(|index| ingredients::has_any(&chosen, &[&all[*index].name]))
@@ -179,7 +182,6 @@ fn keep_check_quorum(drawn: &mut Scenario, overrides: &[(String, String)]) {
 fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scenario {
     let mut drawn = scenario.clone();
     drawn.swarm = None;
-    drawn.settings.is_swarm_unbounded = false;
     if swarm.pairwise {
         pairwise::draw(&mut drawn, swarm, seed, added);
     } else {
@@ -191,18 +193,17 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scena
         !apart.nodes.is_empty()
     });
     within::protect_leases(&mut drawn);
+    // The classes have read these keys of `[swarm]`, which the drawn scenario does not have.
+    drawn.settings.is_swarm_unbounded = false;
+    drawn.settings.swarm_edition = 1;
     drawn
 }
 
 /// Draws each class and each setting regardless of the others.
 fn draw_independently(drawn: &mut Scenario, swarm: &Swarm, seed: u64) {
     let mut on: Vec<&str> = Vec::new();
-    for (index, class) in CLASSES.iter().enumerate() {
-        let allowed = swarm.classes.as_ref().map_or(!class.is_opt_in(), |listed| {
-            listed.iter().any(|name| name == class.name)
-        });
-        let is_drawn = || Stream::new(seed, "swarm-class", index as u64).chance(Ratio::from_ppm(swarm.share_ppm));
-        if allowed && is_drawn() {
+    for (index, class) in editions::list_classes(drawn, swarm) {
+        if Stream::new(seed, "swarm-class", index as u64).chance(Ratio::from_ppm(swarm.share_ppm)) {
             on.push(class.name);
         }
     }

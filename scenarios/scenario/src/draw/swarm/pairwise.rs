@@ -14,7 +14,7 @@ const DESTRUCTIVE: [&str; 5] = ["wipe", "disk-lie", "disk-rot", "disk-misdirect"
 
 pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[usize]) {
     let known = scenario.known;
-    let all = ingredients::all(&known, swarm);
+    let all = ingredients::all(scenario, swarm);
     let chosen = ingredients::choose(&all, swarm, seed, added);
     let mut draws = Draws::new(seed, "swarm-features", 0);
     for setting in known

@@ -2,7 +2,8 @@
 //! changes nothing, and after a much longer one the message is plainly stale.
 
 use super::draws::Draws;
-use crate::format::{DurationRange, Scenario};
+use crate::format::{Assumptions, DurationRange, Scenario};
+use crate::parameters::Parameters;
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -24,11 +25,15 @@ pub struct Scales {
 impl Scales {
     pub fn of(scenario: &Scenario) -> Self {
         let round_trip = (2 * scenario.network.latency.max_ns + scenario.disk.sync.max_ns).max(MILLISECOND);
+        // Edition 1 does not know that a system may have an election timeout of its own.
+        let find_own = || Assumptions::find(scenario, &Parameters::new(scenario, 0)).election();
+        let own = (scenario.swarm_edition() > 1).then(find_own).flatten();
+        let timeouts = own.unwrap_or(scenario.cluster.election);
         Self {
             round_trip,
             heartbeat: scenario.cluster.heartbeat_ns,
-            timeout: scenario.cluster.election.min_ns,
-            election: scenario.cluster.election.max_ns + 3 * round_trip,
+            timeout: timeouts.min_ns.max(MILLISECOND),
+            election: timeouts.max_ns + 3 * round_trip,
             chaos: scenario.time.chaos_ns,
         }
     }

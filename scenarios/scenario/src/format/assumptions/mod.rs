@@ -166,6 +166,11 @@ impl Assumptions {
         self.survived.contains(&loss)
     }
 
+    /// Returns whether the loss is survived, or would be with other settings.
+    pub(crate) fn may_survive(&self, loss: DataLoss) -> bool {
+        self.survives(loss) || self.remedies.contains_key(&loss)
+    }
+
     pub(crate) fn needs_clocks(&self) -> bool {
         self.clocks.is_some()
     }

@@ -120,6 +120,7 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
     };
     let of_swarm = top.child("swarm", "swarm.", "[swarm]")?;
     scenario.settings.is_swarm_unbounded = of_swarm.flag("beyond_assumptions", false)?;
+    scenario.settings.swarm_edition = of_swarm.count("edition", 1, 1..=2)?;
     for (index, extras) in extras.into_iter().enumerate() {
         scenario.set_extras(index, extras);
     }
@@ -394,7 +395,14 @@ pub(crate) fn swarm(top: &Section<'_>, known: &KnownNames) -> Result<Option<Swar
         return Ok(None);
     }
     let section = top.child("swarm", "swarm.", "[swarm]")?;
-    section.only(&["share", "classes", "pairwise", "favour", "beyond_assumptions"])?;
+    section.only(&[
+        "share",
+        "classes",
+        "pairwise",
+        "favour",
+        "beyond_assumptions",
+        "edition",
+    ])?;
     let settings = known
         .settings
         .iter()

@@ -61,6 +61,9 @@ impl Scenario {
         out.raw("durable", self.recovery.durable);
         if let Some(swarm) = &self.swarm {
             out.section("[swarm]");
+            if self.swarm_edition() > 1 {
+                out.raw("edition", self.swarm_edition());
+            }
             out.ratio("share", swarm.share_ppm);
             if let Some(classes) = &swarm.classes {
                 out.texts("classes", classes);

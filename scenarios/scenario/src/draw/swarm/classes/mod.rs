@@ -26,13 +26,14 @@ pub struct Class {
 }
 
 impl Class {
-    /// Returns whether a swarm draws this class only if it is pairwise or lists the class.
+    /// Returns whether a swarm of edition 1 draws this class only if it is pairwise or lists the class.
     pub fn is_opt_in(&self) -> bool {
         ONLY_NAMED.contains(&self.name)
     }
 }
 
-/// All fault classes. Append new ones, so that existing classes keep their random streams.
+/// All fault classes. Append new ones, so that existing classes keep their random streams, and name them in
+/// `editions.rs`, so that existing swarms do not draw them.
 pub const CLASSES: &[Class] = &[
     Class {
         name: "loss",
@@ -338,7 +339,7 @@ pub const CLASSES: &[Class] = &[
     aimed::AMBUSH,
 ];
 
-/// Classes that a swarm draws only if it is pairwise or lists them. They were added later, and enabling them by
+/// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling them by
 /// default would change existing seeds.
 const ONLY_NAMED: &[&str] = &[
     "impair",
