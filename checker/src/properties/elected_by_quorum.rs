@@ -2,6 +2,8 @@
 //!
 //! A vote counts once it has been sent or made durable, including the winner's own. The check runs at the election
 //! itself, so it catches a vote that was counted twice or belongs to a different term even if no second leader results.
+//! A sole voter asks nobody, and may lead while it writes its vote. If it shows that term to another node too early,
+//! `election-safety` or `log-matching` notices after a crash.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;
@@ -19,7 +21,7 @@ pub const INFO: PropertyInfo = PropertyInfo {
 pub fn won(ghost: &Ghost, votes: &OneDurableVote, step: Step, term: u64) -> PropertyResult {
     let configuration = ghost.configurations.get(ghost.node(step.node).membership.active());
     let voted = |voter| votes.given(voter, term) == Some(step.node);
-    if configuration.decides(voted) {
+    if configuration.decides(voted) || configuration.decides(|voter| voter == step.node) {
         return Ok(());
     }
     let voters: Vec<u32> = ghost
