@@ -38,16 +38,19 @@
 //! }
 //! ```
 
+mod held;
+
 pub use checker::properties::Role;
 
 use crate::system::{NodeProgress, Reporter};
 use checker::properties::{EntryMark, Observation};
+use held::HeldLog;
 use simulator::trace::events::{
-    Append, Apply, Commit, Configured, Install, LogMark, Recovered, RetainedLog, RoleChanged, Snapshot, TracedRole,
-    Truncate, Vote, spans,
+    Append, Apply, Commit, Configured, Install, LogMark, Recovered, RoleChanged, Snapshot, TracedRole, Truncate, Vote,
+    spans,
 };
 use simulator::{Context, Process};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The properties that need nothing beyond a logbook's own methods, for
@@ -78,8 +81,12 @@ pub struct Logbook {
     commit: u64,
     applied: u64,
     /// The in-memory log. `durable_last` is the last index on disk.
-    log: TermLog,
+    log: HeldLog,
     durable_last: u64,
+    /// The place in `notes` of a `Dropped` whose entries may still be appended again.
+    dropped: Option<usize>,
+    /// The indexes of the snapshots that have replaced the whole log, and are not durable yet.
+    replaced: BTreeSet<u64>,
     /// The configurations in the log and the snapshot, by index, and the active one.
     configurations: BTreeMap<u64, Members>,
     members: Members,
@@ -143,30 +150,16 @@ enum Note {
     Plain(Observation<'static>),
     Booted(RecoveredState),
     Configuration(u64, Members),
-}
-
-#[derive(Clone, Debug, Default)]
-struct TermLog {
-    start: LogMark,
-    terms: Vec<u64>,
-}
-
-impl TermLog {
-    fn last(&self) -> u64 {
-        self.start.index + self.terms.len() as u64
-    }
-
-    fn held(&self) -> RetainedLog {
-        RetainedLog::new(self.start, self.terms.iter().copied())
-    }
+    /// The entries after an installed snapshot, which the checkers keep unless they are told of a truncation.
+    Dropped(VecDeque<EntryMark>),
 }
 
 impl Logbook {
     /// Creates the logbook of a node that has just booted with the given recovered state.
     pub fn new<P: Process>(found: RecoveredState, ctx: &mut Context<'_, P>) -> Self {
-        let log = TermLog {
+        let log = HeldLog {
             start: found.snapshot,
-            terms: found.entries.iter().map(|entry| entry.term).collect(),
+            entries: found.entries.clone(),
         };
         let RecoveredState {
             term,
@@ -179,7 +172,7 @@ impl Logbook {
             term,
             vote: vote.map(u64::from),
             snapshot,
-            log: log.held(),
+            log: log.to_trace(),
             commit,
             applied: snapshot.index,
         });
@@ -192,6 +185,8 @@ impl Logbook {
             applied: snapshot.index,
             durable_last: log.last(),
             log,
+            dropped: None,
+            replaced: BTreeSet::new(),
             configurations: BTreeMap::new(),
             members: Members::default(),
             mirrored: 0,
@@ -298,7 +293,7 @@ impl Logbook {
             self.note(Observation::Truncated { from: last + 1 });
             ctx.tell(|| Truncate { last, was });
             let kept = last.saturating_sub(self.log.start.index);
-            self.log.terms.truncate(kept as usize);
+            self.log.entries.truncate(kept as usize);
             self.configurations.split_off(&(last + 1));
         }
     }
@@ -315,7 +310,7 @@ impl Logbook {
         ctx: &mut Context<'_, P>,
     ) {
         let (start, active) = (self.log.start.index, self.configuration_index());
-        let term = |index: u64| self.log.terms[(index - start) as usize - 1];
+        let term = |index: u64| self.log.entries[(index - start) as usize - 1].term;
         let is_kept = |index: &u64| entry_at(*index).is_none_or(|(entry, _)| entry.term == term(*index));
         let kept = (start + 1..=last.min(self.log.last()))
             .rev()
@@ -351,8 +346,10 @@ impl Logbook {
         assert!(first > 0, "entries count from 1: add 1 to the indexes of this library");
         self.truncated(first - 1, ctx);
         for entry in entries {
-            self.note(Observation::Appended(*entry));
-            self.log.terms.push(entry.term);
+            if !self.take_back(entry) {
+                self.note(Observation::Appended(*entry));
+            }
+            self.log.entries.push(*entry);
         }
         ctx.tell(|| Append {
             last: first - 1 + entries.len() as u64,
@@ -361,10 +358,40 @@ impl Logbook {
         });
     }
 
+    /// Returns whether `entry` is the next of those that a snapshot has just dropped, which then has never left.
+    fn take_back(&mut self, entry: &EntryMark) -> bool {
+        let is_back = match self.dropped.map(|at| &mut self.notes[at]) {
+            Some(Note::Dropped(tail)) => tail.pop_front_if(|next| next == entry).is_some(),
+            _ => false,
+        };
+        self.dropped = self.dropped.filter(|_| is_back);
+        is_back
+    }
+
+    /// Like [`appended`](Self::appended), for one atomic write: the entries that the node holds already never leave.
+    #[track_caller]
+    pub(crate) fn rewritten<P: Process>(&mut self, entries: &[EntryMark], ctx: &mut Context<'_, P>) {
+        let is_held = |entry: &&EntryMark| self.log.get(entry.index) == Some(entry);
+        let (held, new) = entries.split_at(entries.iter().take_while(is_held).count());
+        if let Some(last) = held.last() {
+            self.truncated(last.index, ctx);
+        }
+        self.appended(new, ctx);
+    }
+
+    /// Returns the index of the snapshot that the node booted from or installed last.
+    pub(crate) fn start(&self) -> u64 {
+        self.log.start.index
+    }
+
     /// Records that a leader's snapshot replaced the state and the entire log.
+    ///
+    /// Entries that followed the snapshot count as kept if they are [appended](Self::appended) again in the same event.
+    /// Losing a committed one breaks `committed-immutable`, since a leader may have counted this copy.
     pub fn installed<P: Process>(&mut self, last: LogMark, ctx: &mut Context<'_, P>) {
         self.commit = last.index;
         self.configurations.clear();
+        self.replaced.insert(last.index);
         self.installed_before(last, Vec::new(), ctx);
     }
 
@@ -372,9 +399,11 @@ impl Logbook {
     pub fn installed_before<P: Process>(&mut self, last: LogMark, terms: Vec<u64>, ctx: &mut Context<'_, P>) {
         let LogMark { index, term } = last;
         self.note(Observation::Installed { term, index });
-        self.log = TermLog { start: last, terms };
+        let dropped = self.log.install(last, terms);
+        self.dropped = Some(self.notes.len());
+        self.notes.push(Note::Dropped(dropped));
         self.applied = index;
-        let log = self.log.held();
+        let log = self.log.to_trace();
         ctx.tell(|| Install { index, term, log });
     }
 
@@ -392,13 +421,27 @@ impl Logbook {
         }
     }
 
-    /// Records the node's current commit index.
+    /// Records the node's current commit index. It may be 0 while only the snapshot is known to be committed.
     pub fn committed<P: Process>(&mut self, index: u64, ctx: &mut Context<'_, P>) {
-        if index != self.commit {
+        if index != self.commit && (index > 0 || self.commit > self.start()) {
             let was = std::mem::replace(&mut self.commit, index);
             self.note(Observation::Committed { index });
             ctx.tell(|| Commit { index, was });
         }
+    }
+
+    /// Like [`committed`](Self::committed), for a library that takes its writes for durable when its storage returns.
+    /// As a sole voter it commits before the simulated sync completes, so this records only what is durable.
+    ///
+    /// Returns the recorded index, up to which entries may be applied. Call it again after each sync.
+    pub fn commit_synced<P: Process>(&mut self, mut index: u64, ctx: &mut Context<'_, P>) -> u64 {
+        if self.role == Role::Leader && index > self.durable_last {
+            // The entries of earlier terms are committed only with one of the leader's own.
+            let own = self.log.get(self.durable_last).filter(|last| last.term == self.term);
+            index = own.map_or(0, |last| last.index).max(self.commit);
+        }
+        self.committed(index, ctx);
+        self.commit
     }
 
     /// Records that the state machine applied `entry`, with the hash of the resulting state.
@@ -441,8 +484,11 @@ impl Logbook {
             self.note(Observation::DurableHardState { term, voted_for });
         }
         if let Some(LogMark { index, term }) = written.installed {
-            self.durable_last = index;
             self.note(Observation::DurableInstalled { term, index });
+            self.durable_last = self.durable_last.max(index);
+            if self.replaced.remove(&index) && std::mem::replace(&mut self.durable_last, index) > index {
+                self.note(Observation::DurableTruncated { from: index + 1 });
+            }
         }
         for entry in written.entries {
             if entry.index <= self.durable_last {
@@ -458,8 +504,13 @@ impl Logbook {
     /// # Errors
     /// Returns the reporter's first error. The remaining observations are discarded.
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
+        self.dropped = None;
         self.notes.drain(..).try_for_each(|note| match &note {
             Note::Plain(observation) => tell.observation(observation),
+            Note::Dropped(tail) => match tail.front() {
+                Some(first) => tell.observation(&Observation::Truncated { from: first.index }),
+                None => Ok(()),
+            },
             Note::Booted(found) => tell.observation(&Observation::Booted {
                 term: found.term,
                 voted_for: found.vote,

@@ -5,6 +5,8 @@ use crate::logbook::{LogWrite, Logbook, RecoveredState, Role};
 use checker::properties::Observation;
 use simulator::{Context, DiskImage, NodeId, SyncToken};
 
+const NO_ENTRY_COVERED: &str = "a snapshot covers no entry: implement `Storable::last_covered`";
+
 /// What a message says of its sender's vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -62,18 +64,24 @@ impl<P: Storable, T> DurableLog<P, T> {
 
     /// Reports that the node's log has changed in memory, and keeps the change for the next [`flush`](Self::flush).
     /// Report the role and term first. If the library reads from a [`MemoryLog`], apply the change there too.
+    ///
+    /// # Panics
+    /// Panics if the change comes before the report of its term, or after that of its commit.
     #[track_caller]
     pub fn stage(&mut self, mut change: Change<P>, ctx: &mut Context<'_, P>) {
         let vote = |vote: Option<NodeId>| vote.map(|node| node.0.into());
-        let report = LogWrite {
+        let mut report = LogWrite {
             hard: change.hard().map(|hard| (hard.term, vote(hard.vote))),
             installed: change.snapshot.as_ref().map(P::last_covered),
             entries: change.entries.iter().map(P::mark).collect(),
         };
+        self.check_order(&report);
         if let Some(last) = report.installed {
             self.book.installed(last, ctx);
         }
-        self.book.appended(&report.entries, ctx);
+        let covered = 1..=self.book.start();
+        report.entries.retain(|entry| !covered.contains(&entry.index));
+        self.book.rewritten(&report.entries, ctx);
         self.reports.push(report);
         // A driver that makes one of these mistakes believes in the report all the same.
         match self.mistake {
@@ -129,10 +137,25 @@ impl<P: Storable, T> DurableLog<P, T> {
 
     /// Writes a snapshot that the node took itself. It needs no sync, because the entries are on the disk too. If the
     /// library reads from a [`MemoryLog`], compact that as well.
+    ///
+    /// # Panics
+    /// Panics if the snapshot covers entries that the node never held.
     #[track_caller]
     pub fn compact(&mut self, snapshot: &P::Snapshot, ctx: &mut Context<'_, P>) {
         let bytes = if ctx.tracing() { encode(snapshot).len() } else { 0 };
-        self.book.snapshot(P::last_covered(snapshot), bytes as u64, ctx);
+        let (last, held) = (P::last_covered(snapshot), self.book.progress().has);
+        assert!(last.index > 0, "{NO_ENTRY_COVERED}");
+        assert!(
+            last.index <= held,
+            "`compact` got a snapshot up to entry {}, and the log ends at {held}: `stage` a leader's snapshot",
+            last.index
+        );
+        if last.index == self.book.start() {
+            // It is a leader's, which `Logbook::installed_before` has reported, and the disk may lack its entries.
+            let (installed, nothing) = (Some(last), LogWrite::default());
+            self.reports.push(LogWrite { installed, ..nothing });
+        }
+        self.book.snapshot(last, bytes as u64, ctx);
         let mut change = Change::new(None, Some(snapshot.clone()), Vec::new());
         change.is_own = true;
         self.staged.push(change);
@@ -157,6 +180,26 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Call this from `Process::on_sync_failed`. It restarts the node.
     pub fn sync_failed(&mut self, token: SyncToken, ctx: &mut Context<'_, P>) {
         self.journal.sync_failed(token, ctx);
+    }
+
+    /// Rejects the orders of calls for which the checkers would blame the library.
+    #[track_caller]
+    fn check_order(&self, report: &LogWrite) {
+        let installed = report.installed.map(|last| last.index);
+        assert!(installed != Some(0), "{NO_ENTRY_COVERED}");
+        let Some(last) = report.entries.last().map(|entry| entry.index).or(installed) else {
+            return;
+        };
+        let (term, progress) = (report.hard.map_or(0, |(term, _)| term), self.book.progress());
+        assert!(
+            term <= self.book.term(),
+            "`stage` got a change of term {term} before `set_role` reported that term: call `set_role` first"
+        );
+        assert!(
+            !(progress.has + 1..=last).contains(&progress.decided),
+            "entry {} was reported as committed or applied before `stage` got it: call `stage` first",
+            progress.decided
+        );
     }
 
     #[track_caller]

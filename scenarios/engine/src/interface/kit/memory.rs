@@ -63,8 +63,8 @@ pub struct Change<P: Storable> {
 
 impl<P: Storable> Change<P> {
     /// Creates a change. A leader's `snapshot` replaces the whole log. Then the consecutive `entries` replace the log
-    /// from their first index on. If the library keeps its entries after such a snapshot, make no change of it: call
-    /// `Logbook::installed_before`, and then `DurableLog::compact`.
+    /// from their first index on. They may repeat entries that the node holds, such as those that the library keeps
+    /// after that snapshot.
     pub fn new(hard: Option<HardState>, snapshot: Option<P::Snapshot>, entries: Vec<P::Entry>) -> Self {
         let number = |vote: Option<NodeId>| vote.map_or(0, |node| u64::from(node.0) + 1);
         Self {

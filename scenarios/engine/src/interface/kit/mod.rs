@@ -23,8 +23,11 @@
 //! | after a flush or a sync | [`DurableLog::release`], until it returns `None` |
 //! | [a snapshot is due](Service::is_snapshot_due) | [`Service::snapshot`] and [`DurableLog::compact`] |
 //!
+//! Report after each input; several inputs may share a flush. A message may leave early by [`DurableLog::send`] if it
+//! depends on no write.
+//!
 //! Any other replicated log takes a [`Journal`] in place of the durable log, and applies entries with
-//! [`Service::execute`] and [`Service::decide`]. The guide's chapter "Testing a third-party crate" has a whole adapter.
+//! [`Service::execute`] and [`Service::decide`]. `squall new system NAME --library` writes a whole adapter.
 //!
 //! [`set_role`]: crate::logbook::Logbook::set_role
 //! [`committed`]: crate::logbook::Logbook::committed
@@ -123,10 +126,7 @@ impl Options {
 /// Panics if `postcard` cannot serialize the value.
 #[track_caller]
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    match postcard::to_allocvec(value) {
-        Ok(bytes) => bytes,
-        Err(error) => panic!("a value cannot be encoded: {error}"),
-    }
+    require(postcard::to_allocvec(value), "a value cannot be encoded")
 }
 
 /// Decodes what [`encode`] returned.
@@ -135,8 +135,17 @@ pub fn encode(value: &impl Serialize) -> Vec<u8> {
 /// Panics if the bytes are not those of a `T`.
 #[track_caller]
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> T {
-    match postcard::from_bytes(bytes) {
+    require(postcard::from_bytes(bytes), "bytes cannot be decoded")
+}
+
+/// Like `Result::expect`, but the failure shows the error in its own words, not in Rust's syntax.
+///
+/// # Panics
+/// Panics with `failure` and the error, if there is one.
+#[track_caller]
+pub fn require<T>(result: Result<T, impl std::fmt::Display>, failure: &str) -> T {
+    match result {
         Ok(value) => value,
-        Err(error) => panic!("{} bytes cannot be decoded: {error}", bytes.len()),
+        Err(error) => panic!("{failure}: {error}"),
     }
 }

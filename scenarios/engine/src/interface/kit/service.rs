@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use simulator::{ClientId, Context, NodeId, Payload, Process};
 use std::collections::BTreeMap;
 use std::fmt;
+use std::panic::RefUnwindSafe;
 
 /// A request of a client or an operator.
 #[derive(Clone, Debug, Serialize)]
@@ -113,7 +114,10 @@ struct Commands(Vec<Command>);
 
 impl fmt::Display for Commands {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(Command::to_string)).join(" and "))
+        match self.0.is_empty() {
+            true => f.write_str("an entry without a command"),
+            false => f.write_str(&Vec::from_iter(self.0.iter().map(Command::to_string)).join(" and ")),
+        }
     }
 }
 
@@ -167,12 +171,14 @@ impl<K: Ord> Service<K> {
     }
 
     /// Counts the next entry of a log without a logbook as applied. `decided-agrees` compares the nodes' `content`,
-    /// and a failure names the entry by the `commands` in it, if it has any.
+    /// and a failure names the entry by the `commands` in it.
     pub fn decide(&mut self, content: &[u8], commands: Vec<Command>) {
-        match commands.is_empty() {
-            true => self.decided.push(content),
-            false => self.decided.push_named(content, Commands(commands)),
-        }
+        self.decide_named(content, Commands(commands));
+    }
+
+    /// Like [`decide`](Self::decide), for an entry that a failure calls `name`, such as a change of members.
+    pub fn decide_named(&mut self, content: &[u8], name: impl fmt::Display + Send + Sync + RefUnwindSafe + 'static) {
+        self.decided.push_named(content, name);
         (self.applied, self.state.hash) = (self.decided.len(), self.decided.hash());
     }
 

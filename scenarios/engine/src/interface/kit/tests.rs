@@ -1,5 +1,7 @@
 //! Drives the parts by a script, in a world of three nodes and a client. `systems/foreign` runs them on real libraries.
 
+mod orders;
+
 use super::*;
 use crate::logbook::{Members, Role};
 use crate::parameters::Parameters;
@@ -158,6 +160,7 @@ fn at(index: u64, term: u64) -> LogMark {
 /// Stores a vote, a leader's snapshot and an entry, and then grants that vote.
 fn store(node: &mut Node, ctx: &mut Context<'_, Node>) {
     let hard = HardState::new(2, Some(NodeId(1)), 0);
+    node.log.book.set_role(node.log.book.role(), 2, None, ctx);
     node.log
         .stage(Change::new(Some(hard), Some(at(4, 1)), vec![at(5, 2)]), ctx);
     node.log
@@ -169,10 +172,13 @@ fn store(node: &mut Node, ctx: &mut Context<'_, Node>) {
 #[test]
 fn a_message_leaves_once_its_write_is_durable() {
     let (mut world, durable) = (run(None, store), "DurableHardState DurableInstalled DurableAppended");
-    assert_eq!(observe(&mut world), format!("Installed Appended {durable} VoteCast"));
+    assert_eq!(
+        observe(&mut world),
+        format!("Term Role Installed Appended {durable} VoteCast")
+    );
     assert_eq!(world.process(NodeId(0)).unwrap().receipts, [7, 8]);
     let early = observe(&mut run(Some(Mistake::SentBeforeSync), store));
-    assert_eq!(early, format!("Installed Appended VoteCast {durable}"));
+    assert_eq!(early, format!("Term Role Installed Appended VoteCast {durable}"));
 }
 
 #[test]

@@ -1,0 +1,37 @@
+//! A node's log in memory, as far as it was reported. The node's own snapshots do not shorten it.
+
+use checker::properties::EntryMark;
+use simulator::trace::events::{LogMark, RetainedLog};
+use std::collections::VecDeque;
+
+#[derive(Clone, Debug)]
+pub(super) struct HeldLog {
+    /// The snapshot that the node booted from or installed last.
+    pub(super) start: LogMark,
+    pub(super) entries: Vec<EntryMark>,
+}
+
+impl HeldLog {
+    pub(super) fn last(&self) -> u64 {
+        self.start.index + self.entries.len() as u64
+    }
+
+    pub(super) fn get(&self, index: u64) -> Option<&EntryMark> {
+        self.entries.get(index.checked_sub(self.start.index + 1)? as usize)
+    }
+
+    pub(super) fn to_trace(&self) -> RetainedLog {
+        RetainedLog::new(self.start, self.entries.iter().map(|entry| entry.term))
+    }
+
+    /// Starts anew at a snapshot, with entries of these `terms`. Returns the rest of those that followed its last entry.
+    pub(super) fn install(&mut self, last: LogMark, terms: Vec<u64>) -> VecDeque<EntryMark> {
+        let is_held = last == self.start || self.get(last.index).is_some_and(|entry| entry.term == last.term);
+        let follows = |entry: &EntryMark| is_held && entry.index > last.index;
+        let mut tail: VecDeque<_> = self.entries.drain(..).filter(follows).collect();
+        // A library that keeps entries of another history breaks `index-order` at its next append.
+        let keep = |(index, term)| tail.pop_front().unwrap_or(EntryMark { index, term, digest: 0 });
+        (self.start, self.entries) = (last, (last.index + 1..).zip(terms).map(keep).collect());
+        tail
+    }
+}
