@@ -65,6 +65,18 @@ fn a_new_crate_has_its_own_name_and_workspace_and_depends_on_this_checkout() {
 }
 
 #[test]
+fn an_adapter_for_a_library_is_offered_and_has_its_own_name() {
+    let folder = folder("new-system-library");
+    assert!(new_system(&folder, &["plain"]).out.contains("--library"));
+    assert_eq!(new_system(&folder, &["my-raft", "--library"]).code, Some(0));
+    let package = &read_metadata(&folder.join("my-raft"))["packages"][0];
+    assert_eq!(package["name"], "my-raft");
+    assert!(package["dependencies"].to_string().contains("\"raft\""));
+    let test = fs::read_to_string(folder.join("my-raft/tests/sweep.rs")).unwrap();
+    assert!(test.contains("CARGO_BIN_EXE_my-raft"));
+}
+
+#[test]
 fn a_workspace_around_the_new_crate_keeps_working() {
     let root = folder("new-system-workspace");
     let manifest = "[workspace]\nresolver = \"3\"\nmembers = [\"./crates/*\"]\nexclude = [\"crates/apart\"]\n";

@@ -1,4 +1,5 @@
-//! `squall new system`: writes a crate from the folder `template`, which `examples/my-store` compiles and tests.
+//! `squall new system`: writes a crate from the folder `template`, which `examples/my-store` compiles and tests, or
+//! from `template/library`, which `systems/foreign/first` does.
 
 use super::origin::{Origin, OriginArgs};
 use super::workspace::find_claiming_workspace;
@@ -32,6 +33,17 @@ const FILES: [(&str, &str); 7] = [
     ),
 ];
 
+/// The files that `--library` writes in their place.
+const LIBRARY_FILES: [(&str, &str); 5] = [
+    FILES[0],
+    ("src/main.rs", include_str!("../../template/library/src/main.rs")),
+    ("src/node.rs", include_str!("../../template/library/src/node.rs")),
+    ("src/storage.rs", include_str!("../../template/library/src/storage.rs")),
+    ("tests/sweep.rs", include_str!("../../template/library/tests/sweep.rs")),
+];
+
+const LIBRARY_MANIFEST: &str = include_str!("../../template/library/manifest.toml");
+
 /// Rust's keywords and own crates, the folders of a target directory, and the crates that the new one names or reaches
 /// by a path.
 const RESERVED: &str = "\
@@ -48,6 +60,9 @@ const NAME_MAX: usize = 64;
 pub(super) struct SystemArgs {
     /// The name of the folder, the crate and the system: lower-case letters, digits and single hyphens
     name: String,
+    /// Write an adapter for a consensus library, with tikv's raft-rs as the one to replace, instead of a protocol
+    #[arg(long)]
+    library: bool,
     #[command(flatten)]
     origin: OriginArgs,
 }
@@ -75,18 +90,24 @@ pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
     let workspace = std::path::absolute(&folder)
         .ok()
         .and_then(|folder| find_claiming_workspace(&folder));
-    let rename = |text: &str| {
-        text.replace("my_store", &name.replace('-', "_"))
-            .replace("my-store", name)
+    let rename = |text: &str| match args.library {
+        true => text.replace("first-adapter", name),
+        false => text
+            .replace("my_store", &name.replace('-', "_"))
+            .replace("my-store", name),
     };
     let dependency = origin.to_toml();
-    let mut manifest = rename(MANIFEST).replace("ORIGIN", &dependency);
+    let (manifest, sources) = match args.library {
+        true => (LIBRARY_MANIFEST, &LIBRARY_FILES[..]),
+        false => (MANIFEST, &FILES[..]),
+    };
+    let mut manifest = rename(manifest).replace("ORIGIN", &dependency);
     if workspace.is_none() {
         manifest += "\n# The crate stands alone, even in a folder of another workspace.\n[workspace]\n\n";
         manifest += PROFILE;
     }
     let mut files = vec![("Cargo.toml", manifest)];
-    files.extend(FILES.map(|(path, text)| (path, rename(text))));
+    files.extend(sources.iter().map(|(path, text)| (*path, rename(text))));
     write_folder(&folder, &files)?;
 
     let written = Written {
@@ -95,11 +116,11 @@ pub(super) fn write_crate(args: &SystemArgs, global: &Global) -> Done {
         dependency: format!("squall = {{ {dependency} }}"),
         workspace: workspace.map(|manifest| manifest.display().to_string()),
     };
-    output::result(global, &written, || describe(&written))?;
+    output::result(global, &written, || describe(&written, args.library))?;
     Ok(exit::PASSED)
 }
 
-fn describe(written: &Written) -> String {
+fn describe(written: &Written, is_library: bool) -> String {
     let Written { folder, dependency, .. } = written;
     let mut text = format!("wrote {folder}, which depends on {dependency}\n");
     if let Some(root) = &written.workspace {
@@ -108,6 +129,12 @@ fn describe(written: &Written) -> String {
              {PROFILE}\n"
         );
     }
+    text += match is_library {
+        true => {
+            "src/node.rs and src/storage.rs drive raft-rs, whose build may need protoc: put your library in its place\n"
+        }
+        false => "to test an existing consensus library instead, add --library\n",
+    };
     text + &format!("try: cd {folder} && cargo test\n")
 }
 

@@ -6,9 +6,9 @@ mod storage;
 use squall::kit::{self, Options};
 use squall::prelude::*;
 
-struct First;
+struct Adapter;
 
-impl System for First {
+impl System for Adapter {
     type Process = node::Server;
 
     kit::defaults! {
@@ -24,7 +24,7 @@ impl System for First {
     }
 
     fn name(&self) -> &'static str {
-        "first"
+        env!("CARGO_PKG_NAME")
     }
 
     fn boot(&self, cluster: &Cluster<'_>, _: NodeId) -> Options {
@@ -33,5 +33,5 @@ impl System for First {
 }
 
 fn main() -> std::process::ExitCode {
-    squall::main([First.into()])
+    squall::main([Adapter.into()])
 }
