@@ -202,3 +202,36 @@ fn settings_that_are_tried_are_ones_that_a_file_may_have() {
         assert_eq!(read, candidate.scenario);
     }
 }
+
+#[test]
+fn a_remix_is_a_shorter_legal_run_that_destroys_no_more_than_its_capsule() {
+    use simulator::{DecisionSource, FaultAction};
+    let damage = |capsule: &Capsule| -> Vec<_> {
+        let actions = capsule.run_plan.faults.iter().map(|fault| &fault.action);
+        let destroys = |action: &&FaultAction| matches!(action, FaultAction::Wipe { .. } | FaultAction::Disk { .. });
+        actions.filter(destroys).map(FaultAction::target).collect()
+    };
+    let (mut damaged, mut fewer_nodes) = (0, 0);
+    for name in ["wiped-disks", "lying-disks", "membership-churn", "partial-partition"] {
+        let set = [("time.chaos", "6s"), ("workload.clients", "2"), ("cluster.nodes", "5")];
+        let set = set.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let scenario = parse(name, find(name).unwrap().text, &set, &raft_kv::known()).unwrap();
+        let capsule = Capsule::of_seed(name, &scenario, 1, None).unwrap();
+        let mixer = edits::Mixer::new(&capsule);
+        for number in 0..12 {
+            let remix = mixer.mix(number);
+            remix.check().unwrap();
+            assert!(remix.scenario.time.chaos_ns * 2 <= capsule.scenario.time.chaos_ns);
+            let mut allowed = damage(&capsule);
+            for target in damage(&remix) {
+                let place = allowed.iter().position(|other| *other == target);
+                allowed.swap_remove(place.unwrap_or_else(|| panic!("{name} {number} damages {target:?} once more")));
+                damaged += 1;
+            }
+            fewer_nodes += usize::from(remix.size().nodes < capsule.size().nodes);
+            let failure = remix.run_by(&DecisionSource::Drawn, number, Default::default()).failure;
+            assert_eq!(failure.map(|failure| failure.message), None, "{name} {number}");
+        }
+    }
+    assert!(damaged > 0 && fewer_nodes > 0, "{damaged} {fewer_nodes}");
+}

@@ -18,14 +18,14 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<C
     let mut smaller = capsule.clone();
     let run_plan = &mut smaller.run_plan;
     let (mut number, mut ended) = (0, Vec::new());
-    run_plan.faults.retain(|strike| {
+    run_plan.faults.retain_mut(|strike| {
         if ends_a_fault(&strike.action) {
-            return name_of(&strike.action).is_none_or(|id| !ended.contains(&id));
+            return name_mut(&mut strike.action).is_none_or(|id| !ended.contains(id));
         }
         number += 1;
         let goes = (from..to).contains(&(number - 1));
         if goes {
-            ended.extend(name_of(&strike.action));
+            ended.extend(name_mut(&mut strike.action).copied());
         }
         !goes
     });
@@ -37,7 +37,7 @@ pub(super) fn without_faults(capsule: &Capsule, from: usize, to: usize) -> Vec<C
 }
 
 /// Returns the id of the cut, hold or impairment that an action starts or ends.
-fn name_of(action: &FaultAction) -> Option<CutId> {
+pub(super) fn name_mut(action: &mut FaultAction) -> Option<&mut CutId> {
     match action {
         FaultAction::Cut { id, .. }
         | FaultAction::Isolate { id, .. }
@@ -47,7 +47,7 @@ fn name_of(action: &FaultAction) -> Option<CutId> {
         | FaultAction::Release { id }
         | FaultAction::Impair { id, .. }
         | FaultAction::ImpairAround { id, .. }
-        | FaultAction::Restore { id } => Some(*id),
+        | FaultAction::Restore { id } => Some(id),
         _ => None,
     }
 }
@@ -256,7 +256,7 @@ fn rename(capsule: &mut Capsule, name: impl Fn(Endpoint) -> Option<Endpoint>) {
 }
 
 /// Renumbers an action's endpoints. Returns `None` if it has no target left.
-fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -> Option<Endpoint>) -> Option<()> {
+pub(super) fn rename_action(action: &mut FaultAction, name: &impl Fn(Endpoint) -> Option<Endpoint>) -> Option<()> {
     match action {
         FaultAction::Cut { from, to, .. }
         | FaultAction::Hold { from, to, .. }

@@ -39,6 +39,8 @@ pub(super) enum Cuts {
     Fresh,
     /// Keeps only the last faults, and moves them to the beginning.
     Excerpts,
+    /// Looks for the failure in short new runs that are made of the capsule's faults.
+    Remixes,
 }
 
 /// All passes, each with its progress bar label and the least effort at which it runs. Passes that make later attempts
@@ -47,6 +49,7 @@ pub(super) const PASSES: &[(&str, Effort, Cuts)] = &[
     ("time", Coarse, each(shorter, 1)),
     ("crashes", Coarse, with_slack(crashes_at_disk, 1_000)),
     ("excerpts", Coarse, Cuts::Excerpts),
+    ("remixes", Coarse, Cuts::Remixes),
     ("chance", Coarse, Cuts::Fresh),
     ("clients", Coarse, each(fewer_clients, 1)),
     ("snapshots", Coarse, each(sooner_snapshots, 16)),
@@ -80,7 +83,11 @@ pub(super) const PASSES: &[(&str, Effort, Cuts)] = &[
 
 /// The passes that come first if time is short. The first of [`PASSES`] take dozens of attempts that are nearly as long
 /// as the capsule, and could use up the time without any gain.
-pub(super) const OPENING: &[(&str, Cuts)] = &[("excerpts", Cuts::Excerpts), ("time", each(much_shorter, 16))];
+pub(super) const OPENING: &[(&str, Cuts)] = &[
+    ("excerpts", Cuts::Excerpts),
+    ("time", each(much_shorter, 16)),
+    ("remixes", Cuts::Remixes),
+];
 
 const fn with_slack(candidates: fn(&Capsule) -> Vec<Capsule>, slack: u64) -> Cuts {
     Cuts::Each {

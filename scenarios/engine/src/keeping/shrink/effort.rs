@@ -50,6 +50,11 @@ impl Effort {
         (20_000 * times / events.max(1)).clamp(2, 32 * times)
     }
 
+    /// The number of remixes in a row that may be tried in vain.
+    pub(crate) fn remixes(self) -> u64 {
+        self.pick([384, 1024, 0])
+    }
+
     fn pick<T: Copy>(self, values: [T; 3]) -> T {
         values[self as usize]
     }

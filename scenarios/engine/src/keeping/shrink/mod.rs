@@ -1,7 +1,8 @@
 //! Shrinks a capsule to a small one that fails in the same way.
 //!
 //! This module owns the search order. `cost` says what is smaller and `effort` how hard a round tries. `cuts`,
-//! `excerpt` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates candidates in parallel.
+//! `excerpt`, `remix` and `settings` generate candidates, `change` edits capsules, and `pool` evaluates candidates in
+//! parallel.
 //!
 //! Lists (faults, operations, decisions) are reduced by delta debugging (Zeller and Hildebrandt, "Simplifying and
 //! isolating failure-inducing input", 2002): large chunks first, then halves, down to single items. Clients and nodes
@@ -20,6 +21,7 @@ mod cuts;
 mod effort;
 mod excerpt;
 mod pool;
+mod remix;
 mod settings;
 
 use crate::capsule::{Capsule, Size};
@@ -34,12 +36,14 @@ pub(crate) use cost::cost;
 pub mod edits {
     pub use super::change::{merged_clients, without_node};
     pub use super::excerpt::excerpt;
+    pub use super::remix::Mixer;
     pub use super::settings::{plainer, quieter, sooner_snapshots};
 }
 use cuts::Cuts;
 use effort::Effort;
 use excerpt::{Excerpt, excerpts};
 use pool::{BatchResult, Jury, Pool, Variant};
+use remix::Mixer;
 use squall_base::clock::Stopwatch;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -157,7 +161,7 @@ pub fn shrink(
         elapsed: watch.elapsed(),
         cpu: watch.cpu(),
     };
-    let now = match watchdog::watch(orders, move || pool::evaluate(&own, None), |_| {}) {
+    let mut now = match watchdog::watch(orders, move || pool::evaluate(&own, None), |_| {}) {
         Ok(now) => now.map_err(|now| now.map_or(ShrinkError::Passes, stale))?,
         Err(Cut::Stuck(failure)) => {
             observer.note_stuck(&failure);
@@ -184,7 +188,7 @@ pub fn shrink(
         stuck: Vec::new(),
     };
     let before = capsule.size();
-    let now = trim_fault_phase(now);
+    trim_fault_phase(&mut now);
     let mut search = Shrinker {
         pool,
         current: now,
@@ -193,6 +197,7 @@ pub fn shrink(
         observer,
         pass: "",
         effort: Effort::Coarse,
+        remixes: 0,
     };
     if is_pressed {
         search.run_opening();
@@ -253,11 +258,10 @@ fn blame_non_determinism(observation: &str) -> ShrinkError {
 
 /// Ends the fault phase just after the failure, if it would last longer. This does not change the run, but attempts
 /// that pass finish sooner.
-fn trim_fault_phase(mut capsule: Capsule) -> Capsule {
-    let end = cuts::end_of(&capsule).max(cuts::CHAOS_MIN);
+fn trim_fault_phase(capsule: &mut Capsule) {
+    let end = cuts::end_of(capsule).max(cuts::CHAOS_MIN);
     let chaos = end.min(capsule.scenario.time.chaos_ns);
     capsule.scenario.end_faults_at(chaos);
-    capsule
 }
 
 /// The state of a search for a smaller capsule.
@@ -270,6 +274,8 @@ struct Shrinker<'a> {
     observer: &'a mut dyn ShrinkObserver,
     pass: &'static str,
     effort: Effort,
+    /// The number of remixes made so far, so that each round tries new ones.
+    remixes: u64,
 }
 
 /// A time limit that allows fewer runs of the given capsule than this is too short for the usual order of passes.
@@ -284,6 +290,8 @@ const REROLLS: u64 = 48;
 const REROLLED_EVENTS: u64 = 100_000;
 /// The maximum number of reroll rounds.
 const REROLLED_MAX: u64 = 3;
+/// A run with fewer events is not remixed: edits of it keep its failure often enough.
+const REMIXED_EVENTS_MIN: u64 = 400;
 /// The maximum number of chunks tried in one batch.
 const PIECES: usize = 32;
 /// Chunks of a list that is divided more finely get no fresh decisions. The capsule's own nearly always do as well.
@@ -349,6 +357,7 @@ impl Shrinker<'_> {
             } => self.try_each(candidates, fresh, slack),
             Cuts::Fresh => self.reroll(),
             Cuts::Excerpts => self.try_excerpts(),
+            Cuts::Remixes => self.try_remixes(),
         }
     }
 
@@ -410,6 +419,22 @@ impl Shrinker<'_> {
             let found = self.pool.first(&variants, cost(&Size { events, ..size }), self.left());
             if self.accept(found).is_some() || self.is_over() {
                 return;
+            }
+        }
+    }
+
+    /// Accepts remixes that are a quarter smaller, until there have been too many in a row that are not.
+    fn try_remixes(&mut self) {
+        let (mut mixer, mut in_vain) = (Mixer::new(&self.current), 0);
+        while in_vain < self.effort.remixes() && self.current.size().events >= REMIXED_EVENTS_MIN && !self.is_over() {
+            let numbers = self.remixes..self.remixes + PIECES as u64;
+            (self.remixes, in_vain) = (numbers.end, in_vain + PIECES as u64);
+            let mix = |number| Variant::fresh(&Arc::new(mixer.mix(number)), number);
+            let variants: Vec<Variant> = numbers.map(mix).collect();
+            let found = self.pool.first(&variants, self.cost() / 4 * 3, self.left());
+            if self.accept(found).is_some() {
+                trim_fault_phase(&mut self.current);
+                (mixer, in_vain) = (Mixer::new(&self.current), 0);
             }
         }
     }
