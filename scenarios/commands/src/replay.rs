@@ -14,7 +14,7 @@ use squall_base::seed::{format_seed, parse_seed};
 use squall_base::text::layout::Layout;
 use squall_base::text::style::BAD;
 use squall_base::{exit, program};
-use squall_engine::capsule::{Capsule, Comparison, Size, is_same_digest};
+use squall_engine::capsule::{Capsule, Comparison, Outcome, Size, is_same_digest};
 use squall_engine::verdict::FailureKind;
 use squall_report::ci::Suite;
 use squall_report::expected::{self, ExpectedOutcome};
@@ -215,7 +215,16 @@ impl ReplayResult<'_> {
             let _ = writeln!(text, "after them, now:\n  {event}");
         }
         if !self.met {
-            let _ = writeln!(text, "{BAD}expected{BAD:#}: {}", self.expected);
+            let missed = match self.expected {
+                "fail" if self.comparison.outcome == Outcome::Gone => {
+                    "the failure again. Other code may only have changed the timing, so sweep again before you call \
+                     it fixed; then replay with --expect pass"
+                }
+                "fail" => "the capsule's failure",
+                "pass" => "a run without a failure",
+                _ => "the same events",
+            };
+            text += &layout.fit(&format!("{BAD}expected{BAD:#}: {missed}\n"), 10);
         }
         text
     }

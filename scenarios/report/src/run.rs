@@ -385,11 +385,16 @@ fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
 }
 
 fn drawn(draw: &Parameters) -> Vec<String> {
+    use squall_base::text::counted;
+    let spares = match draw.spares {
+        0 => String::new(),
+        spares => format!(" and {}", counted(spares.into(), "spare")),
+    };
     vec![
-        squall_base::text::counted(draw.nodes.into(), "node"),
-        squall_base::text::counted(draw.clients.into(), "client") + if draw.sticky { " (sticky)" } else { "" },
-        squall_base::text::counted(draw.keys.into(), "key"),
-        format!("{} operations each", draw.operations),
+        counted(draw.nodes.into(), "node") + &spares,
+        counted(draw.clients.into(), "client") + if draw.sticky { " (sticky)" } else { "" },
+        counted(draw.keys.into(), "key"),
+        counted(draw.operations.into(), "operation") + " each",
         format!("{} B values", draw.value_bytes),
     ]
 }

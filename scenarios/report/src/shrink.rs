@@ -186,7 +186,10 @@ impl<'a> ShrinkResult<'a> {
                 grouped(self.attempts)
             );
         }
-        let _ = writeln!(text, "{GOOD}shrunk{GOOD:#}  {}", self.signature);
+        let _ = match self.after.events < self.before.events || self.after.faults < self.before.faults {
+            true => writeln!(text, "{GOOD}shrunk{GOOD:#}  {}", self.signature),
+            false => writeln!(text, "no shorter  {}", self.signature),
+        };
         let mut table = Table::new(
             1,
             ["", "nodes", "clients", "faults", "operations", "decisions", "events"],

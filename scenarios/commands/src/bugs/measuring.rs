@@ -1,7 +1,7 @@
 //! What all measurements share: their arguments and their progress bar.
 
 use crate::error::CliError;
-use crate::shared::args::{Skipped, processors};
+use crate::shared::args::{Skipped, parse_override, processors};
 use crate::terminal::options::Global;
 use crate::terminal::progress;
 use clap::Args;
@@ -38,6 +38,9 @@ pub(super) struct MeasurementArgs {
     /// Run this built-in scenario or .toml file; may be repeated (default: all built-in scenarios, weighted by share)
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
+    /// Override a scenario setting by its dotted path, as in `cluster.nodes=5`; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_override)]
+    set: Vec<(String, String)>,
     #[command(flatten)]
     skipped: Skipped,
 }
@@ -52,7 +55,7 @@ impl MeasurementArgs {
     /// Like [`scenarios`](Self::scenarios), with the names that they were given by.
     pub(super) fn subjects(&self, global: &Global) -> Result<Vec<Subject>, CliError> {
         let loader = Loader {
-            set: &self.skipped.overrides(),
+            set: &[self.set.clone(), self.skipped.overrides()].concat(),
             ..Loader::new(global.system())
         };
         Ok(loader.load_all(&self.scenario)?)

@@ -108,7 +108,10 @@ fn render_table(entries: &[&BugListing], layout: Layout) -> String {
             continue;
         }
         let breaks = bug.breaks.unwrap_or("nothing: a control");
-        let mut about = format!("{}: {}. Breaks: {breaks}.", bug.title, bug.about);
+        let mut about = format!("{}. Breaks: {breaks}.", bug.about);
+        if bug.title != bug.name {
+            about = format!("{}: {about}", bug.title);
+        }
         if !bug.exposed_by.is_empty() {
             let _ = write!(about, " Exposed by: {}.", bug.exposed_by);
         }

@@ -163,7 +163,7 @@ impl BugsResult {
             let median = format_quantile(self.cpu_us_median, seconds);
             let _ = write!(
                 text,
-                "; median over the bugs {median} s, {} below 0.2 s",
+                "; the median bug took {median} CPU-s, and {} took under 0.2",
                 within(200_000)
             );
         }

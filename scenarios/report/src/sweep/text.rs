@@ -39,7 +39,10 @@ impl SweepResult {
             let _ = writeln!(text, "     replay: {}", beyond.replay.as_deref().unwrap_or_default());
         }
         text.extend(self.unfinished.iter().map(UnfinishedRow::text));
-        text += &thin::text(&self.thin_coverage, all, layout);
+        // A sweep that a failure ended has few runs, and its reader has a failure to attend to.
+        if all || self.failures.is_empty() {
+            text += &thin::text(&self.thin_coverage, all, layout);
+        }
         for missing in &self.missing {
             let _ = writeln!(text, "missing: {missing}");
         }
@@ -142,7 +145,7 @@ impl SweepResult {
             text += &layout.label("faults", &coverage_summary(fired, &of));
         }
         text += &layout.label("situations", &coverage_summary(reached, &situations));
-        if let Some(note) = thin::note(&self.thin_coverage) {
+        if let Some(note) = thin::note(&self.thin_coverage).filter(|_| self.failures.is_empty()) {
             text += &layout.label("coverage", &[note]);
         }
         if let Some(slowest) = self.slowest() {

@@ -66,6 +66,7 @@ const LASTING: [&str; 11] = [
 const VERDICTS: [&str; 3] = ["history", "violation", "verdict"];
 
 /// A trace, or its last part.
+#[non_exhaustive]
 pub struct TracePart {
     /// The events that are kept. If some are not, the scenario's name says so.
     pub trace: Trace,
