@@ -62,7 +62,7 @@ fn a_backtrace_goes_to_standard_error_and_changes_no_result() {
     );
     assert!(!without.err.contains("backtrace"), "{without:?}");
     assert!(
-        with.err.contains("raft_kv::") && !with.err.contains("squall_commands::"),
+        with.err.contains("raft_kv::") && !with.err.contains(": simulator::"),
         "{with:?}"
     );
     assert!(call("full", &["replay", "1"]).err.contains("squall_engine::"));

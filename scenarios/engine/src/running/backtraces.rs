@@ -7,6 +7,7 @@ use super::panics::file_and_text;
 use crate::verdict::Failure;
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 /// How many panics of one place are captured, each with another message.
@@ -60,7 +61,7 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
         Arc::clone(&same.or(captured.first())?.backtrace)
     };
     let whole = backtrace.to_string();
-    let frames = if *STYLE == Style::Full { &whole } else { trim(&whole) };
+    let frames = if *STYLE == Style::Full { whole } else { trim(&whole) };
     let has_lines = |line: &str| line.trim_start().starts_with("at ") && !line.contains("/library/");
     let hint = match frames.lines().any(has_lines) {
         true => "",
@@ -72,26 +73,134 @@ pub fn find_backtrace(failure: &Failure) -> Option<String> {
     ))
 }
 
-/// Leaves out the frames of the panic's own machinery, and those of Squall around the code under test.
-fn trim(backtrace: &str) -> &str {
-    let (mut start, mut at) = (0, 0);
-    let mut is_in_machinery = true;
-    let mut has_begun = false;
-    for line in backtrace.split_inclusive('\n') {
-        // A frame is a line with a name, and maybe one with a file.
-        if let Some((_, name)) = line.split_once(": ").filter(|_| !line.trim_start().starts_with("at ")) {
-            let name = name.trim_start_matches('<');
-            let is_ours = name.starts_with("simulator::world::") || name.starts_with("squall_engine::running::run::");
-            if !has_begun {
-                has_begun = name.contains("__rust_end_short_backtrace");
-            } else if is_in_machinery {
-                is_in_machinery = name.contains("rust_begin_unwind") || name.starts_with("core::panicking::");
-                start = at;
-            } else if is_ours {
-                return &backtrace[start..at];
-            }
-        }
-        at += line.len();
+/// The crates of the standard library and of Squall, as they begin the name of a function.
+const OTHERS_CRATES: [&str; 7] = [
+    "std",
+    "core",
+    "alloc",
+    "simulator",
+    "checker",
+    "squall_base",
+    "squall_engine",
+];
+
+/// One frame of a backtrace: a line with a name, and maybe one with a file.
+struct Frame<'a> {
+    lines: String,
+    name: &'a str,
+    file: Option<&'a str>,
+}
+
+impl Frame<'_> {
+    /// Returns whether the frame is of the standard library or of Squall, whose sources are under `root`.
+    fn is_of_others(&self, root: &Path) -> bool {
+        // With line tables alone, most functions are named without their crate. With no debug information there are
+        // no files.
+        let Some(file) = self.file else {
+            let name = self.name.trim_start_matches(['<', '&']);
+            return name
+                .split_once("::")
+                .is_none_or(|(first, _)| OTHERS_CRATES.contains(&first));
+        };
+        let is_std = ["std", "core", "alloc"].map(|name| format!("/library/{name}/src/"));
+        // A file below the working directory is printed relative to it.
+        let path = std::path::absolute(file).unwrap_or_else(|_| file.into());
+        let folders = [
+            "simulator/src",
+            "checker/src",
+            "scenarios/base/src",
+            "scenarios/engine/src",
+        ];
+        is_std.iter().any(|part| file.contains(part))
+            || folders.iter().any(|folder| path.starts_with(root.join(folder)))
     }
-    &backtrace[start..]
+
+    /// Returns whether the frame is the engine's, around a whole run. What lies beyond only started that run.
+    fn is_of_run(&self) -> bool {
+        self.name
+            .trim_start_matches('<')
+            .starts_with("squall_engine::running::run::")
+            || self.file.is_some_and(|file| file.contains("engine/src/running/run/"))
+    }
+}
+
+fn split_frames(backtrace: &str) -> Vec<Frame<'_>> {
+    let mut frames: Vec<Frame<'_>> = Vec::new();
+    for line in backtrace.split_inclusive('\n') {
+        match (line.trim().strip_prefix("at "), frames.last_mut()) {
+            (Some(file), Some(frame)) => {
+                frame.lines += line;
+                frame.file = Some(file);
+            }
+            _ => frames.push(Frame {
+                lines: line.to_owned(),
+                name: line.split_once(": ").map_or(line, |(_, name)| name).trim(),
+                file: None,
+            }),
+        }
+    }
+    frames
+}
+
+/// Keeps the frames of the code under test and of its libraries. If there are none, the panic is Squall's own, and
+/// only the panic's machinery is left out.
+fn trim(backtrace: &str) -> String {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .unwrap_or(Path::new("/"));
+    let frames = split_frames(backtrace);
+    let is_machinery = |frame: &Frame<'_>| {
+        frame.name.contains("__rust_end_short_backtrace") || frame.name.contains("rust_begin_unwind")
+    };
+    let frames = &frames[frames.iter().rposition(is_machinery).map_or(0, |last| last + 1)..];
+    let inside = frames.iter().take_while(|frame| !frame.is_of_run());
+    let own: String = inside
+        .filter(|frame| !frame.is_of_others(root))
+        .map(|frame| &*frame.lines)
+        .collect();
+    match own.is_empty() {
+        true => frames.iter().map(|frame| &*frame.lines).collect(),
+        false => format!(
+            "{}\nnote: RUST_BACKTRACE=full adds the frames of Squall and std",
+            own.trim_end()
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn frames_are_told_apart_by_their_files_or_else_by_their_names() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .ancestors()
+            .nth(2)
+            .unwrap()
+            .display();
+        let machinery = "0: hook\n1: __rust_end_short_backtrace<F>\n at /rustc/1/library/std/src/sys.rs:1\n";
+        let with_files = format!(
+            "2: panic_fmt\n at /rustc/1/library/core/src/panicking.rs:1\n3: handle\n at /vsr/src/node.rs:2\n\
+             4: apply<vsr::Node>\n at {root}/scenarios/engine/src/interface/kit/mod.rs:3\n\
+             5: on_message\n at /vsr/src/node.rs:4\n6: with_process<vsr::Node>\n at {root}/simulator/src/world.rs:5\n\
+             7: resume\n at {root}/scenarios/engine/src/running/run/phases.rs:6\n8: main\n at /vsr/src/main.rs:7\n"
+        );
+        let with_names = "2: core::panicking::panic_fmt\n3: vsr::handle\n4: squall_engine::interface::kit::apply\n\
+                          5: <vsr::Node as simulator::Process>::on_message\n6: simulator::world::World<P>::step\n\
+                          7: squall_engine::running::run::execute\n8: vsr::main\n";
+        let kept = |frames: &str| -> String {
+            let trimmed = trim(&format!("{machinery}{frames}"));
+            trimmed
+                .lines()
+                .filter_map(|line| line.chars().next().filter(char::is_ascii_digit))
+                .collect()
+        };
+        assert_eq!([kept(&with_files), kept(with_names)], ["35", "35"]);
+        assert_eq!(
+            kept("2: checker::judge\n3: squall_engine::running::run::execute\n"),
+            "23",
+            "Squall's own"
+        );
+    }
 }
