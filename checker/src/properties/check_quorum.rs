@@ -77,11 +77,11 @@ impl CheckQuorum {
         }
         let message = format!(
             "n{} still leads term {term} although it has not heard from {} for {}, which is longer than an election \
-             timeout; it needs a quorum of {}.",
+             timeout; it needs {}.",
             step.node,
             names(state.unheard.iter().copied()),
             span(bound),
-            configuration.named()
+            configuration.name_quorum()
         );
         let unheard = state.unheard.iter().copied();
         let violation = step.broken(INFO.name, "deaf-leader", message);

@@ -87,6 +87,14 @@ impl Configuration {
             .any(|own| other.voter_sets().any(|others| majorities_meet(own, others)))
     }
 
+    /// Says whose support a decision needs, as in `a quorum of the voters n0, n1 and n2`.
+    pub(crate) fn name_quorum(&self) -> String {
+        match (&self.voters[..], &self.outgoing[..]) {
+            ([only], []) => format!("the support of n{only}, the only voter"),
+            _ => format!("a quorum of {}", self.named()),
+        }
+    }
+
     /// Formats the members for a message, for example `voters n0 n1 n2`.
     pub fn named(&self) -> String {
         name_members(&self.voters, &self.outgoing, &self.learners)

@@ -35,9 +35,9 @@ pub fn won(ghost: &Ghost, votes: &OneDurableVote, step: Step, term: u64) -> Prop
         _ => format!("with only the votes of {}", names(voters.iter().copied())),
     };
     let message = format!(
-        "n{} became leader of term {term} {votes}; it needs a quorum of {}.",
+        "n{} became leader of term {term} {votes}; it needs {}.",
         step.node,
-        configuration.named()
+        configuration.name_quorum()
     );
     let violation = step.broken(INFO.name, "too-few-votes", message);
     Err(violation.in_term(term).with_nodes(voters))

@@ -154,9 +154,9 @@ impl NoDisruption {
             _ => format!("with pre-votes only from {}", names(granted.iter().copied())),
         };
         let message = format!(
-            "n{} campaigns in term {term} {pre_votes}; it needs a quorum of {}.",
+            "n{} campaigns in term {term} {pre_votes}; it needs {}.",
             step.node,
-            configuration.named()
+            configuration.name_quorum()
         );
         let violation = step.broken(INFO.name, "stood-without-pre-votes", message);
         Err(violation.in_term(term).with_nodes(granted))

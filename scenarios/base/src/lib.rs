@@ -7,6 +7,7 @@
 
 pub mod atomic_file;
 pub mod clock;
+pub mod counts;
 pub mod names;
 pub mod plain;
 pub mod program;

@@ -8,7 +8,7 @@ use serde_json::Value;
 use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
-use squall_base::text::{grouped, indented, span, wrapped};
+use squall_base::text::{counted, grouped, indented, span, wrapped};
 use squall_base::{TOOL, exit, plain};
 use squall_engine::run::{Deviation, RunReport};
 use squall_engine::scenario::{Scenario, Setting, SettingValue, log};
@@ -257,17 +257,18 @@ impl RunResult {
             text += &layout.label(if self.is_swarm { "swarm" } else { "lists" }, &self.swarm);
         }
         let operations = format!(
-            "{} operations ({} of unknown outcome)",
-            grouped(self.operations as u64),
+            "{} ({} of unknown outcome)",
+            counted(self.operations as u64, "operation"),
             grouped(self.unknown_outcomes as u64)
         );
         let mut ran = vec![
-            format!("{} events", grouped(self.events)),
+            counted(self.events, "event"),
             format!("{} simulated", span(self.end_ns.into())),
             operations,
         ];
         if self.is_log {
-            ran.push(format!("{} entries committed", grouped(self.committed)));
+            let noun = if self.committed == 1 { "entry" } else { "entries" };
+            ran.push(format!("{} {noun} committed", grouped(self.committed)));
         }
         text += &layout.label("ran", &ran);
         // The line of a pass has said it already.

@@ -4,9 +4,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::file_error::FileError;
 use squall_base::shell::quote;
-use squall_base::text::grouped;
 use squall_base::text::style::{BAD, DIM, GOOD};
 use squall_base::text::table::Table;
+use squall_base::text::{counted, grouped};
 use squall_base::{TOOL, atomic_file, program};
 use squall_engine::capsule::{Capsule, Outcome, Size, compare};
 use squall_engine::run::RunOptions;
@@ -59,12 +59,12 @@ impl ShrinkSummary {
                 program::name()
             )
         };
-        let counts = |of: fn(&Size) -> u64| format!("{} → {}", grouped(of(before)), grouped(of(after)));
+        let counts = |of: fn(&Size) -> u64, noun| format!("{} → {}", grouped(of(before)), counted(of(after), noun));
         format!(
-            "{} events, {} faults, {} operations in {}.{} s\n        {}{stopped}",
-            counts(|size| size.events),
-            counts(|size| size.faults as u64),
-            counts(|size| size.operations as u64),
+            "{}, {}, {} in {}.{} s\n        {}{stopped}",
+            counts(|size| size.events, "event"),
+            counts(|size| size.faults as u64, "fault"),
+            counts(|size| size.operations as u64, "operation"),
             wall_ms / 1000,
             wall_ms % 1000 / 100,
             self.replay,
@@ -92,7 +92,8 @@ impl ShrinkSummary {
             Draft::create(&path)?.write_capsule(&shrunk.capsule)?;
         }
         Ok(ShrinkSummary {
-            before: shrunk.before,
+            // The capsule's own replay of the seed may take an event more or less than the seed's run did.
+            before: shrunk.capsule.origin.size,
             after,
             finished: shrunk.finished,
             wall_ms: u64::try_from(shrunk.elapsed.as_millis()).unwrap_or(u64::MAX),

@@ -5,28 +5,7 @@ pub mod layout;
 pub mod style;
 pub mod table;
 
-/// Formats a count with its noun, pluralized as needed.
-pub fn counted(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(count), plural(count))
-}
-
-/// Returns the ending of a regular noun that follows `count`.
-pub fn plural(count: u64) -> &'static str {
-    if count == 1 { "" } else { "s" }
-}
-
-/// Formats `1234567` as `1,234,567`.
-pub fn grouped(number: impl Into<u128>) -> String {
-    let digits = number.into().to_string();
-    let mut text = String::with_capacity(digits.len() * 2);
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
+pub use crate::counts::{counted, grouped, plural};
 
 /// Formats a count in at most six columns: `99999`, `1234k`, `1234M`, or a dot for zero.
 pub fn compact(count: u64) -> String {

@@ -39,6 +39,7 @@ use crate::verdict::Failure;
 use crate::watchdog::{self, Cut, Orders};
 use crate::{divergence, expectation, optimisation};
 use squall_base::atomic_file;
+use squall_base::counts::{counted, grouped};
 use squall_base::{program, quantity};
 use std::collections::BTreeSet;
 use std::fs;
@@ -280,15 +281,16 @@ impl Check {
         let path = self.folder.join(name + ".capsule.json");
         atomic_file::create_folder(&self.folder)?;
         atomic_file::write(&path, shrunk.capsule.to_json().as_bytes())?;
-        let (before, after) = (shrunk.before, shrunk.after);
+        // The capsule's own replay of the seed may take an event more or less than the seed's run did.
+        let (before, after) = (shrunk.capsule.origin.size, shrunk.after);
         Ok(format!(
-            "shrunk: {} → {} events, {} → {} faults, {} → {} operations\n{}{}",
-            before.events,
-            after.events,
-            before.faults,
-            after.faults,
-            before.operations,
-            after.operations,
+            "shrunk: {} → {}, {} → {}, {} → {}\n{}{}",
+            grouped(before.events),
+            counted(after.events, "event"),
+            grouped(before.faults as u64),
+            counted(after.faults as u64, "fault"),
+            grouped(before.operations as u64),
+            counted(after.operations as u64, "operation"),
             self.tell_story(&path),
             advise_replay(&path)
         ))
