@@ -27,6 +27,7 @@ By default, shows the violation, the state of every node at that moment, how it 
 Examples:
   squall explain target/squall/failures/read-freshness--stale-read/trace.jsonl.zst
   squall explain small.capsule.json
+  squall explain trace.jsonl --lines 300       a longer story
   squall explain trace.jsonl --at 4182         explain a different moment
   squall explain trace.jsonl --why 4182        the causes of one event, back to the first
   squall explain trace.jsonl --columns --legend --last 20
@@ -60,6 +61,9 @@ pub(crate) struct ExplainArgs {
     /// With --when: number of threads (default: one per CPU)
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), requires = "when")]
     jobs: Option<u16>,
+    /// Length of the story, in lines of a terminal with 100 columns; the steps that matter least are left out first
+    #[arg(long, value_name = "N", default_value_t = explain::LINES as u16, value_parser = clap::value_parser!(u16).range(1..=10_000), conflicts_with_all = ["why", "when"])]
+    lines: u16,
     /// Show only the last events of each node, in columns
     #[arg(long)]
     columns: bool,
@@ -92,8 +96,8 @@ pub(crate) fn explain(args: &ExplainArgs, global: &Global) -> Done {
         at: args.at,
         last: args.last.into(),
     };
-    let explanation = explain::explain(&timeline, question).map_err(|error| refuse_event("--at", &error))?;
-    let reported = explain::collect_reported(&timeline, &explanation);
+    let told = explain::explain_within(&timeline, question, args.lines.into());
+    let (explanation, reported) = told.map_err(|error| refuse_event("--at", &error))?;
     let document = ExplainResult {
         explanation: &explanation,
         reported: &reported,

@@ -25,8 +25,8 @@ pub(crate) const SHRUNK: &str = "shrunk";
 pub fn plain_text(trace: &Trace, layout: Layout) -> String {
     let question = Question { at: None, last: LAST };
     let timeline = Timeline::new(trace);
-    let explanation = explain::explain(&timeline, question).expect("no event was asked for");
-    let reported = explain::collect_reported(&timeline, &explanation);
+    let (explanation, reported) =
+        explain::explain_within(&timeline, question, explain::LINES).expect("no event was asked for");
     let whole = render_story(&explanation, &reported, &trace.header, layout)
         + &render_columns(&explanation.columns, true, layout);
     strip_str(&whole).to_string()
@@ -46,11 +46,17 @@ pub fn render_story(explanation: &Explanation, reported: &Reported, header: &Tra
         text += &render_state(explanation, reported, layout);
         text += &indented(&hanging(&explanation.remarks.join("\n"), layout.width - 2), 2);
     }
+    if !reported.leads.is_empty() {
+        let _ = writeln!(text, "\n{DIM}Where to look first{DIM:#}");
+        text += &indented(&hanging(&reported.leads.join("\n"), layout.width - 2), 2);
+    }
     let _ = writeln!(text, "\n{DIM}How it happened{DIM:#}");
     if explanation.story_left_out > 0 {
-        let steps = counted(explanation.story_left_out as u64, "earlier event");
-        let verb = if explanation.story_left_out == 1 { "is" } else { "are" };
-        let _ = writeln!(text, "  ({steps} {verb} left out)");
+        let steps = counted(explanation.story_left_out as u64, "more step");
+        let _ = writeln!(
+            text,
+            "  (left out: {steps} that may matter; `explain --lines 300` tells more)"
+        );
     }
     text += &sentences(&explanation.story, layout);
     let _ = writeln!(
@@ -110,8 +116,8 @@ fn describe_shrinking(header: &TraceHeader) -> Option<String> {
     let (before, after) = (capsule.origin.size, capsule.size());
     (after.events < before.events || after.faults < before.faults || after.nodes < before.nodes).then(|| {
         format!(
-            "from {} events to {}, so nodes and numbers may differ from the original run's",
-            grouped(before.events),
+            "from {} to {}, so nodes and numbers may differ from the original run's",
+            counted(before.events, "event"),
             grouped(after.events)
         )
     })
@@ -166,6 +172,10 @@ fn nodes(explanation: &Explanation, layout: Layout) -> String {
         let vote = node.elected.as_ref().and_then(|elected| elected.vote);
         vote.map_or_else(dash, |vote| format!("n{vote}"))
     };
+    let is_term = |node: &NodeSummary| {
+        let term = node.elected.as_ref().map(|elected| elected.term);
+        term.is_some() && node.epoch.is_none_or(|epoch| Some(epoch) == term)
+    };
     type Cell<'c> = Box<dyn Fn(&NodeSummary) -> String + 'c>;
     // Each column has a name, a flag for whether this trace has data for it, and a cell renderer.
     let role = if tells.words || !tells.roles { "state" } else { "role" };
@@ -173,7 +183,11 @@ fn nodes(explanation: &Explanation, layout: Layout) -> String {
         ("  node", true, Box::new(|node| format!("  {}", node.node))),
         (role, true, Box::new(stand)),
         ("log by terms", tells.log, Box::new(log)),
-        ("epoch", tells.epochs, Box::new(|node| number(node.epoch))),
+        (
+            "epoch",
+            tells.epochs && !explanation.nodes.iter().all(is_term),
+            Box::new(|node| number(node.epoch)),
+        ),
         (
             "term",
             tells.roles,

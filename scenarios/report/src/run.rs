@@ -386,7 +386,6 @@ fn draw_json(draw: &Parameters, scenario: &Scenario) -> Value {
 }
 
 fn drawn(draw: &Parameters) -> Vec<String> {
-    use squall_base::text::counted;
     let spares = match draw.spares {
         0 => String::new(),
         spares => format!(" and {}", counted(spares.into(), "spare")),

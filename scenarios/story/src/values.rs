@@ -64,6 +64,22 @@ fn is_operation(fields: &Map<String, Value>) -> bool {
     fields.get("op").is_some_and(Value::is_string) && fields.keys().all(|name| FIELDS.contains(&name.as_str()))
 }
 
+/// Returns whether a value is the reply to a client's operation, which has words of its own.
+fn is_reply(value: &Value) -> bool {
+    let has = |name: &str| {
+        value[name]
+            .as_object()
+            .is_some_and(|inner| inner.len() == 1 && inner.contains_key(name))
+    };
+    value.as_object().is_some_and(|fields| fields.len() == 1) && ["swapped", "value", "answer"].into_iter().any(has)
+}
+
+/// Returns the only field of a value if it has the same name as the value itself, and otherwise the value.
+pub(crate) fn unwrap<'v>(name: &str, value: &'v Value) -> &'v Value {
+    let only = value.as_object().filter(|fields| fields.len() == 1);
+    only.and_then(|fields| fields.get(name)).unwrap_or(value)
+}
+
 fn render(value: &Value, detail: Detail) -> String {
     let inner = Detail {
         depth: detail.depth.saturating_sub(1),
@@ -88,6 +104,7 @@ fn render(value: &Value, detail: Detail) -> String {
         Value::Object(fields) if fields.is_empty() => "empty".to_owned(),
         Value::Object(fields) if count_partial(fields).is_some() => render_partial(fields, inner),
         Value::Object(fields) if is_operation(fields) => crate::timeline::operations::asked(value),
+        Value::Object(_) if is_reply(value) => crate::timeline::operations::answered(value),
         // The name of a variant needs no brackets, and is worth keeping at any depth.
         Value::Object(fields)
             if fields.len() == 1 && fields.keys().all(|name| name.starts_with(char::is_uppercase)) =>
@@ -145,7 +162,14 @@ fn render_string(text: &str) -> String {
     if head.len() < text.len() {
         head.push('…');
     }
-    if is_word { head } else { format!("\"{head}\"") }
+    let is_time = text
+        .strip_suffix(" s")
+        .is_some_and(|number| number.split('.').all(|digits| digits.parse::<u64>().is_ok()));
+    if is_word || is_time {
+        head
+    } else {
+        format!("\"{head}\"")
+    }
 }
 
 fn render_items(items: &[Value], detail: Detail) -> String {
@@ -176,7 +200,7 @@ fn render_fields(fields: &Map<String, Value>, detail: Detail) -> String {
         .into_iter()
         .map(|(name, value)| match (name.as_str(), value.as_u64()) {
             ("node", Some(node)) => format!("n{node}"),
-            _ => format!("{name} {}", render(value, detail)),
+            _ => format!("{name} {}", render(unwrap(name, value), detail)),
         });
     told.collect::<Vec<_>>().join(", ")
 }
@@ -213,6 +237,11 @@ mod tests {
             (json!({ "until": u64::MAX, "log": [] }), "until max, log empty"),
             (json!({ "ballot": { "node": 3, "round": 2 } }), "ballot (n3, round 2)"),
             (json!({ "10": "b", "9": "" }), r#"9 = "", 10 = b"#),
+            (json!([7, { "swapped": { "swapped": false } }]), "7, not swapped"),
+            (
+                json!({ "records": { "records": 5 }, "tick": "1.250000 s" }),
+                "tick 1.250000 s, records 5",
+            ),
             (json!({ "op": "put", "view": 2 }), "op put, view 2"),
             (json!({ "is": { "op": "read", "key": 4 } }), "is read k4"),
         ] {

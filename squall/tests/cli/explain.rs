@@ -81,6 +81,31 @@ fn another_moment_one_cause_and_columns_alone() {
 }
 
 #[test]
+fn a_story_keeps_to_its_length_and_says_what_it_left_out() {
+    let trace = stale("explain-length");
+    let steps = |options: &[&str]| -> Vec<String> {
+        let told = squall(&[&["explain", &trace], options].concat()).out;
+        let (_, story) = told.split_once("How it happened\n").unwrap();
+        story
+            .lines()
+            .take_while(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect()
+    };
+    let (short, usual, long) = (steps(&["--lines", "10"]), steps(&[]), steps(&["--lines", "300"]));
+    assert!(
+        short.len() <= 13 && usual.len() <= 66 && long.len() >= usual.len(),
+        "{short:#?} {usual:#?}"
+    );
+    assert!(
+        short[0].contains("(left out: ") && !long[0].contains("left out"),
+        "{short:#?} {long:#?}"
+    );
+    assert_eq!(short.last(), long.last());
+    assert_eq!(squall(&["explain", &trace, "--lines", "0"]).code, Some(2));
+}
+
+#[test]
 fn what_cannot_be_explained_is_refused_with_a_remedy() {
     let trace = stale("explain-refused");
     for option in ["--at", "--why"] {

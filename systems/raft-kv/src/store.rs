@@ -349,15 +349,17 @@ impl Store {
         values.chain(objects).chain(sessions).collect()
     }
 
-    /// Returns what a trace shows of the store. Unlike [`describe`](Self::describe), it copies nothing, and leaves out
-    /// the sessions, which change with every command.
+    /// Returns what a trace shows of the store. Unlike [`describe`](Self::describe), it copies no value. Of the
+    /// sessions it has only the names, since their content changes with every command.
     pub(crate) fn inspect(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Shown<V, O> {
             values: V,
             objects: O,
+            sessions: Vec<u64>,
         }
         Shown {
+            sessions: self.sessions.iter().map(|(id, ..)| id).collect(),
             values: &self.values,
             objects: &self.objects,
         }

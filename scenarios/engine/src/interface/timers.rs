@@ -24,10 +24,17 @@ use simulator::{Context, LocalTime, Process};
 use std::collections::BTreeMap;
 
 /// A set of timers and their deadlines, in the node's local time.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-#[serde(transparent)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timers<K> {
     due: BTreeMap<K, LocalTime>,
+}
+
+/// For [`System::inspect`](crate::system::System::inspect): each timer's deadline, as in `1.250000 s`.
+impl<K: serde::Serialize> serde::Serialize for Timers<K> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let show = |due: &LocalTime| format!("{}.{:06} s", due.0 / 1_000_000_000, due.0 / 1_000 % 1_000_000);
+        serializer.collect_map(self.due.iter().map(|(timer, due)| (timer, show(due))))
+    }
 }
 
 impl<K: Ord> Default for Timers<K> {

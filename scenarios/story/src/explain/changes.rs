@@ -43,12 +43,39 @@ impl From<StateChange> for Change {
 impl Change {
     /// Describes the change, as in `view 2 → 3`.
     pub(crate) fn describe(&self) -> String {
+        self.describe_at(&self.shorten_path())
+    }
+
+    /// Describes the change as one of `path`, which may be empty.
+    fn describe_at(&self, path: &str) -> String {
         let show = |value: &Option<Value>| value.as_ref().map(describe_value);
-        match (show(&self.before), show(&self.after)) {
-            (Some(before), Some(after)) => format!("{} {before} → {after}", self.path),
-            (None, Some(after)) => format!("{} = {after}", self.path),
-            (Some(before), None) => format!("{} removed (was {before})", self.path),
-            (None, None) => format!("{} removed", self.path),
+        let text = match (show(&self.before), show(&self.after)) {
+            (Some(before), Some(after)) => format!("{path} {before} → {after}"),
+            (None, Some(after)) => format!("{path} = {after}"),
+            (Some(before), None) => format!("{path} removed (was {before})"),
+            (None, None) => format!("{path} removed"),
+        };
+        text.trim_start().to_owned()
+    }
+
+    /// Returns the path without a field that only repeats the name of its owner, as in `records.records`.
+    pub(crate) fn shorten_path(&self) -> String {
+        let mut parts: Vec<&str> = self.path.split('.').collect();
+        parts.dedup();
+        parts.join(".")
+    }
+
+    /// Returns what the changes that are told in one clause have in common: the item of which they change parts, or
+    /// the collection to which they add items, or from which they remove them.
+    pub(crate) fn name_group(&self) -> (&str, Option<bool>) {
+        let Some(end) = self.path.find(']').map(|bracket| bracket + 1) else {
+            return (&self.path, None);
+        };
+        match self.path.find('[') {
+            Some(start) if end == self.path.len() && self.before.is_some() != self.after.is_some() => {
+                (&self.path[..start], Some(self.after.is_some()))
+            }
+            _ => (&self.path[..end], None),
         }
     }
 
@@ -92,17 +119,69 @@ impl Change {
     }
 }
 
+/// Describes the changes of one [group](Change::name_group), as in `log[4] (view 1 → 2, op 5 → 6)`.
+pub(crate) fn describe_group(changes: &[&Change]) -> String {
+    /// The most items that are named of a collection, and the most parts of an item.
+    const NAMED_MAX: usize = 4;
+    let (owner, is_added) = match changes {
+        [] => return String::new(),
+        [only] => return only.describe(),
+        [first, ..] => first.name_group(),
+    };
+    let rests: Vec<&str> = changes.iter().map(|change| &change.path[owner.len()..]).collect();
+    let Some(is_added) = is_added else {
+        // The parts of a tuple have no names, and their values tell them apart.
+        let name = |rest: &str| {
+            rest.strip_prefix('.')
+                .unwrap_or(if rest.ends_with(']') && rest.len() == 3 {
+                    ""
+                } else {
+                    rest
+                })
+                .to_owned()
+        };
+        let parts = changes
+            .iter()
+            .zip(&rests)
+            .map(|(change, rest)| change.describe_at(&name(rest)));
+        let mut parts: Vec<String> = parts.take(NAMED_MAX).collect();
+        parts.extend((changes.len() > NAMED_MAX).then(|| "…".to_owned()));
+        return format!("{owner} ({})", parts.join(", "));
+    };
+    let keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
+    let verb = if is_added { "added" } else { "removed" };
+    match keys[..] {
+        [first, .., last] if keys.len() > NAMED_MAX => {
+            format!("{owner}[{first}, …, {last}] {verb} ({} items)", keys.len())
+        }
+        _ => format!("{owner}[{}] {verb}", keys.join(", ")),
+    }
+}
+
+/// Formats a path as in `log[3].view`.
+pub(crate) fn format_path(parts: &[String]) -> String {
+    parts.iter().fold(String::new(), |path, part| extend_path(&path, part))
+}
+
+fn extend_path(path: &str, name: &str) -> String {
+    match (path, name.starts_with(char::is_alphabetic)) {
+        ("", true) => name.to_owned(),
+        (_, true) => format!("{path}.{name}"),
+        (_, false) => format!("{path}[{name}]"),
+    }
+}
+
+/// Returns the differences between two states.
+pub(crate) fn compare_states(before: &Value, after: &Value) -> Vec<Change> {
+    let mut found = Vec::new();
+    compare("", Some(before), Some(after), DEPTH_MAX, &mut found);
+    found
+}
+
 fn describe_value(value: &Value) -> String {
     match value.as_str() {
-        // Of a large value, the trace has only the beginning, as a text with braces.
-        Some(head) if head.starts_with(['{', '[']) && head.ends_with('…') => {
-            let head = head.replace('{', "(").replace('}', ")").replace(": ", " ");
-            head.trim_end_matches('…')
-                .chars()
-                .take(VALUE_MAX)
-                .chain(['…'])
-                .collect()
-        }
+        // Of a large value, the trace has only the beginning, as a text with braces. It ends too soon to say much.
+        Some(head) if head.starts_with(['{', '[']) && head.ends_with('…') => "a large value".to_owned(),
         _ => values::describe(value, VALUE_MAX),
     }
 }
@@ -129,7 +208,7 @@ pub(crate) fn read_changes(timeline: &Timeline<'_>, root: Row) -> Changes {
     if let Some(after) = update.whole.filter(|_| update.is_fresh)
         && let Some(before) = before_crash()
     {
-        compare("", Some(&before), Some(&after), DEPTH_MAX, &mut list);
+        list.extend(compare_states(&before, &after));
     }
     Changes {
         list,
@@ -163,12 +242,16 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, depth: usi
                 .filter(is_known)
                 .collect::<BTreeSet<_>>()
             {
-                let path = match (path, name.starts_with(char::is_alphabetic)) {
-                    ("", true) => name.clone(),
-                    (_, true) => format!("{path}.{name}"),
-                    (_, false) => format!("{path}[{name}]"),
-                };
+                let path = extend_path(path, name);
                 compare(&path, before.get(name), after.get(name), depth - 1, found);
+            }
+        }
+        // Two long lists would read alike, if they differ only in the middle or at the end.
+        (Some(Value::Array(old)), Some(Value::Array(new)))
+            if depth > 0 && old.iter().chain(new).all(Value::is_object) =>
+        {
+            for at in 0..old.len().max(new.len()) {
+                compare(&format!("{path}[{at}]"), old.get(at), new.get(at), 0, found);
             }
         }
         _ => found.push(Change {

@@ -110,6 +110,35 @@ fn insistence(past: Past<'_>, root: Row) -> Option<Evidence> {
     Some(Evidence::new([request], Some(remark)))
 }
 
+/// If a node answers a client, or fails, in a step that no other node began, finds the last replies that it had got to
+/// the kind of request that it sends there. What it believed of the others rests on them.
+pub(crate) fn find_last_replies(past: Past<'_>) -> Option<Evidence> {
+    let (units, root) = (&past.scene.units, past.deciding_step());
+    let node = past
+        .node_of(root)
+        .filter(|_| past.is_failure() && past.event(root).kind == "request")?;
+    let asks = |row: &Row| past.event(*row).kind == "send" && !past.is_answer(*row);
+    let kind = past.name_kind(units.members(root).find(asks)?);
+    let is_reply = |row: &Row| find_request(past, *row).is_some_and(|request| past.name_kind(request) == kind);
+    let before = past.until(root);
+    let last_of = |peer| before.received(node, peer).take(SEARCHED_MAX).find(is_reply);
+    let replies: BTreeSet<Row> = past.nodes().filter_map(last_of).collect();
+    let describe = |row: &Row| {
+        let (sender, seq) = (past.name(past.peer_of(*row)?), past.event(*row).seq);
+        Some(format!("{sender} {} before (#{seq})", before.age(*row)))
+    };
+    let replies: Vec<Row> = replies.into_iter().rev().take(REPLIES_MAX).collect();
+    let told: Vec<String> = replies.iter().filter_map(describe).collect();
+    told.first()?;
+    let remark = format!(
+        "{} sends {kind} in #{}; its last replies to an earlier one came from {}",
+        past.name(node),
+        past.event(root).seq,
+        listed(&told)
+    );
+    Some(Evidence::new(replies, Some(remark)))
+}
+
 /// Returns the last step in which the node handled the same kind of event, which shows what it does otherwise.
 fn precedent(past: Past<'_>, root: Row) -> Option<Row> {
     let (event, node) = (past.event(root), past.node_of(root)?);

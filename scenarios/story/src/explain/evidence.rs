@@ -60,23 +60,31 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
             }
             Ingredient::Applies => {
                 found.events.extend(past.since_start(node, &["apply"]).next());
-                found.add(origins::trace_states(past, &involved().collect::<Vec<_>>()));
+                // A read is judged by its index, whatever the state holds.
+                if !past.is_about(Ingredient::Reads) {
+                    found.add(origins::trace_states(past, &involved().collect::<Vec<_>>()));
+                }
             }
             Ingredient::Disks => {
                 found.events.extend(disk_damage(past));
                 found.add(origins::early_compaction(past, node, &violation.entries));
+                found.add(origins::find_volatile_install(past, node, &violation.entries));
             }
             Ingredient::Exchange => {
                 let messages = peer.into_iter().flat_map(|peer| past.exchange(node, peer));
                 found.events.extend(messages.take(EXCHANGE_MAX));
                 found.add(peer.and_then(|peer| progress::last_contact(past, node, peer)));
+                found.add(peer.and_then(|peer| progress::find_missing(past, node, peer)));
             }
             Ingredient::Leases => found.add(involved().filter_map(|node| reads::lease_basis(past, node))),
             Ingredient::Members => found.events.extend(reconfigurations(past, node).take(2)),
             Ingredient::Reads => {
                 // If the step answers no read, the failure is about one that is waiting.
                 let waiting = || progress::unanswered(past, &BTreeSet::from([node]));
-                found.add(reads::confirmation(past, node).or_else(waiting));
+                let read = reads::confirmation(past, node).or_else(waiting);
+                let asked = read.iter().flat_map(|read| &read.events).min().copied();
+                found.add(read);
+                found.add(asked.and_then(|asked| reads::find_early_arrival(past, node, asked)));
                 found.add(past.nodes().filter_map(|peer| reads::premature_reply(past, node, peer)));
             }
             Ingredient::Votes => {
@@ -95,7 +103,7 @@ pub(crate) fn of_violation(past: Past<'_>, violation: &Involved) -> Evidence {
 
 /// Collects the evidence of where a recovery is stuck. `members` holds the nodes that should have recovered.
 pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence {
-    let mut found = Evidence::new(disk_damage(past), None);
+    let mut found = Evidence::default();
     if !past.scene.tells.roles {
         return found;
     }
@@ -123,7 +131,7 @@ pub(crate) fn of_recovery(past: Past<'_>, members: &BTreeSet<usize>) -> Evidence
 }
 
 /// Returns each disk's last failed write, and the last damage to what it had reported as durable.
-fn disk_damage(past: Past<'_>) -> impl Iterator<Item = Row> {
+pub(crate) fn disk_damage(past: Past<'_>) -> impl Iterator<Item = Row> {
     past.nodes().flat_map(move |node| {
         let failed = past.latest(node, &["torn", "lost"]).take(1);
         failed.chain(

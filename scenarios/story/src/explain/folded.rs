@@ -1,10 +1,8 @@
-//! Folds what repeats into one occurrence and a count: a node's steps, such as failed election attempts; a cycle of
-//! sentences, such as a client's retries; and the clauses of one sentence.
+//! Folds what repeats into one occurrence and a count: a cycle of sentences, such as a client's retries, and the
+//! clauses of one sentence.
 
 use super::sentences::Sentence;
-use super::steps::Steps;
-use crate::timeline::{Row, Timeline, seconds};
-use simulator::TraceEvent;
+use crate::timeline::seconds;
 use std::collections::BTreeMap;
 
 /// The maximum number of steps in a round.
@@ -14,57 +12,13 @@ const TIMES_LEAST: usize = 3;
 /// The same for things that differ in their numbers. Their first and last are both kept, so fewer would save little.
 const ALIKE_LEAST: usize = 5;
 
-/// A repeating sequence of steps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Round {
-    /// The number of steps in one repetition.
-    pub steps: usize,
-    /// The number of repetitions.
-    pub times: usize,
-    /// The last step of the last repetition.
-    pub last: Row,
-}
-
 /// Returns the clause that follows the first repetition of a round. `last` is the true time of its last step.
-pub(crate) fn count_round(steps: usize, times: usize, manner: &str, last: u64) -> String {
+fn count_round(steps: usize, times: usize, manner: &str, last: u64) -> String {
     let what = match steps {
         1 => "this happens".to_owned(),
         steps => format!("these {steps} steps happen"),
     };
     format!("; {what} {times} times{manner}, the last at {}", seconds(last))
-}
-
-/// Keeps only the first repetition of each round in an ordered list of steps. Also returns the rounds, keyed by their
-/// last retained step.
-pub(crate) fn fold(timeline: &Timeline<'_>, units: &Steps<'_, '_>, all: &[Row]) -> (Vec<Row>, BTreeMap<Row, Round>) {
-    let mut of_places: BTreeMap<Option<usize>, Vec<Row>> = BTreeMap::new();
-    for &root in all {
-        let place = timeline.lane_of(timeline.events[root]);
-        of_places.entry(place).or_default().push(root);
-    }
-    let (mut told, mut rounds) = (Vec::new(), BTreeMap::new());
-    for steps in of_places.into_values() {
-        let shapes: Vec<String> = steps.iter().map(|root| shape(timeline, units, *root)).collect();
-        let mut at = 0;
-        while at < steps.len() {
-            let Some((length, times)) = round(&shapes[at..], TIMES_LEAST) else {
-                told.push(steps[at]);
-                at += 1;
-                continue;
-            };
-            let end = at + length * times;
-            told.extend(&steps[at..at + length]);
-            let round = Round {
-                steps: length,
-                times,
-                last: steps[end - 1],
-            };
-            rounds.insert(steps[at + length - 1], round);
-            at = end;
-        }
-    }
-    told.sort_unstable();
-    (told, rounds)
 }
 
 /// Returns the length and repeat count of the shortest round at the start of `shapes` that comes `least` times.
@@ -78,19 +32,6 @@ fn round(shapes: &[String], least: usize) -> Option<(usize, usize)> {
     lengths
         .map(|length| (length, times(length)))
         .find(|(_, times)| *times >= least)
-}
-
-/// Summarizes a step without its numbers and names.
-fn shape(timeline: &Timeline<'_>, units: &Steps<'_, '_>, root: Row) -> String {
-    let rows = units.rows(root);
-    let is_telling = |event: &TraceEvent| event.is_own() || matches!(&*event.kind, "role" | "stand" | "vote" | "crash");
-    let told = rows.filter(|row| *row == root || is_telling(timeline.events[*row]));
-    let words = told.map(|row| {
-        let event = timeline.events[row];
-        let field = |name| event.fields.text(name).unwrap_or_default();
-        format!("{} {} {} {};", event.kind, field("type"), field("role"), field("word"))
-    });
-    words.collect()
 }
 
 /// Folds the cycles in a list of sentences. The last sentence always stays.

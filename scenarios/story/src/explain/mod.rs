@@ -1,7 +1,8 @@
 //! Explains a failure in prose: which nodes violated which property, how it happened, and what each node did last.
 //!
 //! This module builds the [`Explanation`] of a trace. `steps` groups related events and follows causes between the
-//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `folded`
+//! groups, `phrases` and `sentences` describe them, `narrative` selects context beyond the causal chain, `trails`
+//! follows the values at fault, `standstill` finds what repeats without progress, `length` keeps what fits, `folded`
 //! counts what repeats, and `columns` shows each node's last events side by side. All of them read a [`Timeline`], so
 //! the explanation agrees with the page and the exports. `ingredients` says what each property adds to its explanation,
 //! and `reported` what the system's own events, state and log records add.
@@ -13,6 +14,7 @@ mod elections;
 mod evidence;
 mod folded;
 mod ingredients;
+mod length;
 mod narrative;
 mod origins;
 mod own_clues;
@@ -23,16 +25,19 @@ mod reads;
 mod remarks;
 mod reported;
 mod sentences;
+mod standstill;
 mod steps;
 mod suspects;
 mod table;
 #[cfg(test)]
 mod tests;
+mod trails;
 
 pub use changes::Change;
 pub use columns::{Columns, Line};
 #[doc(hidden)]
 pub use folded::fold_repeats;
+pub use length::LINES;
 pub use phrases::span;
 pub use reported::{Reported, ReportedEvent, ReportedStep, collect_reported};
 pub use sentences::Sentence;
@@ -109,7 +114,7 @@ pub struct Explanation {
     pub ingredients: Vec<IngredientColumn>,
     /// How it happened: the first cause, its consequences, and earlier state changes of the nodes involved.
     pub story: Vec<Sentence>,
-    /// The number of earlier events omitted from `story`.
+    /// The number of steps that were selected for `story` and did not fit.
     pub story_left_out: usize,
     /// The causal chain alone, starting with the first cause.
     pub chain: Vec<Sentence>,
@@ -176,6 +181,28 @@ pub struct LogSummary {
 /// # Errors
 /// Fails if the requested event is not in the trace.
 pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanation, NoSuchEvent> {
+    Ok(tell(timeline, question, LINES)?.0)
+}
+
+/// Like [`explain`], with a story of about `lines` lines, and with what the system itself reports.
+///
+/// # Errors
+/// Fails if the requested event is not in the trace.
+pub fn explain_within(
+    timeline: &Timeline<'_>,
+    question: Question,
+    lines: usize,
+) -> Result<(Explanation, Reported), NoSuchEvent> {
+    let (explanation, leads) = tell(timeline, question, lines)?;
+    let reported = Reported {
+        leads,
+        ..collect_reported(timeline, &explanation)
+    };
+    Ok((explanation, reported))
+}
+
+/// Returns the explanation, and the sentences that point to its most important steps.
+fn tell(timeline: &Timeline<'_>, question: Question, lines: usize) -> Result<(Explanation, Vec<String>), NoSuchEvent> {
     let mut scene = Scene::new(timeline);
     let focus = match question.at {
         // Include the event's immediate effects.
@@ -195,8 +222,12 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
         Some(row) => narrative::select(&scene, row),
         None => narrative::Narrative::default(),
     };
+    scene.units.terse = length::list_terse(&told, lines);
+    let kept = focus
+        .map(|row| length::fit(&scene, &told, row, lines))
+        .unwrap_or_default();
     let short = |text: &str| phrases::plain(text);
-    Ok(Explanation {
+    let explanation = Explanation {
         schema: "squall-explain/1",
         verdict: short(&verdict),
         cut_short: timeline.cut_short(),
@@ -219,13 +250,14 @@ pub fn explain(timeline: &Timeline<'_>, question: Question) -> Result<Explanatio
             .filter(|_| told.has_cause)
             .map(|row| scene.chain(row, false).0)
             .unwrap_or_default(),
-        columns: columns::columns(&scene, focus, &told.units, question.last),
+        columns: columns::columns(&scene, focus, &kept, question.last),
         story: match focus {
-            Some(focus) => scene.story(&told, focus, &verdict),
+            Some(focus) => scene.story(&told, &kept, focus),
             None => Vec::new(),
         },
-        story_left_out: told.left_out,
-    })
+        story_left_out: told.steps.len() - kept.len(),
+    };
+    Ok((explanation, told.leads))
 }
 
 /// Returns an event's causal chain, first cause first, and whether earlier causes were omitted.
@@ -391,34 +423,26 @@ impl<'t, 'a> Scene<'t, 'a> {
     }
 
     /// Renders a story as sentences. A panic is attributed to the last event, which the node was handling.
-    fn story(&self, told: &narrative::Narrative, focus: Row, verdict: &str) -> Vec<Sentence> {
-        let mut sentences = self.units.story(&told.units, focus);
-        for &root in &told.units {
+    fn story(&self, told: &narrative::Narrative, kept: &[Row], focus: Row) -> Vec<Sentence> {
+        let mut sentences = self.units.story(kept, focus);
+        for &root in kept {
             let seq = self.timeline.events[root].seq;
-            if let Some(note) = progress::step_down(self.past(focus), root)
-                && let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq)
-            {
-                sentence.add_note(&format!("; {note}"));
-            }
-        }
-        for (root, round) in &told.rounds {
-            let (seq, last) = (self.timeline.events[*root].seq, self.timeline.events[round.last].t);
+            let notes = progress::step_down(self.past(focus), root).into_iter();
             if let Some(sentence) = sentences.iter_mut().find(|sentence| sentence.seq == seq) {
-                sentence.add_note(&folded::count_round(round.steps, round.times, "", last));
+                let notes = notes.chain(told.notes.get(&root).cloned());
+                notes.for_each(|note| sentence.add_note(&format!("; {note}")));
             }
         }
+        let is_end = kept.last() == Some(&self.units.root(focus));
         let is_last = Some(focus) == self.focus() && self.timeline.events[focus].node.is_some();
         if let Some(last) = sentences
             .last_mut()
-            .filter(|_| is_last && verdict.starts_with("panic/"))
+            .filter(|_| is_last && is_end && self.timeline.trace.footer.verdict.starts_with("panic/"))
         {
             last.add_note(", and panics");
         }
-        let telling: Vec<u64> = told
-            .telling
-            .iter()
-            .map(|root| self.timeline.events[*root].seq)
-            .collect();
+        let telling = kept.iter().filter(|root| told.steps[root] <= length::Weight::Clue);
+        let telling: Vec<u64> = telling.map(|root| self.timeline.events[*root].seq).collect();
         folded::fold_sentences(&sentences, &telling)
     }
 

@@ -3,9 +3,10 @@
 //! removed, and which faults were active. `evidence` adds what decides a known property, and `clues` what points to a
 //! mistake in any protocol.
 
-use super::folded::{Round, fold};
-use super::ingredients;
-use super::{Row, Scene, clues, evidence, own_clues};
+use super::length::Weight;
+use super::past::Past;
+use super::steps::listed;
+use super::{Row, Scene, clues, evidence, ingredients, own_clues, standstill, trails};
 use crate::timeline::Timeline;
 use crate::timeline::faults::{self, Band};
 use crate::timeline::operations::{RefusalRole, TracedOperation};
@@ -14,8 +15,8 @@ use simulator::trace::events::{TracedRole, Violated};
 use simulator::{Endpoint, NodeId, TraceEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of steps in a story.
-const STORY_STEPS_MAX: usize = 36;
+/// The number of hops before the explained step that count as its direct causes.
+const NEAR_HOPS: usize = 3;
 /// The maximum number of faults in a story.
 const FAULTS_MAX: usize = 6;
 /// The number of causal hops reported for a node's role change.
@@ -23,57 +24,54 @@ const ROLE_HOPS: usize = 4;
 /// The maximum number of log entries to follow.
 const ENTRIES_MAX: usize = 3;
 
-/// The steps selected for a story, in order.
+/// The steps selected for a story, of which `length` keeps those that fit.
 #[derive(Debug, Default)]
 pub(crate) struct Narrative {
-    /// The first event of each step.
-    pub units: Vec<Row>,
-    /// The number of earlier steps that did not fit.
-    pub left_out: usize,
+    /// The first event of each step, and the strongest reason to tell it.
+    pub steps: BTreeMap<Row, Weight>,
     /// Whether the explained event has a causal chain worth reporting.
     pub has_cause: bool,
-    /// The repeated rounds, keyed by their last reported step.
-    pub rounds: BTreeMap<Row, Round>,
+    /// What to add to the sentences of some steps.
+    pub notes: BTreeMap<Row, String>,
     /// Remarks that sum up the evidence among the steps.
     pub remarks: Vec<String>,
-    /// The steps that were selected for what they show, so that their numbers must not be folded away.
-    pub telling: BTreeSet<Row>,
+    /// Sentences that point to the steps that matter most.
+    pub leads: Vec<String>,
 }
 
-/// Selects the story of a failed recovery: when the faults ended, and how the nodes changed before and after.
-pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
-    let events = &scene.timeline.events[..=focus];
-    let members = latest_members(scene, focus);
-    let tells = |event: &TraceEvent| {
-        let is_of_member = scene.timeline.lane_of(event).is_none_or(|lane| members.contains(&lane));
-        let is_change = matches!(
-            &*event.kind,
-            "role" | "stand" | "crash" | "restart" | "install" | "truncate" | "heal"
-        );
-        is_of_member && is_change
-    };
-    let telling = events.iter().enumerate().filter(|(_, event)| tells(event));
-    let all: BTreeSet<Row> = telling.map(|(row, _)| scene.units.root(row)).collect();
-    let all: Vec<Row> = all.into_iter().collect();
-    let (told, rounds) = fold(scene.timeline, &scene.units, &all);
-    let left_out = told.len().saturating_sub(STORY_STEPS_MAX);
-    let mut evidence = evidence::of_recovery(scene.past(focus), &members);
-    evidence.add(
-        members
-            .iter()
-            .map(|node| own_clues::find(scene.past(focus), *node, true)),
-    );
-    let mut units: BTreeSet<Row> = evidence.events.iter().map(|row| scene.units.root(*row)).collect();
-    let telling = units.clone();
-    units.extend(&told[left_out..]);
-    Narrative {
-        telling,
-        left_out: told.iter().filter(|root| !units.contains(root)).count(),
-        units: units.into_iter().collect(),
-        remarks: evidence.remarks,
-        has_cause: false,
-        rounds,
+impl Narrative {
+    /// Selects the steps of these events, unless they lie in the future.
+    pub(crate) fn add(&mut self, past: Past<'_>, weight: Weight, events: impl IntoIterator<Item = Row>) {
+        let roots = events.into_iter().map(|row| past.scene.units.root(row));
+        for root in roots.filter(|root| *root <= past.focus) {
+            let known = self.steps.entry(root).or_insert(weight);
+            *known = weight.min(*known);
+        }
     }
+}
+
+/// Selects the story of a failed recovery: when the faults ended, what has repeated since, and how the nodes got there.
+pub(crate) fn select_for_recovery(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
+    let (past, members) = (scene.past(focus), latest_members(scene, focus));
+    let mut told = Narrative::default();
+    let healed = (0..=focus).rfind(|row| past.event(*row).kind == "heal");
+    told.add(past, Weight::Anchor, healed);
+    let evidence = evidence::of_recovery(past, &members);
+    told.add(past, Weight::Key, evidence.events);
+    told.add(past, Weight::Clue, evidence::disk_damage(past));
+    told.remarks = evidence.remarks;
+    let repeated = standstill::find(past, healed, &mut told);
+    let is_new = |row: &Row| !repeated.contains(&scene.units.root(*row));
+    for &node in &members {
+        let changes = past.latest(node, &["role", "stand", "crash", "restart", "install", "truncate"]);
+        let changes: Vec<Row> = changes.filter(is_new).collect();
+        told.add(past, Weight::Clue, changes.first().copied());
+        told.add(past, Weight::Context, changes);
+        let found = own_clues::find(past, node, true);
+        told.add(past, Weight::Context, found.events.into_iter().filter(is_new));
+        told.remarks.extend(found.remarks);
+    }
+    told
 }
 
 /// Returns the nodes in the latest configuration, or all nodes if none was reported.
@@ -97,55 +95,82 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
     let (units, past) = (&scene.units, scene.past(focus));
     let named = named(scene);
     let (chain, _) = units.chain(focus, false);
-    let mut told: BTreeSet<Row> = chain.iter().copied().collect();
+    let mut told = Narrative {
+        has_cause: true,
+        ..Narrative::default()
+    };
+    told.add(past, Weight::Anchor, [focus]);
+    told.add(past, Weight::Key, last_hops(scene, chain.clone(), NEAR_HOPS));
+    told.add(past, Weight::Clue, chain.iter().copied());
     let served = operations(scene, focus);
     let mut cast = cast(scene, focus);
     if !scene.tells.log {
         // Without a log, nothing else says which nodes had a part in a wrong answer.
         cast.extend(served.iter().chain(&chain).filter_map(|row| past.node_of(*row)));
     }
-    told.extend(served);
+    told.add(past, Weight::Setting, served.iter().copied());
     for &node in &cast {
-        told.extend(became(scene, node, focus));
+        let steps = became(scene, node, focus);
+        let weight = if leads(scene, node, focus) {
+            Weight::Setting
+        } else {
+            Weight::Clue
+        };
+        told.add(past, weight, steps.first().copied());
+        told.add(past, Weight::Context, steps);
     }
-    let is_order = |event: &&TraceEvent| event.kind == "order";
-    let ordered = scene.timeline.events[..=focus].iter().rposition(is_order);
-    told.extend(ordered.map(|row| units.root(row)));
+    told.add(
+        past,
+        Weight::Setting,
+        (0..=focus).rfind(|row| past.event(*row).kind == "order"),
+    );
     for entry in named.entries.iter().take(ENTRIES_MAX) {
-        told.extend(fate_of(scene, *entry, &cast, focus));
+        follow_entry(past, *entry, &cast, &mut told);
     }
-    let mut evidence = evidence::of_violation(past, &named);
-    let roots = |rows: &[Row]| -> BTreeSet<Row> { rows.iter().map(|row| units.root(*row)).collect() };
-    let decisive = roots(&evidence.events);
-    told.extend(&decisive);
-    let from = told.first().map_or(0, |row| scene.timeline.events[*row].t);
-    let faults = relevant_faults(scene, from, focus, &cast);
-    told.extend(&faults);
-    // These may lie far back, so they must not widen the span in which faults count.
-    told.extend(cast.iter().flat_map(|node| foundations(scene, *node, focus)));
-    let found = clues::find(past, &named, &cast);
-    evidence.remarks.extend(found.remarks);
-    let clues = roots(&found.events);
-    told.extend(&clues);
+    let evidence = evidence::of_violation(past, &named);
+    told.add(past, Weight::Key, evidence.events);
+    told.remarks = evidence.remarks;
+    // The entries of a replicated log are followed by their own reports.
     if !scene.tells.log {
-        let steps = told.iter().filter(|step| **step <= focus);
-        let replies: Vec<Row> = steps.flat_map(|step| clues::other_replies(past, *step)).collect();
-        told.extend(replies);
+        let servers = served
+            .iter()
+            .filter(|row| scene.units.members(**row).any(|row| past.is_answer(row)));
+        let mut holders = named.nodes.clone();
+        holders.extend(
+            servers
+                .chain([&past.deciding_step()])
+                .filter_map(|row| past.node_of(*row)),
+        );
+        let found = trails::follow(past, &holders);
+        told.add(past, Weight::Key, found.events);
+        told.leads.extend(found.remarks);
+        told.add(
+            past,
+            Weight::Key,
+            holders.iter().filter_map(|node| own_clues::find_crossing(past, *node)),
+        );
     }
-    told.retain(|row| *row <= focus);
-    // Keep the chain and the decisive events. Drop the context before clues and faults, and of each the oldest first.
-    let can_go = |row: &Row| !chain.contains(row) && !decisive.contains(row);
-    let mut dropped: Vec<Row> = told.iter().copied().filter(can_go).collect();
-    dropped.sort_by_key(|row| clues.contains(row) || faults.contains(row));
-    dropped.truncate(told.len().saturating_sub(STORY_STEPS_MAX));
-    Narrative {
-        units: told.into_iter().filter(|row| !dropped.contains(row)).collect(),
-        left_out: dropped.len(),
-        has_cause: true,
-        rounds: BTreeMap::new(),
-        remarks: evidence.remarks,
-        telling: &decisive | &clues,
+    let from = told.steps.keys().next().map_or(0, |row| past.event(*row).t);
+    told.add(past, Weight::Setting, relevant_faults(scene, from, focus, &cast));
+    // These may lie far back, so they must not widen the span in which faults count.
+    told.add(
+        past,
+        Weight::Context,
+        cast.iter().flat_map(|node| foundations(scene, *node, focus)),
+    );
+    let found = clues::find(past, &named, &cast);
+    told.add(past, Weight::Clue, found.events);
+    told.remarks.extend(found.remarks);
+    let basis = clues::find_last_replies(past).unwrap_or_default();
+    told.add(past, Weight::Key, basis.events);
+    told.leads.extend(basis.remarks);
+    if !scene.tells.log {
+        // A quorum's other replies matter as much as its last one, but must not push out the way of a value.
+        for (step, weight) in told.steps.clone() {
+            told.add(past, weight.max(Weight::Setting), clues::other_replies(past, step));
+        }
     }
+    told
 }
 
 /// Returns the nodes involved: the event's node, those named by the violation, the leaders, and the one that committed
@@ -245,33 +270,46 @@ pub(crate) fn last_hops(scene: &Scene<'_, '_>, chain: Vec<Row>, hops: usize) -> 
     chain.into_iter().rev().take_while(wanted).collect()
 }
 
-/// Returns the steps in which the nodes involved appended or removed an entry, and those that first committed it.
-fn fate_of(scene: &Scene<'_, '_>, entry: u64, cast: &BTreeSet<usize>, focus: Row) -> Vec<Row> {
-    let timeline = scene.timeline;
-    let (mut rows, mut committed) = (Vec::new(), false);
-    let mut appended = vec![None; scene.lives.len()];
-    for (row, event) in timeline.events.iter().enumerate().take(focus + 1) {
-        let Some(node) = timeline.lane_of(event).filter(|node| *node < scene.lives.len()) else {
+/// Selects the steps in which the nodes involved appended or removed an entry, and those that first committed it.
+fn follow_entry(past: Past<'_>, entry: u64, cast: &BTreeSet<usize>, told: &mut Narrative) {
+    let mut deeds: BTreeMap<Row, &str> = BTreeMap::new();
+    let (mut appended, mut committed) = (vec![None; past.nodes().len()], None);
+    for row in 0..=past.focus {
+        let (event, Some(node)) = (past.event(row), past.node_of(row)) else {
             continue;
         };
         let spans =
             |low: Option<u64>, high: Option<u64>| low.zip(high).is_some_and(|(low, high)| low < entry && entry <= high);
         let number = |field| Timeline::number(event, field);
         match &*event.kind {
-            "commit" if !committed && spans(number("was"), number("index")) => {
-                committed = true;
-                let (chain, _) = scene.units.chain(row, false);
-                rows.extend(last_hops(scene, chain, ROLE_HOPS));
-            }
+            "commit" if committed.is_none() && spans(number("was"), number("index")) => committed = Some(row),
             "append" if cast.contains(&node) && spans(number("was"), number("last")) => appended[node] = Some(row),
             "truncate" if cast.contains(&node) && spans(number("last"), number("was")) => {
-                rows.extend(appended[node].into_iter().chain([row]));
+                deeds.extend(appended[node].map(|row| (row, "appends it")));
+                deeds.insert(row, "removes it");
             }
             _ => {}
         }
     }
-    rows.extend(appended.into_iter().flatten());
-    rows.into_iter().map(|row| scene.units.root(row)).collect()
+    deeds.extend(appended.into_iter().flatten().map(|row| (row, "appends it")));
+    deeds.extend(committed.map(|row| (row, "is the first to commit it")));
+    if let Some(row) = committed {
+        let (chain, _) = past.scene.units.chain(row, false);
+        told.add(past, Weight::Clue, last_hops(past.scene, chain, ROLE_HOPS));
+    }
+    told.add(past, Weight::Setting, deeds.keys().copied());
+    let describe = |(row, deed): (&Row, &&str)| {
+        let step = past.event(past.scene.units.root(*row)).seq;
+        Some(format!("{} {deed} (#{step})", past.name(past.node_of(*row)?)))
+    };
+    let earlier = deeds.len().saturating_sub(trails::MOVES_MAX);
+    let mut deeds: Vec<String> = deeds.iter().skip(earlier).filter_map(describe).collect();
+    if earlier > 0 {
+        deeds.insert(0, "…".to_owned());
+    }
+    if !deeds.is_empty() {
+        told.leads.push(format!("entry {entry}: {}", listed(&deeds)));
+    }
 }
 
 /// Returns the invocations and responses of the contradictory operations, and the steps that served them.

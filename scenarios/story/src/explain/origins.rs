@@ -3,9 +3,11 @@
 //! A node that installs a snapshot inherits whatever its maker put in or left out, so the story follows the snapshot
 //! back to the step that took it.
 
+use super::changes::compare_states;
 use super::evidence::Evidence;
 use super::past::Past;
-use super::steps::Steps;
+use super::phrases;
+use super::steps::{Steps, listed};
 use crate::timeline::Row;
 use simulator::trace::events::{Recovered, TypedEvent};
 use std::collections::BTreeSet;
@@ -54,10 +56,70 @@ fn trace_snapshot(past: Past<'_>, node: usize) -> Option<Evidence> {
         past.name(node),
         past.event(step).seq
     );
-    Some(Evidence::new(
-        taken.map(|(_, row)| row).into_iter().chain([row]),
-        Some(remark),
+    let mut found = Evidence::new(taken.map(|(_, row)| row).into_iter().chain([row]), Some(remark));
+    found
+        .remarks
+        .extend(taken.and_then(|(_, taken)| compare_restored(past, taken, step)));
+    Some(found)
+}
+
+/// Compares the state that a node shows on restoring a snapshot with the one that its maker showed on taking it, if
+/// both had applied the same entries.
+fn compare_restored(past: Past<'_>, taken: Row, restored: Row) -> Option<String> {
+    const DIFFERENCES_MAX: usize = 3;
+    let read = |root: Row| {
+        let (node, end) = (past.node_of(root)?, past.scene.units.end(root));
+        Some((
+            past.until(end).state(node).applied,
+            past.scene.timeline.state_at(node, end)?,
+        ))
+    };
+    let ((applied, before), (its_applied, after)) = (read(taken)?, read(restored)?);
+    let mut changes = compare_states(&before, &after);
+    (applied == its_applied && !changes.is_empty()).then_some(())?;
+    changes.sort_by_key(|change| !change.is_backward());
+    let mut told: Vec<String> = changes
+        .iter()
+        .take(DIFFERENCES_MAX)
+        .map(|one| phrases::plain(&one.describe()))
+        .collect();
+    told.extend((changes.len() > DIFFERENCES_MAX).then(|| "more".to_owned()));
+    Some(format!(
+        "the state that was restored in #{} differs from the one at the snapshot in #{}: {}",
+        past.event(restored).seq,
+        past.event(taken).seq,
+        listed(&told)
     ))
+}
+
+/// Reports a node that has replaced one of these entries with another node's snapshot, and has completed no sync since.
+pub(crate) fn find_volatile_install(past: Past<'_>, node: usize, entries: &BTreeSet<u64>) -> Option<Evidence> {
+    let row = past.since_start(node, &["install", "sync"]).next();
+    let row = row.filter(|row| past.event(*row).kind == "install")?;
+    let index = past
+        .event(row)
+        .fields
+        .number("index")
+        .filter(|index| entries.first().is_some_and(|entry| entry <= index))?;
+    let root = past.scene.units.root(row);
+    let syncs = past
+        .scene
+        .units
+        .members(root)
+        .filter(|row| past.event(*row).kind == "sync-start")
+        .count();
+    // A step that asks for no sync may follow the one that stored the snapshot.
+    let parts = match syncs {
+        0 => return None,
+        1 => String::new(),
+        _ => format!("; it writes that in {syncs} parts with a sync each, so a crash may keep only the first"),
+    };
+    let remark = format!(
+        "{} replaces its log up to entry {index} in #{} with a snapshot that is not durable yet{parts}",
+        past.name(node),
+        past.event(root).seq
+    );
+    Some(Evidence::new([row], Some(remark)))
 }
 
 /// Returns whether this event is a compaction, and the node has completed no sync since it took its latest snapshot.

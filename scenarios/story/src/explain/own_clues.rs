@@ -78,6 +78,23 @@ pub(crate) fn find(past: Past<'_>, node: usize, is_culprit: bool) -> Evidence {
     found
 }
 
+/// Finds the last step in which a counter that the failure's message speaks of passed a number that it names, as
+/// `decided 511 → 512` does for "decided … at index 511".
+pub(crate) fn find_crossing(past: Past<'_>, node: usize) -> Option<Row> {
+    let message = &past.scene.violated.as_ref().filter(|_| past.is_failure())?.message;
+    let numbers = &past.scene.units.suspects.numbers;
+    let crosses = |change: &Change| {
+        let ends = [&change.before, &change.after].map(|value| value.as_ref()?.as_u64());
+        let [Some(before), Some(after)] = ends else {
+            return false;
+        };
+        let is_passed = |(name, number): &(String, u64)| name != "key" && (before..after).contains(number);
+        message.split_whitespace().any(|word| word == change.path) && numbers.iter().any(is_passed)
+    };
+    let reports = read_reports(past, node);
+    Some(reports.iter().find(|report| report.changes.iter().any(crosses))?.root)
+}
+
 /// Returns the steps in which a node reported anything, latest first.
 fn read_reports(past: Past<'_>, node: usize) -> Vec<Report> {
     let units = &past.scene.units;
@@ -138,7 +155,8 @@ fn find_setbacks(past: Past<'_>, node: usize, reports: &[Report]) -> Evidence {
         let fall = |change: &Change| {
             let (before, after) = (change.before.as_ref()?.as_u64()?, change.after.as_ref()?.as_u64()?);
             // Below the top of the state, a lower number is usually part of another item that took the place.
-            (after > 0 && !change.path.contains('[')).then(|| format!("{} fell from {before} to {after}", change.path))
+            let path = change.shorten_path();
+            (after > 0 && !path.contains('[')).then(|| format!("{path} fell from {before} to {after}"))
         };
         let fall = report.changes.iter().filter(is_setback).find_map(fall);
         let seq = past.event(report.root).seq;

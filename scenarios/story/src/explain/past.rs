@@ -56,6 +56,24 @@ impl<'s> Past<'s> {
         lane.filter(|lane| self.nodes().contains(lane))
     }
 
+    /// Returns whether an event is a node's message to a client.
+    pub(crate) fn is_answer(self, row: Row) -> bool {
+        let is_to_client = || self.peer_of(row).is_some_and(|lane| !self.nodes().contains(&lane));
+        self.event(row).kind == "send" && is_to_client()
+    }
+
+    /// Returns the explained step or, if that is a response's arrival, the step that sent the response.
+    pub(crate) fn deciding_step(self) -> Row {
+        let (units, root) = (&self.scene.units, self.scene.units.root(self.focus));
+        let sent = self.scene.timeline.causes[root].filter(|_| self.event(root).kind == "response");
+        sent.map_or(root, |sent| units.root(sent))
+    }
+
+    /// Returns the kind of an event's message.
+    pub(crate) fn name_kind(self, row: Row) -> String {
+        super::phrases::plain(&self.event(row).fields.text("type").unwrap_or_default())
+    }
+
     /// Returns the lane at the other end of a message.
     pub(crate) fn peer_of(self, row: Row) -> Option<usize> {
         self.scene.timeline.peer_of(self.event(row))

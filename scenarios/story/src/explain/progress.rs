@@ -130,6 +130,37 @@ pub(crate) fn last_contact(past: Past<'_>, node: usize, peer: usize) -> Option<E
     Some(Evidence::new(heard.into_iter().chain([sent]), Some(remark)))
 }
 
+/// Reports the latest messages of a node to a peer, before the explained step, that have not arrived.
+pub(crate) fn find_missing(past: Past<'_>, node: usize, peer: usize) -> Option<Evidence> {
+    const SEARCHED_MAX: usize = 8;
+    let (units, causes) = (&past.scene.units, &past.scene.timeline.causes);
+    let sends = past.until(units.root(past.focus)).since_start(node, &["send"]);
+    let mut sends: Vec<Row> = sends
+        .filter(|row| past.peer_of(*row) == Some(peer))
+        .take(SEARCHED_MAX)
+        .collect();
+    let first = *sends.last()?;
+    let arrivals = past.latest(peer, &["deliver"]).take_while(|row| *row > first);
+    let arrived: BTreeSet<Row> = arrivals.filter_map(|row| causes[row]).collect();
+    sends.retain(|row| !arrived.contains(row));
+    let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for &row in sends.iter().rev() {
+        let step = format!("#{}", past.event(units.root(row)).seq);
+        kinds.entry(past.name_kind(row)).or_default().push(step);
+    }
+    let kinds: Vec<String> = kinds
+        .iter()
+        .map(|(kind, steps)| format!("{kind} ({})", steps.join(", ")))
+        .collect();
+    kinds.first()?;
+    let (name, other) = (past.name(node), past.name(peer));
+    let remark = format!(
+        "of {name}'s latest messages to {other}, these have not arrived: {}",
+        listed(&kinds)
+    );
+    Some(Evidence::new(sends.pop(), Some(remark)))
+}
+
 /// Reports a leader that has committed none of the entries of its own term.
 pub(crate) fn uncommitted_term(past: Past<'_>, node: usize) -> Option<Evidence> {
     let state = past.state(node);

@@ -5,6 +5,7 @@ use super::past::Past;
 use super::phrases::{ROUND, carried, is_message, span};
 use super::steps::listed;
 use crate::timeline::Row;
+use std::collections::BTreeSet;
 
 /// Returns the event that reported a node's current lease, and the lease's end by the node's own clock.
 pub(crate) fn lease(past: Past<'_>, node: usize) -> Option<(Row, u64)> {
@@ -51,17 +52,27 @@ pub(crate) fn lease_basis(past: Past<'_>, node: usize) -> Option<Evidence> {
 /// Describes what a node sent and received between a read's arrival and its answer in the explained step.
 pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
     let units = &past.scene.units;
-    let is_answer = |row: &Row| past.event(*row).kind == "send" && is_message(past.event(*row), &["value"]);
+    let has_value = |row: Row| {
+        let message = past.event(row).fields.value("message").unwrap_or_default();
+        is_message(past.event(row), &["value"]) || message.pointer("/reply/value").is_some()
+    };
+    let is_answer = |row: &Row| past.is_answer(*row) && has_value(*row);
     let answer = units.members(units.root(past.focus)).find(is_answer)?;
     let id = |row| (past.peer_of(row), carried(past.event(row), "/sequence"));
     let asked = past
         .since_start(node, &["request"])
         .find(|row| id(*row) == id(answer))?;
-    let sends = past.latest(node, &["send"]).take_while(|row| *row > asked);
-    let requests = sends.filter(|row| is_request(past, *row));
+    let sends = || past.latest(node, &["send"]).take_while(|row| *row > asked);
+    let requests = sends().filter(|row| is_request(past, *row));
+    // Another library has its own names for its messages.
+    let others = sends()
+        .filter(|row| !past.is_answer(*row))
+        .map(|row| past.name_kind(row));
+    let others: Vec<String> = others.collect::<BTreeSet<_>>().into_iter().take(3).collect();
     let sent = match requests.filter_map(|row| carried(past.event(row), ROUND)).max() {
         Some(round) => format!("heartbeat round {round}"),
-        None => "no heartbeat".to_owned(),
+        None if others.is_empty() => "no heartbeat".to_owned(),
+        None => listed(&others),
     };
     let heard = past
         .nodes()
@@ -82,6 +93,20 @@ pub(crate) fn confirmation(past: Past<'_>, node: usize) -> Option<Evidence> {
         past.name(past.peer_of(answer)?)
     );
     Some(Evidence::new([asked], Some(remark)))
+}
+
+/// Reports a request that reached a leader before it had committed an entry of its own term, which it has done since.
+pub(crate) fn find_early_arrival(past: Past<'_>, node: usize, asked: Row) -> Option<Evidence> {
+    let then = past.until(asked);
+    super::progress::uncommitted_term(then, node)?;
+    super::progress::uncommitted_term(past, node).is_none().then_some(())?;
+    let remark = format!(
+        "when request #{} arrived, {} had committed nothing in its own term: its commit index was {}",
+        past.event(asked).seq,
+        past.name(node),
+        then.state(node).commit
+    );
+    Some(Evidence::new([], Some(remark)))
 }
 
 /// Checks whether the highest round that a peer has echoed in this term is one that the node had not sent by then.

@@ -1,7 +1,7 @@
 //! What a system says of its own nodes: its events, the changes of its state and its log records. This module puts
 //! them into a step's sentence, and collects them as data. `own_clues` selects steps by them.
 
-use super::changes::{Change, read_changes};
+use super::changes::{Change, describe_group, read_changes};
 use super::steps::Steps;
 use super::table::IngredientColumn;
 use super::{Explanation, phrases};
@@ -17,6 +17,9 @@ pub(super) const LEADS: [&str; 2] = ["; state: ", "; log: "];
 /// The most changes, and log records, in one sentence.
 const CHANGES_MAX: usize = 5;
 const RECORDS_MAX: usize = 3;
+/// The characters after which no further change is told: in a step that matters, and in one that is only context.
+const CHANGES_ROOM: usize = 105;
+const CHANGES_ROOM_TERSE: usize = 44;
 /// The most fields of the state in the table of nodes, and the most characters of each.
 const FIELDS_MAX: usize = 12;
 const CELL_MAX: usize = 44;
@@ -25,6 +28,9 @@ const CELL_MAX: usize = 44;
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Reported {
+    /// Sentences that point to the steps that matter most, such as those by which a value at fault travelled. Only
+    /// [`explain_within`](super::explain_within) finds them.
+    pub leads: Vec<String>,
     /// The state that the system shows at the explained moment: one column per field, with a short text per node.
     pub state: Vec<IngredientColumn>,
     /// The steps of the story in which the system reports anything.
@@ -77,6 +83,7 @@ pub fn collect_reported(timeline: &Timeline<'_>, explanation: &Explanation) -> R
     let is_silent = |step: &ReportedStep| step.events.is_empty() && step.changes.is_empty() && step.log.is_empty();
     let moment = explanation.moment.as_ref().and_then(|moment| row_of(moment.seq));
     Reported {
+        leads: Vec::new(),
         state: moment.map_or_else(Vec::new, |root| tabulate(timeline, root)),
         steps: steps.filter(|step| !is_silent(step)).collect(),
     }
@@ -120,7 +127,13 @@ fn add_columns(path: &str, values: &[Option<&Value>], columns: &mut Vec<Ingredie
         }
         return;
     }
-    let cell = |value: &Option<&Value>| Some(phrases::plain(&values::describe((*value)?, CELL_MAX)));
+    let own_name = path.rsplit('.').next().unwrap_or(path);
+    let cell = |value: &Option<&Value>| {
+        Some(phrases::plain(&values::describe(
+            values::unwrap(own_name, (*value)?),
+            CELL_MAX,
+        )))
+    };
     let name: String = path.chars().take(CELL_MAX).collect();
     columns.push(IngredientColumn {
         name: phrases::plain(if name.is_empty() { "shows" } else { &name }),
@@ -164,12 +177,33 @@ impl Steps<'_, '_> {
                 !change.is_backward(),
             )
         };
-        let described = changes
-            .list
-            .iter()
-            .map(|change| (rank(change), phrases::plain(&change.describe())));
-        let (mut kept, more) = keep_first_by(described.collect(), CHANGES_MAX);
-        kept.first()?;
+        let mut groups: Vec<Vec<&Change>> = Vec::new();
+        for change in &changes.list {
+            // A value at fault is told with its content, and not as one of several new items.
+            let is_apart = |one: &Change| one.name_group().1.is_some() && !rank(one).0;
+            let joins = |group: &&mut Vec<&Change>| group[0].name_group() == change.name_group() && !is_apart(group[0]);
+            match groups.iter_mut().find(joins).filter(|_| !is_apart(change)) {
+                Some(group) => group.push(change),
+                None => groups.push(vec![change]),
+            }
+        }
+        let describe = |group: &Vec<&Change>| {
+            (
+                group.iter().map(|one| rank(one)).min(),
+                phrases::plain(&describe_group(group)),
+            )
+        };
+        let described: Vec<_> = groups.iter().map(describe).collect();
+        let room = if self.terse.contains(&root) {
+            CHANGES_ROOM_TERSE
+        } else {
+            CHANGES_ROOM
+        };
+        let selections = (1..=CHANGES_MAX)
+            .rev()
+            .map(|most| keep_first_by(described.clone(), most));
+        let mut selections = selections.filter(|(kept, _)| kept.len() == 1 || kept.join(", ").chars().count() <= room);
+        let (mut kept, more) = selections.next().filter(|(kept, _)| !kept.is_empty())?;
         let more = changes.more.saturating_add(more as u64);
         kept.extend((more > 0).then(|| format!("and {more} more")));
         Some(kept.join(", "))

@@ -10,6 +10,7 @@ use crate::timeline::{Row, Timeline};
 use serde::Serialize;
 use serde_json::Value;
 use simulator::trace::events::{Install, Recovered, TypedEvent};
+use squall_base::text::{counted, grouped};
 use std::collections::BTreeMap;
 
 /// A description of one step.
@@ -67,6 +68,7 @@ impl Steps<'_, '_> {
             .members(root)
             .filter_map(|row| match &*self.timeline.events[row].kind {
                 "apply" => Some((row, self.applied(row)?)),
+                "stand" if self.is_told_as_role(row) => None,
                 "kept" | "lost" | "torn" => Some((row, self.describe_writes(row)?)),
                 _ => Some((row, phrases::effect(self.timeline.events[row], &self.ingredients)?)),
             })
@@ -117,6 +119,18 @@ impl Steps<'_, '_> {
         }
     }
 
+    /// Returns whether a node's own status only repeats the role and term that its step reports too.
+    fn is_told_as_role(&self, row: Row) -> bool {
+        let fields = &self.timeline.events[row].fields;
+        let roles = self.members(self.root(row)).map(|row| self.timeline.events[row]);
+        roles.filter(|event| event.kind == "role").last().is_some_and(|role| {
+            let (word, role_word) = (fields.text("word"), role.fields.text("role"));
+            word.zip(role_word)
+                .is_some_and(|(word, role)| word.eq_ignore_ascii_case(&role))
+                && [Some(0), role.fields.number("term")].contains(&fields.number("epoch"))
+        })
+    }
+
     /// Describes all the entries that a step applies, if that matters and this event is the first of them.
     fn applied(&self, row: Row) -> Option<String> {
         let events = &self.timeline.events;
@@ -140,12 +154,15 @@ impl Steps<'_, '_> {
             let lengths = alike().filter_map(|other| events[other].fields.number(field));
             lengths.fold(0, u64::saturating_add)
         };
-        let bytes = sum("len");
+        let bytes = counted(sum("len"), "byte");
         Some(match (alike().count(), &*events[row].kind) {
             (1, _) => one,
-            (count, "kept") => format!("keeps {count} unsynced writes ({bytes} bytes)"),
-            (count, "lost") => format!("loses {count} unsynced writes ({bytes} bytes)"),
-            (count, _) => format!("has {count} torn writes: {} of {bytes} bytes survive", sum("survived")),
+            (count, "kept") => format!("keeps {count} unsynced writes ({bytes})"),
+            (count, "lost") => format!("loses {count} unsynced writes ({bytes})"),
+            (count, _) => format!(
+                "has {count} torn writes: {} of {bytes} survive",
+                grouped(sum("survived"))
+            ),
         })
     }
 

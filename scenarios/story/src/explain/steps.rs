@@ -5,6 +5,7 @@
 use super::ingredients::{self, Ingredient};
 use super::suspects::Suspects;
 use crate::timeline::{Row, Timeline, place};
+use std::collections::BTreeSet;
 
 /// The maximum length of a causal chain.
 const HOPS_MAX: usize = 60;
@@ -22,6 +23,8 @@ pub(crate) struct Steps<'t, 'a> {
     pub ingredients: Vec<Ingredient>,
     /// The values at fault, which decide which changes of state a sentence keeps.
     pub suspects: Suspects,
+    /// The steps that are only context, of whose changes of state a sentence keeps fewer.
+    pub terse: BTreeSet<Row>,
 }
 
 impl<'t, 'a> Steps<'t, 'a> {
@@ -56,6 +59,7 @@ impl<'t, 'a> Steps<'t, 'a> {
             next,
             ingredients: ingredients::of_failure(timeline),
             suspects: Suspects::default(),
+            terse: BTreeSet::new(),
         }
     }
 

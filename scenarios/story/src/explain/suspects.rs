@@ -2,7 +2,7 @@
 //!
 //! They come from the operations that contradict each other and from the words of the violation. A text such as
 //! `"c1.4----"` is written once in a run, so it identifies one write wherever it appears. A number counts only together
-//! with its name, as in `slot 3`.
+//! with its name, as in `slot 3`. Numbers that are joined by "of", as in `command 7 of session 1`, identify a record.
 
 use super::past::Past;
 use crate::timeline::operations::RefusalRole;
@@ -25,6 +25,8 @@ pub(crate) struct Suspects {
     pub texts: Vec<String>,
     /// The numbers, each with its name.
     pub numbers: Vec<(String, u64)>,
+    /// The records, each as its named numbers.
+    pub records: Vec<Vec<(String, u64)>>,
 }
 
 impl Suspects {
@@ -47,7 +49,7 @@ impl Suspects {
             }
         }
         if let Some(violated) = &scene.violated {
-            found.add_words(&violated.message);
+            found.add_words(&violated.message, !scene.tells.log);
         }
         found
     }
@@ -69,7 +71,7 @@ impl Suspects {
         }
     }
 
-    fn add_words(&mut self, message: &str) {
+    fn add_words(&mut self, message: &str, has_records: bool) {
         message
             .split('"')
             .skip(1)
@@ -79,7 +81,22 @@ impl Suspects {
         let words: Vec<&str> = words
             .map(|word| word.trim_matches(|c: char| ",.;:()[]".contains(c)))
             .collect();
-        for (place, word) in words.iter().enumerate() {
+        let mut in_records = Vec::new();
+        for (place, phrase) in words.windows(5).enumerate().filter(|_| has_records) {
+            if let [name, number, "of", owner, its] = phrase
+                && let (Ok(number), Ok(its)) = (number.parse(), its.parse())
+                && self.records.len() < FOLLOWED_MAX
+            {
+                self.records
+                    .push(vec![((*name).to_owned(), number), ((*owner).to_owned(), its)]);
+                in_records.extend([place + 1, place + 4]);
+            }
+        }
+        for (place, word) in words
+            .iter()
+            .enumerate()
+            .filter(|(place, _)| !in_records.contains(place))
+        {
             let name = place.checked_sub(1).map_or("", |before| words[before]);
             let is_name = !name.is_empty() && name.chars().all(|c| c.is_alphabetic() || c == '_');
             if let Some(key) = word.strip_prefix('k').and_then(|key| key.parse().ok()) {
@@ -96,7 +113,12 @@ impl Suspects {
 
     fn add_text(&mut self, text: &str) {
         // A long value is abbreviated in messages, so its beginning must do. A shorter one would match by chance.
-        let text: String = text.chars().take(24).collect();
+        let head: String = text.chars().take(24).collect();
+        // A number that is cut in two would not be found, since `has_text` takes numbers whole.
+        let text = match head.len() < text.len() {
+            true => head.trim_end_matches(|c: char| c.is_ascii_digit()).to_owned(),
+            false => head,
+        };
         if text.len() >= 3 && self.texts.len() < FOLLOWED_MAX && !self.texts.contains(&text) {
             self.texts.push(text);
         }
@@ -125,10 +147,17 @@ impl Suspects {
     }
 }
 
+/// Returns whether a string holds `text`, and does not go on with its last number: `c2.7` is not in `c2.71`.
+pub(crate) fn is_within(text: &str, string: &str) -> bool {
+    let is_digit = |c: char| c.is_ascii_digit();
+    let mut rests = string.match_indices(text).map(|(at, _)| &string[at + text.len()..]);
+    rests.any(|rest| !(text.ends_with(is_digit) && rest.starts_with(is_digit)))
+}
+
 /// Returns whether a value holds `text` anywhere.
 pub(crate) fn has_text(value: &Value, text: &str) -> bool {
     match value {
-        Value::String(string) => string.contains(text),
+        Value::String(string) => is_within(text, string),
         Value::Array(items) => items.iter().any(|item| has_text(item, text)),
         Value::Object(fields) => fields.values().any(|inner| has_text(inner, text)),
         _ => false,

@@ -1,4 +1,5 @@
 mod causes;
+mod length;
 mod own;
 mod wording;
 

@@ -237,6 +237,9 @@ fn cut(timeline: &Timeline<'_>, event: &TraceEvent) -> (String, Vec<usize>) {
             .filter(|end| end.node().is_some())
             .map(ToString::to_string)
             .collect();
+        if side.is_empty() {
+            return "nobody".to_owned();
+        }
         if nodes.is_empty() {
             return side.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         }

@@ -66,6 +66,15 @@ fn text<'e>(event: &'e TraceEvent, field: &str) -> &'e str {
     event.fields.get(field).and_then(Value::as_str).unwrap_or("?")
 }
 
+/// Formats the number of bytes in a field.
+fn bytes(event: &TraceEvent, field: &str) -> String {
+    let count = event.fields.number(field);
+    count.map_or_else(
+        || "? bytes".to_owned(),
+        |count| squall_base::text::counted(count, "byte"),
+    )
+}
+
 fn number(value: Option<&Value>) -> String {
     value
         .and_then(Value::as_u64)
@@ -136,12 +145,17 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
         "return" | "ordered" => format!("gets the result: {}", reply(event.fields.get("reply"))),
         "violation" | "verdict" => format!("violates {}", text(event, "property")),
         "torn" => format!(
-            "has a torn write: {} of {} bytes survive",
+            "has a torn write: {} of {} {}",
             field("survived"),
-            field("len")
+            bytes(event, "len"),
+            if field("survived") == "1" {
+                "survives"
+            } else {
+                "survive"
+            }
         ),
-        "kept" if about.contains(&Ingredient::Disks) => format!("keeps an unsynced write of {} bytes", field("len")),
-        "lost" => format!("loses an unsynced write of {} bytes", field("len")),
+        "kept" if about.contains(&Ingredient::Disks) => format!("keeps an unsynced write of {}", bytes(event, "len")),
+        "lost" => format!("loses an unsynced write of {}", bytes(event, "len")),
         "sync-fails" => format!("fails to sync its disk ({})", text(event, "error")),
         "sync-lies" => "has a sync falsely reported as durable".to_owned(),
         "rot" => format!("has corrupt data at byte {}", field("offset")),
@@ -186,10 +200,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
     let from = || text(event, "from");
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
-        "restart" => format!(
-            "restarts from the {} bytes on its disk",
-            number(event.fields.get("bytes"))
-        ),
+        "restart" => format!("restarts from the {} on its disk", bytes(event, "bytes")),
         "crash" => "crashes".to_owned(),
         "exit" => "exits on its own".to_owned(),
         "pause" => "is paused".to_owned(),
@@ -222,7 +233,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
         "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
         "discard" => "discards the oldest part of its file".to_owned(),
         "sync-start" => "starts a disk sync".to_owned(),
-        "write" => format!("writes {} bytes", number(event.fields.get("len"))),
+        "write" => format!("writes {}", bytes(event, "len")),
         "rename" => match event.fields.get("to").filter(|to| !to.is_null()) {
             Some(to) => format!(
                 "renames its file {} to {}",
@@ -236,7 +247,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
         "apply" => format!("applies entry {}", number(event.fields.get("index"))),
         "worked" => "finishes a piece of background work".to_owned(),
         "work" => "starts a piece of background work".to_owned(),
-        "kept" => format!("keeps an unsynced write of {} bytes", number(event.fields.get("len"))),
+        "kept" => format!("keeps an unsynced write of {}", bytes(event, "len")),
         "hold" => format!("{} from {} is held back", text(event, "type"), from()),
         "replay" => "the network sends an old message again".to_owned(),
         "history" => "the history of the clients is checked".to_owned(),

@@ -39,8 +39,13 @@ fn the_story_leads_to_what_the_node_did_wrong() {
             "stale-node",
             "X2",
             "state-determinism",
-            &["'s state rests on a snapshot", " took it in #"],
+            &[
+                "'s state rests on a snapshot",
+                " took it in #",
+                "differs from the one at the snapshot in #",
+            ],
         ),
+        ("calm", "L1", "contract", &["had committed nothing in its own term"]),
     ] {
         let told = first_failure(scenario, bug, property);
         let text = told.remarks.join("\n") + &story(&told);
@@ -89,4 +94,19 @@ fn the_other_replies_of_a_quorum_and_a_write_that_a_crash_undid_are_told() {
         "{story}"
     );
     assert!(!story.contains("ping"), "{story}");
+}
+
+#[test]
+fn the_messages_that_a_peer_never_got_are_named() {
+    let lines = [
+        r#"{"seq":1,"t":1,"node":0,"kind":"role","role":"leader","term":1}"#,
+        r#"{"seq":2,"t":2,"node":0,"kind":"send","from":"n0","to":"n1","type":"append"}"#,
+        r#"{"seq":3,"t":3,"node":0,"kind":"send","from":"n0","to":"n1","type":"ping"}"#,
+        r#"{"seq":4,"t":4,"node":1,"kind":"deliver","cause":3,"from":"n0","to":"n1","type":"ping"}"#,
+        r#"{"seq":5,"t":5,"node":0,"kind":"timer"}"#,
+        r#"{"seq":6,"t":5,"node":0,"kind":"violation","cause":5,"property":"nothing-under-way","rule":"bytes","message":"","event":5,"at":5,"nodes":[0,1],"entries":[],"operations":[]}"#,
+    ];
+    let remarks = explained(&written(&lines, "nothing-under-way/bytes")).remarks;
+    let missing = "of n0's latest messages to n1, these have not arrived: append (#2)";
+    assert!(remarks.iter().any(|remark| remark == missing), "{remarks:?}");
 }

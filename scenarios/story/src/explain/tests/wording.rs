@@ -93,3 +93,44 @@ fn a_refusal_that_an_older_trace_holds_wrapped_is_whole_again() {
     assert_eq!(unwrap_refusal(wrapped, "it began after that"), whole);
     assert_eq!(unwrap_refusal(whole, "it began after that"), whole);
 }
+
+#[test]
+fn changes_in_one_item_or_collection_are_one_clause() {
+    for (changes, words) in [
+        (
+            r#"{"path":["records","records"],"before":1,"after":2}"#,
+            "records 1 → 2",
+        ),
+        (
+            r#"{"path":["log","4","op"],"before":5,"after":6},{"path":["log","4","view"],"before":1,"after":2}"#,
+            "log[4] (op 5 → 6, view 1 → 2)",
+        ),
+        (
+            r#"{"path":["seen","0","0"],"before":5,"after":6},{"path":["seen","0","1"],"before":"done","after":{"swapped":{"swapped":false}}}"#,
+            "seen[0] (5 → 6, done → not swapped)",
+        ),
+        (
+            r#"{"path":["acked","0"],"before":5},{"path":["acked","2"],"before":5}"#,
+            "acked[0, 2] removed",
+        ),
+    ] {
+        let line = format!(r#"{{"seq":1,"t":1,"node":0,"kind":"timer","squall:state":{{"changes":[{changes}]}}}}"#);
+        assert_eq!(last_step(&[&line]), format!("its timer expires; state: {words}"));
+    }
+}
+
+#[test]
+fn a_status_that_repeats_the_role_is_not_told_and_one_byte_is_singular() {
+    let after = |word: &str| {
+        last_step(&[
+            r#"{"seq":1,"t":1,"node":0,"kind":"restart","bytes":1}"#,
+            r#"{"seq":2,"t":1,"node":0,"kind":"role","cause":1,"role":"leader","term":1}"#,
+            &format!(r#"{{"seq":3,"t":1,"node":0,"kind":"stand","cause":1,"word":"{word}","epoch":1,"primary":true}}"#),
+        ])
+    };
+    assert_eq!(
+        after("leader"),
+        "restarts from the 1 byte on its disk: becomes leader of term 1"
+    );
+    assert!(after("draining").ends_with("and is now draining, epoch 1"));
+}
