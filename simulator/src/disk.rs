@@ -235,6 +235,13 @@ impl Disk {
         self.discards_made += 1;
     }
 
+    /// Returns the durable bytes that the process has not discarded. A discard frees its space without a sync.
+    pub fn count_kept(&self) -> u64 {
+        let discards = self.writes.iter().filter(|write| write.discards);
+        let start = discards.fold(self.durable.start(), |start, write| start.max(write.offset));
+        self.durable.len().saturating_sub(start)
+    }
+
     /// Reads up to `len` bytes at `offset` as the process sees them, with volatile writes overlaid on the durable data.
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = self.image().read(offset, len);

@@ -27,6 +27,7 @@ use crate::network::Network;
 use crate::process::Payload;
 use crate::queue::Queue;
 use crate::random::Stream;
+use crate::step::Departure;
 use crate::step::Halt;
 use crate::time::{Duration, LocalTime, Time};
 use crate::timer::{Fired, Timer};
@@ -162,6 +163,8 @@ pub(crate) struct Kernel<M, Q, R> {
     pub network: Network,
     /// Held messages, grouped by hold.
     pub holds: Holds<M, Q, R>,
+    /// The messages between nodes that set out since the harness last asked, if it watches them.
+    pub departures: Option<Vec<Departure>>,
     /// Messages delayed by impaired links.
     pub late: LateMessages<M, Q, R>,
     /// Old messages retained for redelivery.
@@ -246,6 +249,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 stream(StreamName::ImpairedLinks),
             ),
             holds: Holds::default(),
+            departures: None,
             late: LateMessages::default(),
             memory: Memory::new(stream(StreamName::Replay)),
             armed_crashes: 0,

@@ -125,6 +125,18 @@ pub enum StepKind {
     },
 }
 
+/// A message between nodes that has set out. One that is lost or cut off as it is sent does not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Departure {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The message's [kind](crate::Payload::kind).
+    pub kind: &'static str,
+}
+
 /// The reason a fault was skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {

@@ -5,6 +5,7 @@
 
 mod faults;
 mod fork;
+mod harness;
 mod storage;
 mod view;
 

@@ -8,6 +8,7 @@ use crate::exposure::FaultClass;
 use crate::id::{ClientId, NodeId};
 use crate::network::{DropReason, MessageTag, Sent};
 use crate::process::Payload;
+use crate::step::Departure;
 use crate::time::Time;
 use serde_json::json;
 
@@ -63,6 +64,10 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 order,
                 damaged,
             } => {
+                if let (Some(departures), Message::Peer { from, to, message }) = (&mut self.departures, &message) {
+                    let (from, to, kind) = (*from, *to, message.kind());
+                    departures.push(Departure { from, to, kind });
+                }
                 let memory = self.network.config.links.memory;
                 if memory > 0 && !self.network.is_connection(from, to) {
                     self.memory.offer(&message, cause, order, memory);

@@ -4,7 +4,9 @@
 mod architecture;
 mod assumptions;
 mod catalogue;
+mod cues;
 mod disks;
+mod editions;
 mod fault_keys;
 mod faults;
 mod leases;
@@ -12,6 +14,7 @@ mod lives;
 mod named;
 mod regressions;
 mod scripted;
+mod strictness;
 mod triggers;
 mod verdicts;
 #[cfg(feature = "bugs")]

@@ -10,6 +10,7 @@ mod benefits;
 mod bugs;
 mod config;
 mod contract;
+mod footprint;
 pub mod frame;
 mod heard_from_leader;
 mod limits;

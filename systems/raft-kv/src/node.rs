@@ -4,6 +4,7 @@ use super::backlog::Backlog;
 use super::bugs::{ServiceBug, mutate};
 use super::config::{Codec, Driving, NodeConfig};
 use super::contract::{Contract, FileUse};
+use super::footprint::Sizes;
 use super::frame;
 use super::log_file::{LogFile, Rewritten};
 use super::mutant::{Mutant, restore_core};
@@ -53,6 +54,7 @@ pub struct KvNode {
     pub(super) backlog: Backlog,
     /// The core's state as last reported to the checkers and the trace.
     reported: CoreState,
+    sizes: Sizes,
 }
 
 #[derive(Clone, Debug)]
@@ -106,6 +108,7 @@ impl Process for KvNode {
         let mut node = Self {
             contract: config.contract.then(contract).unwrap_or_default(),
             mutant: Mutant::new(bug, raft.term()),
+            sizes: Sizes::new(&raft, disk, recovered.file.position().end),
             raft,
             store: store
                 .unwrap_or_else(|| Store::new(config.session_lifetime))
@@ -242,6 +245,12 @@ impl KvNode {
         oldest.map_or(0, |oldest| self.observer.latest_clock().saturating_sub(oldest.since.0))
     }
 
+    /// Returns how large the node's settings allow its log and file to be.
+    pub(super) fn footprint(&self) -> squall::system::Footprint {
+        self.sizes
+            .promise(&self.raft, self.driving, self.storage.file.position().end)
+    }
+
     /// Returns the node's Raft core.
     pub fn raft(&self) -> &Raft {
         &self.raft
@@ -336,6 +345,9 @@ impl KvNode {
                 match output {
                     Output::Send(message) => self.send(message, ctx),
                     Output::Persist(persist) => {
+                        if persist.snapshot.is_some() || persist.start.is_some() {
+                            self.sizes.note_compaction(&self.raft, self.storage.file.position().end);
+                        }
                         mutate!(self.mutant.bug, TornTermVote | CompactLosesHardState | LeaderSendsBeforePersist,
                             self.storage.write(persist, ctx) => self.mutant_write(persist, ctx));
                     }

@@ -12,8 +12,8 @@ use squall::operation::Operation;
 use squall::scenario::{Model, Setting, log};
 use squall::situations::{Situation, Sometimes};
 use squall::system::{
-    Answer, Assumptions, Attempt, Cluster, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug, Reporter,
-    Survivors, System,
+    Answer, Assumptions, Attempt, Cluster, Footprint, NodeProgress, NotPlanted, Obstacle, OwnProperty, PlantedBug,
+    Reporter, Survivors, System,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -233,6 +233,10 @@ impl System for RaftKv {
 
     fn not_planted(&self) -> &'static [NotPlanted] {
         bugs::NOT_PLANTED
+    }
+
+    fn footprint(&self, process: &KvNode, _: &Cluster<'_>) -> Footprint {
+        process.footprint()
     }
 
     fn is_led(&self, survivors: &Survivors<'_, KvNode>) -> bool {

@@ -82,7 +82,7 @@ pub fn world<S: System>(
             given,
             ..work(scenario, draw)
         };
-        Actor::client_of(system, work)
+        Actor::client_of(system, work).with_final_refusals(scenario.strictness().is_refusal_final)
     };
     let clients = (0..draw.clients).map(client);
     let operator = scenario.operator.as_ref().map(|operator| {

@@ -216,9 +216,10 @@ pub fn exclusion(feature: &str, other: &str) -> Option<&'static str> {
 }
 
 /// The features and swarm classes that change the membership.
-pub(crate) const CHANGES: [&str; 5] = [
+pub(crate) const CHANGES: [&str; 6] = [
     "membership",
     "joint",
+    "past-members",
     "learners ordered",
     "swaps ordered",
     "single_changes ordered",

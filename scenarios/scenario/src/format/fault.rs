@@ -56,7 +56,7 @@ pub enum When {
 /// A situation that fires a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Trigger {
-    /// `when`: the situation's name.
+    /// `when`: the name of the situation, or of a cue such as `sent:rare`.
     pub situation: &'static str,
     /// `probability`: the probability of firing each time (ppm); 1 ppm to 100%; default 100%.
     pub probability_ppm: u32,

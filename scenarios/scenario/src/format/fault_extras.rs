@@ -3,7 +3,7 @@
 //! Users can write `Fault` and `Scenario` as literals, so neither can grow. These keys are kept in the scenario's
 //! [`Settings`](super::Settings), whose fields are private.
 
-use super::{DiskKind, Fault, FaultKind, Scenario};
+use super::{DiskKind, DurationRange, Fault, FaultKind, Scenario};
 use std::collections::BTreeMap;
 
 /// More keys of one `[[fault]]`.
@@ -16,6 +16,8 @@ pub struct FaultExtras {
     pub stream: Option<u32>,
     /// `max_down` of a kind other than `crash`, which has a field for it.
     pub max_down: Option<u32>,
+    /// `linger`: how long the fault goes on after its `until`. By default it ends at once.
+    pub linger: Option<DurationRange>,
 }
 
 /// The extras by the position of their fault. The kind guards against a program that has edited the list of faults.

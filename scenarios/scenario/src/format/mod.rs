@@ -31,6 +31,7 @@
 mod alternatives;
 mod assumptions;
 mod catalog;
+mod cue;
 mod derived;
 mod descriptions;
 mod disk_fault;
@@ -57,6 +58,7 @@ mod schema;
 mod setting;
 mod skip;
 mod spec;
+mod strictness;
 mod warnings;
 mod write;
 
@@ -65,6 +67,8 @@ pub use alternatives::Alternatives;
 pub use assumptions::Breach;
 pub use assumptions::{Assumptions, DataLoss};
 pub use catalog::{Builtin, FOR_ANY_SYSTEM, UnknownScenario};
+#[doc(hidden)]
+pub use cue::{Cue, Kinds};
 pub(crate) use derived::reread;
 pub use disk_fault::{DiskKind, RotForm};
 #[doc(hidden)]
@@ -96,6 +100,8 @@ pub use spec::{
     Budget, Choice, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, OffsetRange, Operator,
     Order, OrderMix, PermanentLoss, Recovery, Scenario, ScriptedOrder, Swarm, Timing, Verdict, Workload,
 };
+#[doc(hidden)]
+pub use strictness::Strictness;
 pub use warnings::{Warning, find_breach_warnings, find_warnings};
 
 use error::ReadError;

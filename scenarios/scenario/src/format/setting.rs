@@ -11,7 +11,7 @@ use super::error::ReadError;
 use super::fault_extras::ExtrasTable;
 use super::quantity::{self, DURATION, Family, RATIO, SIZE};
 use super::read::section::Section;
-use super::{KnownNames, OFF, Result, Scenario};
+use super::{KnownNames, OFF, Result, Scenario, Strictness};
 use simulator::Stream;
 use squall_base::program;
 
@@ -309,6 +309,7 @@ pub struct Settings {
     pub(crate) is_swarm_unbounded: bool,
     /// `swarm.edition`.
     pub(crate) swarm_edition: u32,
+    pub(crate) strictness: Strictness,
 }
 
 /// The first key of `[system]`, which selects the system.
@@ -328,6 +329,7 @@ pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownName
         extras: ExtrasTable::new(),
         is_swarm_unbounded: false,
         swarm_edition: 1,
+        strictness: Strictness::default(),
     };
     Ok((known, settings))
 }

@@ -129,9 +129,9 @@ fn find_undrawn_classes(scenario: &Scenario) -> Option<Warning> {
     let assumptions = Assumptions::find(&drawn, &Parameters::new(&drawn, 0));
     let is_undrawn = |class: &&String| match class.as_str() {
         "disk-lie" => !assumptions.survives(DataLoss::Lie),
-        "disk-rot" | "tail-rot" => !assumptions.survives(DataLoss::Rot),
+        "disk-rot" | "tail-rot" | "after-rot" => !assumptions.survives(DataLoss::Rot),
         "disk-misdirect" => !assumptions.survives(DataLoss::Misdirect),
-        "wipe" => !assumptions.survives(DataLoss::Wipe),
+        "wipe" | "after-wipe" => !assumptions.survives(DataLoss::Wipe),
         "clock-step" | "clock-freeze" => assumptions.needs_clocks(),
         _ => false,
     };

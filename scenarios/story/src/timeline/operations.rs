@@ -97,8 +97,13 @@ pub fn history(timeline: &Timeline<'_>) -> Option<History> {
             continue;
         };
         let Some(op) = op(event, &key) else { continue };
-        let id = history.invoke(operation.process, event.t, op);
         let returned = operation.returned.map(|row| timeline.events[row]);
+        // A client returns a refusal only if it takes it as final, and the operation is then no part of the history.
+        let is_refusal = |reply: &Value| reply == "refused" || reply.get("not-leader").is_some();
+        if returned.is_some_and(|event| event.fields.get("reply").is_some_and(is_refusal)) {
+            continue;
+        }
+        let id = history.invoke(operation.process, event.t, op);
         let reply = returned.and_then(|event| Some((event.t, output(event.fields.get("reply")?)?)));
         if let Some((time, output)) = reply.filter(|(_, output)| fits(&op, output)) {
             history.complete(id, time, output);

@@ -3,7 +3,7 @@
 
 use super::rules::{self, Value};
 use simulator::Stream;
-use squall::scenario::{Form, KnownNames, SCHEMA, Scenario, SchemaKey, keys, parse};
+use squall::scenario::{Cue, Form, KnownNames, SCHEMA, Scenario, SchemaKey, keys, parse};
 use squall::system::Info;
 use std::collections::BTreeSet;
 
@@ -182,7 +182,9 @@ impl Writer<'_> {
                 continue;
             };
             let (percent, value) = rules::find(key).unwrap_or_else(|| panic!("no rule covers the key `{}`", key.path));
-            if !with.contains(&name) && (!self.is(percent) || name.starts_with("mix.") && !has_mix) {
+            // Only a fault with `until` may linger.
+            let lingers = name == "linger" && part.text.contains("\nuntil = ") && self.is(50);
+            if !with.contains(&name) && !lingers && (!self.is(percent) || name.starts_with("mix.") && !has_mix) {
                 continue;
             }
             let mut written = self.write_value(key, value);
@@ -263,6 +265,7 @@ impl Writer<'_> {
             }
             Value::Kind => quote(key.of_fault().map_or("", |(kind, _)| kind)),
             Value::System => quote(known.system),
+            Value::Situation if self.is(30) => quote(self.pick(&Cue::list(&known).map(Cue::name).collect::<Vec<_>>())),
             // The first situations are the common ones.
             Value::Situation if self.is(60) => quote(self.pick(&known.situations[..known.situations.len().min(14)])),
             Value::Situation => quote(self.pick(known.situations)),

@@ -125,6 +125,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("disk.error", 12, Rarely(&Amount(1_000, 50_000, "ppm"), &SHARE)),
     ("disk.rot_age", 50, Amount(0, 500, "ms")),
     ("disk.distrust", 30, OfSchema),
+    ("disk.wipe_notice", 50, OfSchema),
     ("budget.damage", 6, OfSchema),
     ("clock.offset", 25, Rarely(&Amount(1, 20_000, "ms"), &Word(&["1h"]))),
     ("clock.drift", 20, Amount(100, 100_000, "ppm")),
@@ -141,6 +142,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("workload.operations", 20, Count(1, 200)),
     ("workload.value_bytes", 20, Rarely(&Amount(1, 1_024, "B"), &Amount(1, 64, "KiB"))),
     ("workload.sticky", 40, OfSchema),
+    ("workload.refusals", 40, OfSchema),
 
     ("operator.every", 90, Span(50 * MS, SECOND)),
     ("operator.mix.change", 60, WEIGHT),
@@ -181,6 +183,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("expect.never_from", 20, Amount(1, 3_000, "ms")),
     ("expect.verdict", 2, OfSchema),
     ("expect.online", 15, OfSchema),
+    ("expect.bounded", 60, OfSchema),
 
     ("fault.*.kind", 100, Value::Kind),
     ("fault.*.at", 0, Value::Moment),
@@ -192,6 +195,7 @@ const RULES: &[(&str, u64, Value)] = &[
     ("fault.*.fires", 15, Word(&["off", "1/50", "2%"])),
     ("fault.*.for", 95, LASTS),
     ("fault.*.until", 15, Value::Situation),
+    ("fault.*.linger", 0, Span(0, 500 * MS)),
     ("fault.*.target", 60, Value::Target),
     ("fault.*.clients", 40, OfSchema),
     ("fault.*.side", 40, OfSchema),

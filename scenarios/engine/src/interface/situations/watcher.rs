@@ -228,6 +228,11 @@ impl Watcher {
         }
     }
 
+    /// Returns the term that a node has last reported, or 0.
+    pub(crate) fn term_of(&self, node: usize) -> u64 {
+        self.views[node].term
+    }
+
     fn latest_term(&self) -> u64 {
         self.latest.map_or(0, |(_, term)| term)
     }

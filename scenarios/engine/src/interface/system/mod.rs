@@ -15,12 +15,14 @@
 
 mod bug;
 mod cluster;
+mod footprint;
 mod info;
 mod property;
 
 pub use crate::scenario::{Assumptions, DataLoss};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
 pub use cluster::Cluster;
+pub use footprint::Footprint;
 pub use info::{Info, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
@@ -254,6 +256,13 @@ pub trait System: Sized + Send + Sync + 'static {
     fn progress(&self, process: &Self::Process) -> NodeProgress {
         let _ = process;
         NodeProgress::default()
+    }
+
+    /// Returns how large a node's settings allow its log and its disk to be. With `expect.bounded`, which the generic
+    /// swarms set, every node must shrink to that after recovery. By default nothing is promised.
+    fn footprint(&self, process: &Self::Process, cluster: &Cluster<'_>) -> Footprint {
+        let _ = (process, cluster);
+        Footprint::default()
     }
 
     /// Returns the extra time that the most lagging nodes need to catch up when the faults end. It is added to the

@@ -1,11 +1,12 @@
 //! Turns a scenario's faults and a seed into a plan: an explicit list of timed actions, as plain data.
 //!
 //! Each `[[fault]]` draws from its own stream, so appending a fault to a file does not shift the others. This module
-//! schedules timed faults, and `trigger` schedules faults that wait for a situation. The submodules, one per domain,
+//! schedules timed faults, and `trigger` schedules faults that wait for a situation or one of the `cues`. The submodules, one per domain,
 //! expand each injection into actions.
 
 mod clock;
 mod clog;
+mod cues;
 mod disk;
 mod effects;
 mod impair;
@@ -15,6 +16,7 @@ mod shape;
 mod trigger;
 mod until;
 
+pub(crate) use cues::{CueWatcher, Sign};
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub use trigger::{PendingAction, Triggers};
 

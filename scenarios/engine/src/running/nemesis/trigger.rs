@@ -1,13 +1,13 @@
 //! Faults that start or end when a situation is reached. A triggered fault behaves like one planned for that moment.
 //!
-//! This module decides which actions are due and when. The watcher detects situations, and the run's driver applies the
-//! actions. Each trigger draws from its own stream.
+//! This module decides which actions are due and when. The watchers detect situations and cues, and the run's driver
+//! applies the actions. Each trigger draws from its own stream.
 
-use super::until::{ActiveFault, end_of};
-use super::{FaultOrigin, Planner};
+use super::until::{ActiveFault, Awaited, end_of};
+use super::{FaultOrigin, Planner, Sign};
 use crate::parameters::Parameters;
 use crate::run_plan;
-use crate::scenario::{Fault, FaultKind, Scenario, Target, Trigger, When};
+use crate::scenario::{Cue, Fault, FaultKind, Scenario, Target, Trigger, When};
 use crate::situations::{Situation, Watcher};
 use simulator::{FaultAction, NodeId, Ratio, Stream, Time};
 use std::collections::BTreeMap;
@@ -36,8 +36,10 @@ pub struct Triggers<'a> {
     planner: Planner<'a>,
     armed: Vec<Armed>,
     /// For each `[[fault]]`, the situation that ends it, if any.
-    until: Vec<Option<Situation>>,
+    until: Vec<Option<Awaited>>,
     lasting: Vec<ActiveFault>,
+    /// Decides how long faults outlast their `until`.
+    linger_stream: Stream,
     end: Time,
     /// The pending actions, ordered by time and then by draw order.
     coming: BTreeMap<(Time, u64), PendingAction>,
@@ -47,11 +49,12 @@ pub struct Triggers<'a> {
 #[derive(Clone)]
 struct Armed {
     fault: usize,
-    situation: Situation,
+    awaited: Awaited,
     trigger: Trigger,
     kind: FaultKind,
-    /// How many more times the trigger may fire.
-    left: u32,
+    /// How often the trigger has fired. At a cue about messages each kind has its own count, so that a frequent kind
+    /// does not use up the limit.
+    fired: BTreeMap<Option<&'static str>, u32>,
     stream: Stream,
 }
 
@@ -61,10 +64,10 @@ fn arm(faults: &[Fault], first: usize, seed: u64, planner: &Planner<'_>) -> Vec<
         let When::Reached(trigger) = of.when else { return None };
         Some(Armed {
             fault,
-            situation: Situation::from_name(trigger.situation)?,
+            awaited: Awaited::from_name(trigger.situation)?,
             trigger,
             kind: of.kind,
-            left: trigger.limit,
+            fired: BTreeMap::new(),
             stream: Stream::new(seed, "trigger", planner.find_stream(fault)),
         })
     };
@@ -78,17 +81,13 @@ impl<'a> Triggers<'a> {
         planner.plan.clear();
         planner.next_cut = FIRST_CUT;
         let armed = arm(&scenario.faults, 0, seed, &planner);
-        let until = |fault: &Fault| fault.until.and_then(Situation::from_name);
-        let until: Vec<Option<Situation>> = scenario.faults.iter().map(until).collect();
-        let wanted = armed.iter().map(|armed| armed.situation);
-        wanted
-            .chain(until.iter().copied().flatten())
-            .for_each(|situation| watcher.want(situation));
+        let until = |fault: &Fault| fault.until.and_then(Awaited::from_name);
         let mut triggers = Self {
             planner,
             armed,
-            until,
+            until: scenario.faults.iter().map(until).collect(),
             lasting: Vec::new(),
+            linger_stream: Stream::new(seed, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             coming: BTreeMap::new(),
             drawn: 0,
@@ -102,7 +101,32 @@ impl<'a> Triggers<'a> {
             triggers.planner.numbered(number, fault, seed, triggers.end);
             triggers.take_planned(number, None);
         }
+        triggers.subscribe(watcher);
         triggers
+    }
+
+    fn list_awaited(&self) -> impl Iterator<Item = Awaited> {
+        let starts = self.armed.iter().map(|armed| armed.awaited);
+        starts.chain(self.until.iter().copied().flatten())
+    }
+
+    fn subscribe(&self, watcher: &mut Watcher) {
+        let situations = self.list_awaited().filter_map(Awaited::situation);
+        situations.for_each(|situation| watcher.want(situation));
+    }
+
+    /// Returns the cues that faults wait for.
+    pub(crate) fn list_cues(&self) -> Vec<Cue> {
+        self.list_awaited().filter_map(Awaited::cue).collect()
+    }
+
+    /// Returns the name of the situation or cue that set off an action, if one did.
+    pub(crate) fn name_cause(&self, action: &PendingAction) -> Option<&'static str> {
+        let armed = self.armed.iter().find(|armed| armed.fault == action.fault);
+        let cue = armed
+            .filter(|_| action.origin.is_some())
+            .and_then(|armed| armed.awaited.cue());
+        action.situation.map(Situation::name).or_else(|| cue.map(Cue::name))
     }
 
     /// Moves the planner's actions for `fault` into the pending queue.
@@ -128,7 +152,8 @@ impl<'a> Triggers<'a> {
             armed.stream = Stream::new(seed, "trigger", self.planner.find_stream(armed.fault));
         }
         self.armed.extend(arm(faults, first, seed, &self.planner));
-        self.armed.iter().for_each(|armed| watcher.want(armed.situation));
+        self.linger_stream = Stream::new(seed, "linger", 0);
+        self.subscribe(watcher);
         for (number, fault) in (first..).zip(faults) {
             self.planner.numbered(number, fault, seed, self.end);
             self.take_planned(number, None);
@@ -156,6 +181,7 @@ impl<'a> Triggers<'a> {
             armed: Vec::new(),
             until: Vec::new(),
             lasting: Vec::new(),
+            linger_stream: Stream::new(0, "linger", 0),
             end: Time(scenario.time.chaos_ns),
             coming: strikes.enumerate().map(strike).collect(),
             drawn: 0,
@@ -164,31 +190,46 @@ impl<'a> Triggers<'a> {
 
     /// Handles a situation being reached. `node` is the node on which it was observed, if any.
     pub fn reached(&mut self, now: Time, situation: Situation, node: Option<u32>) {
-        self.end_until(now, situation);
+        self.react(now, Awaited::Situation(situation), node, None);
+    }
+
+    /// Handles an occurrence of a cue.
+    pub(crate) fn take_sign(&mut self, now: Time, sign: Sign) {
+        self.react(now, Awaited::Cue(sign.cue), Some(sign.node.0.into()), sign.kind);
+    }
+
+    /// Ends and starts the faults that wait for `awaited`. `message` is the kind of message that it is about, if any.
+    fn react(&mut self, now: Time, awaited: Awaited, node: Option<u32>, message: Option<&'static str>) {
+        self.end_until(now, awaited);
         for number in 0..self.armed.len() {
             let armed = &mut self.armed[number];
-            if armed.situation != situation {
+            if armed.awaited != awaited {
                 continue;
             }
             let often = Ratio::from_ppm(armed.trigger.probability_ppm);
-            if armed.left == 0 || !armed.stream.chance(often) {
+            let fired = armed.fired.entry(message).or_insert(0);
+            if *fired >= armed.trigger.limit || !armed.stream.chance(often) {
                 continue;
             }
-            armed.left -= 1;
+            *fired += 1;
             let at = now + {
                 let after = armed.trigger.after;
                 simulator::Duration(armed.stream.range(after.min_ns, after.max_ns))
             };
-            let kind = match (armed.kind.target(), node) {
+            let mut kind = match (armed.kind.target(), node) {
                 (Some(Target::Observed), Some(node)) => armed.kind.aimed(Target::Node(node)),
                 _ => armed.kind,
             };
+            // A hold that names no kind takes that of its cue. It acts on arrival, so it is in time for that message.
+            if let FaultKind::Hold { message: held, .. } = &mut kind {
+                *held = held.or(message);
+            }
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             self.planner.origin = Some(armed.fault);
             self.planner.strike(at, &kind, self.end);
             std::mem::swap(&mut self.planner.stream, &mut armed.stream);
             let fault = armed.fault;
-            self.take_planned(fault, Some(situation));
+            self.take_planned(fault, awaited.situation());
         }
     }
 
@@ -225,21 +266,33 @@ impl<'a> Triggers<'a> {
         }
     }
 
-    /// Ends the active faults that last until `situation`.
-    fn end_until(&mut self, now: Time, situation: Situation) {
+    /// Ends the active faults that last until `awaited`, now or when they have lingered.
+    fn end_until(&mut self, now: Time, awaited: Awaited) {
         self.lasting
             .retain(|lasting| lasting.over.is_none_or(|over| over > now));
-        let ended = self.lasting.extract_if(.., |lasting| lasting.until == situation);
-        for ActiveFault { fault, end, .. } in ended {
+        let ended = self.lasting.extract_if(.., |lasting| lasting.until == awaited);
+        for ActiveFault { fault, end, over, .. } in ended {
+            let mut at = now;
+            if let Some(linger) = self.planner.extras[fault].linger {
+                at += simulator::Duration(self.linger_stream.range(linger.min_ns, linger.max_ns));
+                let planned = self.coming.iter().find(|(_, strike)| strike.action == end);
+                // `for` is the limit.
+                if over
+                    .or(planned.map(|((due, _), _)| *due))
+                    .is_some_and(|over| over <= at)
+                {
+                    continue;
+                }
+            }
             self.coming.retain(|_, strike| strike.action != end);
             let strike = PendingAction {
                 action: end,
                 fault,
                 origin: None,
-                situation: Some(situation),
+                situation: awaited.situation(),
                 after: 0,
             };
-            self.coming.insert((now, self.drawn), strike);
+            self.coming.insert((at, self.drawn), strike);
             self.drawn += 1;
         }
     }

@@ -2,15 +2,44 @@
 //!
 //! This module describes active faults and the actions that end them. `trigger` decides when to end them.
 
+use crate::scenario::Cue;
 use crate::situations::Situation;
 use simulator::{Duration, FaultAction, NodeId, Target, Time};
+
+/// What starts or ends a fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Awaited {
+    Situation(Situation),
+    Cue(Cue),
+}
+
+impl Awaited {
+    pub(super) fn from_name(name: &'static str) -> Option<Self> {
+        let situation = Situation::from_name(name).map(Self::Situation);
+        situation.or_else(|| Cue::from_name(name).map(Self::Cue))
+    }
+
+    pub(super) fn situation(self) -> Option<Situation> {
+        match self {
+            Self::Situation(situation) => Some(situation),
+            Self::Cue(_) => None,
+        }
+    }
+
+    pub(super) fn cue(self) -> Option<Cue> {
+        match self {
+            Self::Situation(_) => None,
+            Self::Cue(cue) => Some(cue),
+        }
+    }
+}
 
 /// An injected fault that is waiting for a situation to end it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct ActiveFault {
     /// The index of its `[[fault]]` in the scenario.
     pub fault: usize,
-    pub until: Situation,
+    pub until: Awaited,
     /// The action that ends the fault.
     pub end: FaultAction,
     /// When the fault expires on its own, or `None` if the plan ends it.

@@ -7,13 +7,16 @@
 mod allowance;
 mod assumed;
 mod branch;
+mod cues;
 mod deviation;
 mod fork;
+mod growth;
 mod handlers;
 mod judgement;
 mod node_report;
 mod phases;
 mod prepare;
+mod refusals;
 mod report;
 mod runner;
 mod watch;
@@ -27,7 +30,7 @@ pub use handlers::{Handler, list_handlers};
 pub use report::RunReport;
 pub use runner::register;
 
-use crate::nemesis::{self, Triggers};
+use crate::nemesis::{self, CueWatcher, Triggers};
 use crate::panics;
 use crate::parameters::Parameters;
 use crate::recovery::RecoveryProgress;
@@ -317,6 +320,8 @@ struct Run<'a, S: System> {
     own_properties: Vec<NamedProperty<S::Process>>,
     watcher: Watcher,
     triggers: Triggers<'a>,
+    /// Present if a fault waits for a cue.
+    cues: Option<CueWatcher>,
     /// An explicit run plan that overrides the seed.
     run_plan: Option<&'a RunPlan>,
     phase: Phase,
@@ -362,9 +367,12 @@ impl<S: System> Run<'_, S> {
         }
         let seen = self.seen();
         if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
+            failure = self.find_refusal_with_effect();
+        }
+        if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
             let judgement = Judgement::of(scenario.workload.model, &seen);
             judgement.tell(&mut self.world);
-            failure = judgement.failure().map(Box::new);
+            failure = judgement.failure().map(|failure| self.mention_refusals(failure));
         }
         if let Some(failure) = failure.as_deref_mut() {
             self.add_breaches(failure);
@@ -398,6 +406,7 @@ impl<S: System> Run<'_, S> {
                 .collect(),
             watcher: self.watcher.clone(),
             triggers: self.triggers.clone(),
+            cues: self.cues.clone(),
             run_plan: self.run_plan,
             phase: self.phase.clone(),
             origins: self.origins.clone(),

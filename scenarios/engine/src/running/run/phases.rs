@@ -5,7 +5,6 @@ use super::{Branch, Checked, Phase, Recovering, Run};
 use crate::recovery::{self, BACK_WITHIN, LossChooser, Milestone, RecoveryProgress};
 use crate::scenario::PermanentLoss;
 use crate::setup;
-use crate::situations::Situation;
 use crate::system::{Cluster, Survivors, System};
 use crate::verdict::Failure;
 use crate::workloads::WorldOf;
@@ -41,7 +40,7 @@ impl<S: System> Run<'_, S> {
             if let Some(step) = self.world.step_until(until) {
                 self.stepped(&step)?;
                 if may_recover(&step) && self.look() {
-                    return self.at_rest();
+                    return self.finish();
                 }
                 continue;
             }
@@ -54,7 +53,7 @@ impl<S: System> Run<'_, S> {
                 }
                 // The last obstacle may have cleared in a step after which nobody looks, such as a node's timer.
                 if self.look() {
-                    return self.at_rest();
+                    return self.finish();
                 }
                 if self.recovering().0.progress.next_deadline() != (milestone, deadline) {
                     continue;
@@ -68,6 +67,12 @@ impl<S: System> Run<'_, S> {
                 None => recovery::why_not(system, world, lost, scenario, missed),
             }));
         }
+    }
+
+    /// Makes the checks that need a cluster which has recovered.
+    fn finish(&mut self) -> Checked {
+        self.at_rest()?;
+        self.wait_for_bounds()
     }
 
     /// Borrows the recovery state together with the world.
@@ -110,6 +115,7 @@ impl<S: System> Run<'_, S> {
         let allowance = self.system.catch_up(&Survivors::of(&self.world, &nobody), &cluster);
         let struck = self.world.applied().len();
         let fallen: Vec<NodeId> = self.world.nodes().filter(|node| !self.world.is_up(*node)).collect();
+        self.world.watch_departures(false);
         self.world.heal();
         let retired = self.world.nodes().filter(|node| self.world.is_retired(*node));
         // The deadlines depend on the size that this seed drew, not on the list: its capsule must have the same ones.
@@ -171,6 +177,7 @@ impl<S: System> Run<'_, S> {
             let next = self.stop.map_or(until, |stop| stop.min(until));
             if let Some(step) = self.world.step_until(next) {
                 self.stepped(&step)?;
+                self.look_for_cues(&step);
                 self.strike(self.world.events_of_instant())?;
             } else if self.world.halted().is_some() || (next < until && self.is_paused()) {
                 return Ok(());
@@ -195,7 +202,7 @@ impl<S: System> Run<'_, S> {
                 return Ok(());
             };
             std::hint::cold_path();
-            let (when, fault) = (strike.situation.map(Situation::name), strike.fault);
+            let (when, fault) = (self.triggers.name_cause(&strike), strike.fault);
             self.world
                 .note(None, "trigger", || serde_json::json!({ "fault": fault, "when": when }));
             let action = self
@@ -213,6 +220,7 @@ impl<S: System> Run<'_, S> {
                 }
             }
             self.stepped(&step)?;
+            self.look_for_cues(&step);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::allowance::Allowance;
 use super::{LINEARIZABLE, Phase, Run, RunInputs, RunOptions, Steering};
-use crate::nemesis::{self, Triggers};
+use crate::nemesis::{self, CueWatcher, Triggers};
 use crate::parameters::Parameters;
 use crate::scenario::{Flip, Flips, Scenario};
 use crate::setup::{self, WorldInputs};
@@ -42,7 +42,7 @@ pub(super) fn prepared<'a, S: System>(
         trace: options.trace,
         digest: options.digest,
     };
-    let world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
+    let mut world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
     let info = system::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
     watcher.wait_for(gated.into_iter().flat_map(PlantedBug::gate));
@@ -53,10 +53,13 @@ pub(super) fn prepared<'a, S: System>(
         None => Triggers::new(scenario, draw, seed, &mut watcher),
         Some(run_plan) => Triggers::given(scenario, draw, run_plan.afterwards()),
     };
+    let cues = CueWatcher::new(triggers.list_cues(), draw.all_nodes());
+    world.watch_departures(cues.is_some());
     let never = scenario.expect.never.iter();
     let never = never.filter_map(|name| Situation::from_name(name));
     watcher.forbid(never, scenario.expect.never_from_ns);
-    let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE);
+    // The online check cannot take back an operation that turns out to be refused.
+    let online = scenario.expect.online && is_listed(scenario, LINEARIZABLE) && !scenario.strictness().is_refusal_final;
     let cluster = Cluster {
         flips: setup::flips(scenario, run_plan),
         bug,
@@ -73,6 +76,7 @@ pub(super) fn prepared<'a, S: System>(
         properties: properties(system, (scenario, draw), setup::flips(scenario, run_plan)),
         watcher,
         triggers,
+        cues,
         run_plan,
         phase: Phase::Faults,
         stop: None,

@@ -129,6 +129,7 @@ impl<S: System> Run<'_, S> {
                 return verdict.or_else(|violation| self.violated(&violation));
             }
             StepKind::Restarted => self.restarted(node),
+            StepKind::Synced { .. } if self.scenario.strictness().is_wipe_said_once => self.world.forget_wipe(node),
             StepKind::Paused => self.watcher.paused(node.index()),
             StepKind::Resumed => self.watcher.resumed(node.index()),
             _ => {}

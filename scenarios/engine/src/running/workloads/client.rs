@@ -3,7 +3,7 @@
 //! One operation is in flight at a time. The client tries one node after another with the same sequence number, until
 //! it gets a reply or times out. After a timeout the outcome stays *unknown*, and the client continues with a new
 //! process ID, as in Jepsen. A refusal does not prove that the operation has no effect, because a copy of the request
-//! may still be in flight.
+//! may still be in flight. Only that of a first attempt over a connection does, and a client may take it as final.
 //!
 //! After the faults end, each client enters the *serve* phase: it exercises its share of the objects and never gives
 //! up.
@@ -64,10 +64,19 @@ pub struct OperationRecord {
     pub applied: Option<u64>,
 }
 
+impl OperationRecord {
+    /// Returns whether the client took a refusal as final. The operation has then failed, and must have no effect.
+    pub fn is_refused(&self) -> bool {
+        matches!(self.returned, Some((_, Reply::NotLeader { .. } | Reply::Refused)))
+    }
+}
+
 /// A simulated client and its history.
 #[derive(Clone, Debug)]
 pub struct Client {
     work: ClientConfig,
+    /// Whether the refusal of a first attempt ends an operation of the fault phase.
+    pub(super) is_refusal_final: bool,
     /// The node to send requests to.
     node: NodeId,
     /// The round-robin position, which ignores redirects.
@@ -106,6 +115,7 @@ struct Current {
     answers: u16,
     /// The number of attempts that got no response.
     timeouts: u32,
+    attempts: u32,
 }
 
 /// The maximum number of refusals handled per attempt, including stale duplicates. Further ones are ignored.
@@ -131,7 +141,10 @@ impl Client {
         if self.current.is_none() || answer.sequence != self.sequence {
             return; // late, or a second copy
         }
+        let is_first = |current: &Current| current.attempts == 1 && current.give_up.is_some();
+        let is_final = self.is_refusal_final && self.current.as_ref().is_some_and(is_first);
         match answer.reply {
+            reply @ (Reply::NotLeader { .. } | Reply::Refused) if is_final => self.refused(reply, ctx),
             // A flood of duplicates must not postpone the next attempt forever.
             Reply::NotLeader { .. } | Reply::Refused
                 if self
@@ -174,6 +187,7 @@ impl Client {
     pub fn new(work: ClientConfig) -> Self {
         Self {
             work,
+            is_refusal_final: false,
             node: NodeId(0),
             tour: 0,
             session: 0,
@@ -300,6 +314,7 @@ impl Client {
             redirects: 0,
             answers: 0,
             timeouts: 0,
+            attempts: 0,
         });
         self.attempt(ctx);
     }
@@ -309,6 +324,7 @@ impl Client {
         let current = self.current.as_mut().expect("an operation is in flight");
         current.unanswered = true;
         current.answers = 0;
+        current.attempts = current.attempts.saturating_add(1);
         let operation = current.operation.clone();
         let attempt = Attempt {
             session: self.session,
@@ -349,6 +365,28 @@ impl Client {
         self.follow_up = self.work.script.answered(&current.operation, &reply, draws);
         self.history.push(OperationRecord {
             applied,
+            end: Some(end),
+            ..self.record(&current, Some((ctx.now(), reply)))
+        });
+        self.pause(ctx);
+    }
+
+    /// Ends an operation whose only attempt was refused. The next one goes where a retry would have gone.
+    fn refused<S: System>(&mut self, reply: Reply, ctx: &mut ActorContext<'_, '_, S>) {
+        let current = self.current.take().expect("an operation is in flight");
+        let process = self.process.into();
+        let end = ctx.tell(|| Return {
+            process,
+            reply: json(&reply),
+        });
+        // Former leaders may name each other for a long time, so every few operations the client picks a node itself.
+        let follows = !self.sequence.is_multiple_of(u64::from(HINTS) + 1);
+        match reply {
+            _ if self.work.sticky => {}
+            Reply::NotLeader { leader: Some(leader) } if follows => self.node = NodeId(leader),
+            _ => self.next_node(ctx),
+        }
+        self.history.push(OperationRecord {
             end: Some(end),
             ..self.record(&current, Some((ctx.now(), reply)))
         });

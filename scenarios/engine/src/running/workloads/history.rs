@@ -53,6 +53,11 @@ impl EffectIndexes {
         }
     }
 
+    /// Returns the index at which an operation changed the state, if it is known to have.
+    pub(crate) fn find_update(&self, record: &OperationRecord) -> Option<u64> {
+        self.index(record.command).filter(|_| !is_query(&record.operation))
+    }
+
     fn index(&self, (session, sequence): (u32, u64)) -> Option<u64> {
         let index = *self.indexes.get(session as usize)?.get(sequence as usize)?;
         (index > 0).then_some(index)
@@ -82,8 +87,9 @@ impl ClientHistory {
     }
 }
 
-/// Builds a history from recorded operations, which may be in any order.
+/// Builds a history from recorded operations, which may be in any order. Those that were refused are left out.
 pub fn history(mut recorded: Vec<&OperationRecord>, effects: &EffectIndexes) -> ClientHistory {
+    recorded.retain(|operation| !operation.is_refused());
     recorded.sort_by_key(|operation| (operation.call, operation.process));
     let mut history = History::new();
     history.set_clock(Clock::Nanoseconds);

@@ -153,6 +153,14 @@ impl<S: System> Actor<S> {
         Self { system, part }
     }
 
+    /// Says whether a client takes the refusal of a first attempt as final.
+    pub(crate) fn with_final_refusals(mut self, is_final: bool) -> Self {
+        if let ActorKind::Client(client) = &mut self.part {
+            client.is_refusal_final = is_final;
+        }
+        self
+    }
+
     /// Creates an operator for a cluster with `founders` founding members.
     pub fn operator_of(system: &'static S, orders: OperatorConfig, founders: u16) -> Self {
         let part = ActorKind::Operator(RandomOperator::new(orders, founders));

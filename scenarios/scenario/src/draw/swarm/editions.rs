@@ -9,7 +9,22 @@ use crate::format::{Assumptions, DataLoss, Scenario, Setting, Swarm, log};
 use crate::parameters::Parameters;
 
 /// The classes that came with edition 2. A swarm of edition 1 draws one only if it lists it.
-const OF_THE_SECOND: &[&str] = &[];
+const OF_THE_SECOND: &[&str] = &[
+    "past-restart",
+    "past-leader",
+    "past-exchange",
+    "past-transfer",
+    "past-snapshot",
+    "past-members",
+    "mid-exchange",
+    "unaware-leader",
+    "lease-restart",
+    "lease-transfer",
+    "after-wipe",
+    "after-rot",
+    "cue-ambush",
+    "final-refusals",
+];
 
 /// What a system must have for a class to be of use.
 #[derive(Clone, Copy)]
@@ -23,13 +38,19 @@ enum Need {
 /// The classes with a need. As for a feature, a system is taken to obey an operator's command if it can reach the
 /// situation that follows from it.
 const NEEDS: &[(&[&str], Need)] = &[
-    (&["membership", "joint"], Need::Situation("joint-configuration")),
-    (&["transfer", "handover"], Need::Situation("transfer-started")),
+    (
+        &["membership", "joint", "past-members"],
+        Need::Situation("joint-configuration"),
+    ),
+    (
+        &["transfer", "handover", "past-transfer", "lease-transfer"],
+        Need::Situation("transfer-started"),
+    ),
     (&["tail"], Need::Situation("tail-inherited")),
     (&["vote", "duel"], Need::Situation("vote-granted")),
     (&["sync"], Need::Situation("between-append-and-sync")),
     (&["lease"], Need::Situation("lease-half-spent")),
-    (&["snapshot"], Need::Situation("snapshot-being-sent")),
+    (&["snapshot", "past-snapshot"], Need::Situation("snapshot-being-sent")),
     (&["new-leader", "short-reigns"], Need::Situation("leader-elected")),
     (
         &["truncation", "fresh-write", "tail-rot"],
@@ -39,9 +60,9 @@ const NEEDS: &[(&[&str], Need)] = &[
     (&["upgrade"], Need::Setting(&log::PRE_VOTE)),
     (&["codec"], Need::Setting(&log::CODEC)),
     (&["disk-lie"], Need::Loss(&[DataLoss::Lie])),
-    (&["disk-rot", "tail-rot"], Need::Loss(&[DataLoss::Rot])),
+    (&["disk-rot", "tail-rot", "after-rot"], Need::Loss(&[DataLoss::Rot])),
     (&["disk-misdirect"], Need::Loss(&[DataLoss::Misdirect])),
-    (&["wipe"], Need::Loss(&[DataLoss::Wipe])),
+    (&["wipe", "after-wipe"], Need::Loss(&[DataLoss::Wipe])),
 ];
 
 impl Class {

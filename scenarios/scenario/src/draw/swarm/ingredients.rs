@@ -19,17 +19,20 @@ pub struct Ingredient {
 }
 
 /// Ingredients that have little or no effect without another one.
-const NEEDS: [(&[&str], &str); 8] = [
+const NEEDS: &[(&[&str], &str)] = &[
     (
         &["snapshot", "snapshot_tail lowered", "snapshot_chunk lowered"],
         "snapshot_threshold raised",
     ),
     (&["quiesce on"], "load light"),
-    (&["lease"], "lease on"),
-    (&["lease"], "clock-offset"),
+    (&["lease", "lease-restart", "lease-transfer"], "lease on"),
+    (&["lease", "lease-restart", "lease-transfer"], "clock-offset"),
     // A second leader does harm only if some clients stay with it.
-    (&["lease", "duel"], "clients sticky"),
-    (&["lease"], "mix reads"),
+    (
+        &["lease", "duel", "unaware-leader", "lease-restart", "lease-transfer"],
+        "clients sticky",
+    ),
+    (&["lease", "lease-transfer"], "mix reads"),
     (&["handover"], "transfers ordered"),
     // What happened to a disk shows only when its node restarts.
     (
@@ -83,7 +86,7 @@ pub fn choose<'a>(all: &'a [Ingredient], swarm: &Swarm, seed: u64, added: &[usiz
             }
         }
     }
-    for (dependents, needed) in NEEDS {
+    for &(dependents, needed) in NEEDS {
         if has_any(&chosen, dependents)
             && let Some(needed) = all.iter().find(|one| one.name == needed)
         {

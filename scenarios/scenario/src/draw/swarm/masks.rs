@@ -27,10 +27,11 @@ pub(super) struct SwarmMask {
 /// not shift existing draws.
 pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, late: &mut Draws) -> SwarmMask {
     let has = |class: &str| on.contains(&class);
+    let needs_lease = has("lease-restart") || has("lease-transfer");
     let mask = SwarmMask {
         many: draws.flag(),
         // Stepped, frozen or freely drifting clocks violate any drift bound that a lease could assume.
-        lease: draws.flag() && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
+        lease: (draws.flag() || needs_lease) && !has("clock-step") && !has("clock-drift") && !has("clock-freeze"),
         lease_ppm: late.of(&LEASE_PPM),
         scales: None,
     };
@@ -55,7 +56,9 @@ pub(super) fn apply(scenario: &mut Scenario, on: &[&str], draws: &mut Draws, lat
 
 fn cluster(scenario: &mut Scenario, on: &[&str], mask: SwarmMask, draws: &mut Draws) {
     let cluster = &mut scenario.cluster;
-    let has_changes = ["membership", "joint"].iter().any(|class| on.contains(class));
+    let has_changes = ["membership", "joint", "past-members"]
+        .iter()
+        .any(|class| on.contains(class));
     let may_replace = on.contains(&"wipe") && draws.flag();
     // Include even sizes and single-node clusters.
     let nodes = draws.of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]);

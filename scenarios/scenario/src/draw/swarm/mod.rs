@@ -143,10 +143,11 @@ fn fit_delays(drawn: &mut Scenario, given: &Scenario, swarm: &Swarm) {
 fn overridden(mut drawn: Scenario, swarm: &Swarm, seed: u64) -> Result<Scenario, ScenarioError> {
     keep_check_quorum(&mut drawn, &swarm.overrides);
     // Some classes wait for situations that this system never reaches, which the parser would reject.
-    let situations = drawn.known.situations;
-    drawn.retain_faults(
-        |_, fault| !matches!(fault.when, When::Reached(trigger) if !situations.contains(&trigger.situation)),
-    );
+    let known = drawn.known;
+    drawn
+        .retain_faults(|_, fault| !matches!(fault.when, When::Reached(trigger) if !known.can_await(trigger.situation)));
+    // A drawn `workload.refusals` yields to clients that may be given datagrams.
+    drawn.settings.strictness.is_refusal_final &= !is_set(swarm, "network.clients");
     // A drawn fault may always start after the fault phase, which the parser would reject. Clamp its earliest start to
     // the last instant of the phase.
     let last = drawn.time.chaos_ns - 1;
@@ -193,6 +194,11 @@ fn draw(scenario: &Scenario, swarm: &Swarm, seed: u64, added: &[usize]) -> Scena
         !apart.nodes.is_empty()
     });
     within::protect_leases(&mut drawn);
+    if scenario.swarm_edition() > 1 {
+        drawn.settings.strictness.is_growth_bounded = true;
+        // With a large `share`, there can be more faults than a file may have.
+        drawn.retain_faults(|index, _| index < format::MAX_FAULTS);
+    }
     // The classes have read these keys of `[swarm]`, which the drawn scenario does not have.
     drawn.settings.is_swarm_unbounded = false;
     drawn.settings.swarm_edition = 1;

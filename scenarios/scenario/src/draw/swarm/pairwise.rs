@@ -10,7 +10,15 @@ use crate::features::{self, CHANGES, Feature};
 use crate::format::{Choice, MAX_NODES, Mix, Model, OrderMix, PermanentLoss, Scenario, SettingValue, Swarm, When, log};
 
 /// The classes that act only on a minority of the voters.
-const DESTRUCTIVE: [&str; 5] = ["wipe", "disk-lie", "disk-rot", "disk-misdirect", "tail-rot"];
+const DESTRUCTIVE: &[&str] = &[
+    "wipe",
+    "disk-lie",
+    "disk-rot",
+    "disk-misdirect",
+    "tail-rot",
+    "after-wipe",
+    "after-rot",
+];
 
 pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[usize]) {
     let known = scenario.known;
@@ -44,11 +52,11 @@ pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[u
     }
     let names: Vec<&str> = chosen.iter().map(|one| one.name.as_str()).collect();
     apply_classes(scenario, &names, draws.mask, seed);
-    if let Some(operator) = scenario.operator.as_mut().filter(|_| has_any(&chosen, &DESTRUCTIVE)) {
+    if let Some(operator) = scenario.operator.as_mut().filter(|_| has_any(&chosen, DESTRUCTIVE)) {
         operator.min_voters = operator.min_voters.max(scenario.cluster.nodes.smallest().min(3));
     }
     scenario.retain_faults(|_, fault| match fault.when {
-        When::Reached(trigger) => known.situations.contains(&trigger.situation),
+        When::Reached(trigger) => known.can_await(trigger.situation),
         When::At { .. } | When::Every(_) => true,
     });
 }

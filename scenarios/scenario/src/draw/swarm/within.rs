@@ -56,7 +56,8 @@ pub(super) fn withdraw_idle_triggers(drawn: &mut Scenario) {
     if has_log && !situations.iter().any(|name| OF_A_LOG.contains(name)) {
         return;
     }
-    let is_idle = |fault: &Fault| matches!(fault.when, When::Reached(on) if !situations.contains(&on.situation));
+    let known = drawn.known;
+    let is_idle = |fault: &Fault| matches!(fault.when, When::Reached(on) if !known.can_await(on.situation));
     while let Some(index) = drawn.faults.iter().position(is_idle) {
         drawn.withdraw_fault(index);
     }

@@ -19,7 +19,7 @@ use super::spec::{
     Budget, Clock, Cluster, Damage, Disk, DurationRange, Expect, Mix, Model, Network, PermanentLoss, Scenario, Swarm,
     Timing, Verdict, Workload,
 };
-use super::{KnownNames, MAX_FAULTS, Result, SCHEMA, feasible, links, node_overrides, setting};
+use super::{KnownNames, MAX_FAULTS, Result, SCHEMA, feasible, links, node_overrides, setting, strictness};
 use document::{SourceMark, TomlNode, TomlTable, TomlValue};
 use section::{Section, is_kebab_case, unknown_word, wrong_type};
 use squall_base::names::RECOVERS;
@@ -121,6 +121,7 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
     let of_swarm = top.child("swarm", "swarm.", "[swarm]")?;
     scenario.settings.is_swarm_unbounded = of_swarm.flag("beyond_assumptions", false)?;
     scenario.settings.swarm_edition = of_swarm.count("edition", 1, 1..=2)?;
+    scenario.settings.strictness = strictness::read(&top, &scenario.network)?;
     for (index, extras) in extras.into_iter().enumerate() {
         scenario.set_extras(index, extras);
     }
@@ -220,7 +221,16 @@ fn network(section: Section<'_>, known: &KnownNames) -> Result<Network> {
 
 fn disk(section: Section<'_>) -> Result<Disk> {
     section.only(&[
-        "sync", "slow", "slow_max", "lost", "torn", "reorder", "error", "rot_age", "distrust",
+        "sync",
+        "slow",
+        "slow_max",
+        "lost",
+        "torn",
+        "reorder",
+        "error",
+        "rot_age",
+        "distrust",
+        "wipe_notice",
     ])?;
     let sync = section.durations("sync", millis(0, 1), 0..=10 * SECOND)?;
     let disk = Disk {
@@ -274,6 +284,7 @@ fn workload(section: Section<'_>, known: &KnownNames) -> Result<Workload> {
         "operations",
         "value_bytes",
         "sticky",
+        "refusals",
     ])?;
     let served: Vec<(&'static str, Model)> = known.models.iter().map(|model| (model.name(), *model)).collect();
     let model = section.word("model", known.models[0], &served)?;
@@ -451,6 +462,7 @@ fn expect(section: Section<'_>, faults: &[Fault], known: &KnownNames) -> Result<
         "never_from",
         "verdict",
         "online",
+        "bounded",
     ])?;
     let strikes = faults.iter().filter_map(|fault| match fault.when {
         When::At { ns } => Some(ns),

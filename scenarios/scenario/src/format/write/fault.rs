@@ -32,6 +32,9 @@ pub(in crate::format) fn write_fault(out: &mut Writer<'_>, fault: &Fault, extras
     if let Some(situation) = fault.until {
         out.text("until", situation);
     }
+    if let Some(linger) = extras.linger {
+        out.durations("linger", linger);
+    }
     if let Some(stream) = extras.stream {
         out.raw("stream", stream);
     }

@@ -8,6 +8,7 @@ use super::quantity::{DURATION, Family, RATIO, SIZE, format, format_range};
 use super::rate::Expected;
 use super::read::{CLIENT_LINKS, DAMAGES, MODELS, PERMANENT_LOSSES, VERDICTS};
 use super::spec::{Choice, DurationRange, Operator, Order, Scenario, ScriptedOrder, Timing};
+use super::strictness::{REFUSALS, WIPE_NOTICES};
 use super::{OFF, SCHEMA, derived, setting};
 use fault::write_fault;
 use std::fmt::{Display, Write};
@@ -88,6 +89,9 @@ impl Scenario {
         }
         out.text("verdict", word(&VERDICTS, &self.expect.verdict));
         out.raw("online", self.expect.online);
+        if self.strictness().is_growth_bounded || out.has_list("bounded") {
+            out.raw("bounded", self.strictness().is_growth_bounded);
+        }
         out.text
     }
 
@@ -162,6 +166,9 @@ impl Scenario {
         out.ratio("error", disk.error_ppm);
         out.duration("rot_age", disk.rot_age_ns);
         out.raw("distrust", disk.distrust);
+        if self.strictness().is_wipe_said_once || out.has_list("wipe_notice") {
+            out.text("wipe_notice", word(&WIPE_NOTICES, &self.strictness().is_wipe_said_once));
+        }
         out.section("[budget]");
         out.text("damage", word(&DAMAGES, &self.budget.damage));
         out.section("[clock]");
@@ -193,6 +200,9 @@ impl Scenario {
             out.choice("value_bytes", &workload.value_bytes, size);
         }
         out.choice("sticky", &workload.sticky, bool::to_string);
+        if self.strictness().is_refusal_final || out.has_list("refusals") {
+            out.text("refusals", word(&REFUSALS, &self.strictness().is_refusal_final));
+        }
     }
 }
 
@@ -277,6 +287,12 @@ impl<'a> Writer<'a> {
             Some(setting) => format!("[{}]", setting.options.join(", ")),
             None => value.to_string(),
         }
+    }
+
+    /// Returns whether a key of the current section has a list. It must be written even if it starts with the default.
+    fn has_list(&self, key: &str) -> bool {
+        let mut paths = self.alternatives.iter().map(|list| &list.path);
+        paths.any(|path| path.strip_prefix(&self.prefix) == Some(key))
     }
 
     /// Writes a table of weights in one line.

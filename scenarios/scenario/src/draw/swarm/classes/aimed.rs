@@ -176,7 +176,7 @@ pub(super) const AMBUSH: Class = Class {
 };
 
 /// A crash after which the node is back before the messages in flight have arrived.
-fn bounce(scales: Scales) -> FaultKind {
+pub(super) fn bounce(scales: Scales) -> FaultKind {
     FaultKind::Crash {
         target: Target::Observed,
         lasts: around(scales.round_trip / 16),
@@ -184,7 +184,7 @@ fn bounce(scales: Scales) -> FaultKind {
     }
 }
 
-fn any_fault(scales: Scales, draws: &mut Draws) -> FaultKind {
+pub(super) fn any_fault(scales: Scales, draws: &mut Draws) -> FaultKind {
     let target = draws.of(&[Target::Observed, Target::Observed, Target::Leader]);
     let (lasts, clients) = (scales.any(draws), false);
     draws.of(&[

@@ -3,9 +3,12 @@
 //! This module holds the list, the original classes and shared helpers. The remaining classes are in submodules.
 
 mod aimed;
+mod cued;
 mod disk;
 mod network;
+mod outlived;
 mod process;
+mod turns;
 
 use super::draws::Draws;
 use super::scales::around;
@@ -337,6 +340,20 @@ pub const CLASSES: &[Class] = &[
     aimed::FRESH_WRITE,
     aimed::TAIL_ROT,
     aimed::AMBUSH,
+    outlived::PAST_RESTART,
+    outlived::PAST_LEADER,
+    outlived::PAST_EXCHANGE,
+    outlived::PAST_TRANSFER,
+    outlived::PAST_SNAPSHOT,
+    outlived::PAST_MEMBERS,
+    turns::MID_EXCHANGE,
+    turns::UNAWARE_LEADER,
+    turns::LEASE_RESTART,
+    turns::LEASE_TRANSFER,
+    turns::AFTER_WIPE,
+    turns::AFTER_ROT,
+    turns::CUE_AMBUSH,
+    turns::FINAL_REFUSALS,
 ];
 
 /// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling them by

@@ -42,9 +42,9 @@ pub(in crate::format) fn kind_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The keys common to all kinds.
-const OF_ALL: [&str; 7] = {
+const OF_ALL: [&str; 8] = {
     let [when, probability, after, limit] = when::OF_TRIGGERS;
-    [when, probability, after, limit, "fires", "until", "stream"]
+    [when, probability, after, limit, "fires", "until", "linger", "stream"]
 };
 
 /// Reads the fault at the 0-based `index`.
@@ -104,6 +104,7 @@ fn read_extras(section: &Section<'_>, kind: &FaultKind, cluster: &Cluster) -> Re
     if kind.has_extra_max_down() {
         extras.max_down = optional("max_down", 1..=MAX_NODES)?;
     }
+    extras.linger = when::linger(section, kind)?;
     extras.stream = optional("stream", 0..=9_999)?;
     Ok(extras)
 }

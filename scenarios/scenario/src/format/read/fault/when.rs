@@ -5,8 +5,8 @@ use crate::format::fault::{FaultKind, Trigger, When};
 use crate::format::feasible::{in_time, soon};
 use crate::format::read::section::{Section, unknown_word};
 use crate::format::read::{HOUR, MILLISECOND, WHOLE, duration, millis};
-use crate::format::spec::Timing;
-use crate::format::{KnownNames, Result};
+use crate::format::spec::{DurationRange, Timing};
+use crate::format::{Cue, KnownNames, Result};
 use squall_base::program;
 
 /// The keys of a fault that waits for a situation; every kind has them.
@@ -82,7 +82,6 @@ fn reached(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<T
     let Some((word, mark)) = section.text("when", "\"leader-elected\"")? else {
         unreachable!("`when` is there: its caller looked");
     };
-    let situation = known.situations.iter().copied().find(|known| *known == word);
     let after = section.durations("after", millis(0, 0), 0..=HOUR)?;
     if after.min_ns >= time.chaos_ns {
         let after_ns = after.min_ns;
@@ -97,7 +96,8 @@ fn reached(section: &Section<'_>, time: &Timing, known: &KnownNames) -> Result<T
         ));
     }
     Ok(Trigger {
-        situation: situation.ok_or_else(|| unknown_word(mark, &section.path("when"), word, known.situations))?,
+        situation: find_awaited(word, known)
+            .map_err(|names| unknown_word(mark, &section.path("when"), word, &names))?,
         probability_ppm: section.ratio("probability", WHOLE, 1..=WHOLE)?,
         after,
         limit: section.count("limit", 10, 1..=100_000)?,
@@ -123,7 +123,30 @@ pub(crate) fn until(section: &Section<'_>, kind: &FaultKind, known: &KnownNames)
     let Some((word, mark)) = section.text("until", "\"leader-elected\"")? else {
         return Ok(None);
     };
-    let situation = known.situations.iter().copied().find(|known| *known == word);
-    let situation = situation.ok_or_else(|| unknown_word(mark, &section.path("until"), word, known.situations))?;
-    Ok(Some(situation))
+    let awaited = find_awaited(word, known).map_err(|names| unknown_word(mark, &section.path("until"), word, &names));
+    awaited.map(Some)
+}
+
+/// Reads how long a fault outlasts its `until`, if that is given.
+pub(crate) fn linger(section: &Section<'_>, kind: &FaultKind) -> Result<Option<DurationRange>> {
+    let read = || section.durations("linger", millis(0, 0), 0..=HOUR);
+    let linger = kind.may_end_early().then(read).transpose()?;
+    match (section.get("linger"), section.get("until")) {
+        (None, _) => Ok(None),
+        (Some(_), Some(_)) => Ok(linger),
+        (Some(node), None) => Err(ReadError::unfit(
+            node.mark,
+            format!("`{}` belongs to `until`, which is not given", section.path("linger")),
+            "write `until` with a situation, or leave `linger` out",
+        )),
+    }
+}
+
+/// Returns the situation or cue called `word`, or else the names among which it was probably meant to be.
+fn find_awaited(word: &str, known: &KnownNames) -> std::result::Result<&'static str, Vec<&'static str>> {
+    let mut names = known.situations.to_vec();
+    if word.contains(':') && !names.contains(&word) {
+        names = Cue::list(known).map(Cue::name).collect();
+    }
+    names.iter().copied().find(|name| *name == word).ok_or(names)
 }

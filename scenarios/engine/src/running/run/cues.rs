@@ -1,0 +1,40 @@
+//! Shows each step of the fault phase to the watcher of cues, and hands what it finds to the triggers.
+
+use super::Run;
+use crate::system::System;
+use simulator::{Process, Step, StepKind};
+
+impl<S: System> Run<'_, S> {
+    #[inline(always)]
+    pub(super) fn look_for_cues(&mut self, step: &Step) {
+        if self.cues.is_some() {
+            self.pass_on_cues(step);
+        }
+    }
+
+    #[inline(never)]
+    fn pass_on_cues(&mut self, step: &Step) {
+        let Some(cues) = &mut self.cues else { return };
+        cues.find_catches(|id| self.world.is_effective(id));
+        match (step.kind, step.node) {
+            (StepKind::Restarted, Some(node)) => cues.note_restart(node, self.world.broken_promises(node)),
+            (StepKind::Held { id }, Some(node)) => cues.note_hold(id, node),
+            (StepKind::Released { id }, _) => cues.note_release(id),
+            _ => {}
+        }
+        if let Some(node) = step.node {
+            // A system tells its role and epoch through its process, its status or its log, whichever it has.
+            let status = self.statuses[node.index()];
+            let is_primary = self.world.process(node).is_some_and(Process::is_primary);
+            let leads = is_primary || status.is_some_and(|status| status.is_primary == Some(true));
+            let epoch = status.map_or(0, |status| status.epoch);
+            cues.note_standing(node, leads, epoch.max(self.watcher.term_of(node.index())));
+        }
+        for departure in self.world.take_departures() {
+            cues.note_departure(departure);
+        }
+        for sign in cues.take() {
+            self.triggers.take_sign(step.time, sign);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The keys that ask more of a system than a scenario does by default. Users can write `Workload`, `Disk` and `Expect`
+//! as literals, so these are kept in the scenario's [`Settings`](super::Settings).
+
+use super::error::ReadError;
+use super::read::section::Section;
+use super::{Network, Result, Scenario};
+
+pub(super) const REFUSALS: [(&str, bool); 2] = [("retried", false), ("final", true)];
+pub(super) const WIPE_NOTICES: [(&str, bool); 2] = [("every-boot", false), ("once", true)];
+
+/// What a scenario asks beyond the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Strictness {
+    /// `workload.refusals`: a client gives up an operation whose only attempt is refused, and it must have no effect.
+    pub is_refusal_final: bool,
+    /// `disk.wipe_notice`: a node is told of a wipe only until its first successful sync.
+    pub is_wipe_said_once: bool,
+    /// `expect.bounded`: after recovery, logs and disks must shrink to what the system's settings promise.
+    pub is_growth_bounded: bool,
+}
+
+impl Scenario {
+    /// Returns what the scenario asks beyond the default.
+    #[doc(hidden)]
+    pub fn strictness(&self) -> Strictness {
+        self.settings.strictness
+    }
+}
+
+pub(super) fn read(top: &Section<'_>, network: &Network) -> Result<Strictness> {
+    let workload = top.child("workload", "workload.", "[workload]")?;
+    let disk = top.child("disk", "disk.", "[disk]")?;
+    let strictness = Strictness {
+        is_refusal_final: workload.word("refusals", false, &REFUSALS)?,
+        is_wipe_said_once: disk.word("wipe_notice", false, &WIPE_NOTICES)?,
+        is_growth_bounded: top.child("expect", "expect.", "[expect]")?.flag("bounded", false)?,
+    };
+    if strictness.is_refusal_final && !network.client_connections {
+        return Err(ReadError::unfit(
+            workload.mark_of(&["refusals"]),
+            "`workload.refusals` is \"final\", but clients send datagrams, and a copy of a refused one may yet take effect",
+            "set `network.clients` to \"connections\", or remove `refusals`",
+        ));
+    }
+    Ok(strictness)
+}

@@ -1,0 +1,38 @@
+//! What a harness needs beyond steps and faults: the messages that set out, the size of a disk, and the operator's word
+//! about a wipe. None of it is an event, so none of it enters the digest or the trace.
+
+use super::World;
+use crate::client::ClientOf;
+use crate::disk::Disk;
+use crate::id::NodeId;
+use crate::process::Process;
+use crate::step::Departure;
+
+impl<P: Process, C: ClientOf<P>> World<P, C> {
+    /// Starts or stops collecting messages for [`take_departures`](Self::take_departures).
+    pub fn watch_departures(&mut self, is_on: bool) {
+        self.kernel.departures = is_on.then(Vec::new);
+    }
+
+    /// Returns the messages between nodes that have set out since the last call, in order.
+    pub fn take_departures(&mut self) -> impl Iterator<Item = Departure> {
+        self.kernel.departures.iter_mut().flat_map(|all| all.drain(..))
+    }
+
+    /// Returns the durable bytes of all of a node's files, without what it has discarded.
+    pub fn count_stored_bytes(&self, node: NodeId) -> u64 {
+        let state = &self.kernel.nodes[node.index()];
+        let others = state.files.ids().filter_map(|file| state.files.get(file));
+        others.chain([&state.disk]).map(Disk::count_kept).sum()
+    }
+
+    /// Returns what [`Context::wiped`](crate::Context::wiped) says on this node.
+    pub fn is_wiped(&self, node: NodeId) -> bool {
+        self.kernel.nodes[node.index()].wiped
+    }
+
+    /// Makes [`Context::wiped`](crate::Context::wiped) false on this node until its disk is wiped again.
+    pub fn forget_wipe(&mut self, node: NodeId) {
+        self.kernel.nodes[node.index()].wiped = false;
+    }
+}

@@ -1,0 +1,88 @@
+//! The swarms of edition 2, which every system gets.
+
+use super::assumptions::write;
+use squall::capsule::Capsule;
+use squall::run::{RunOptions, run};
+use squall::scenario::{Cue, FOR_ANY_SYSTEM, Scenario, When, parse};
+use squall::swarm::{self, CLASSES, ingredients};
+use squall_generators::alarms::register_systems;
+
+/// Returns the two generic swarms for each of our systems.
+fn list_swarms() -> Vec<Scenario> {
+    let swarms = FOR_ANY_SYSTEM.iter().filter(|(_, text)| text.contains("[swarm]"));
+    let read =
+        |(name, text): &(&str, &str)| register_systems().map(|system| parse(name, text, &[], &system.known).unwrap());
+    swarms.flat_map(read).collect()
+}
+
+fn draw(scenario: &Scenario, seed: u64) -> Scenario {
+    swarm::resolve(scenario, seed).unwrap().into_owned()
+}
+
+#[test]
+fn what_a_seed_draws_can_be_written_and_read_again() {
+    let mut swarms = list_swarms();
+    assert_eq!(swarms.len(), 6);
+    swarms.push(write("raft-kv", "[swarm]\nedition = 2\nshare = \"100%\"", &[]));
+    for scenario in swarms {
+        assert_eq!(
+            parse("again", &scenario.to_toml(), &[], &scenario.known).as_ref(),
+            Ok(&scenario)
+        );
+        for seed in 0..15 {
+            let drawn = draw(&scenario, seed);
+            let again = parse("again", &drawn.to_toml(), &[], &drawn.known);
+            assert_eq!(again, Ok(drawn), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn a_system_that_is_not_raft_gets_cues_and_nothing_that_only_raft_has() {
+    for scenario in list_swarms().iter().filter(|swarm| swarm.known.system != "raft-kv") {
+        let mut cues = 0;
+        for drawn in (0..60).map(|seed| draw(scenario, seed)) {
+            assert_eq!((drawn.operator, drawn.cluster.spares.largest()), (None, 0));
+            for fault in &drawn.faults {
+                let kind = fault.kind.name();
+                assert!(!["upgrade", "wipe", "disk-rot", "disk-lie"].contains(&kind), "{kind}");
+                let When::Reached(trigger) = fault.when else { continue };
+                let is_cue = Cue::from_name(trigger.situation).is_some();
+                assert!(is_cue || drawn.known.situations.contains(&trigger.situation));
+                cues += u32::from(is_cue);
+            }
+        }
+        assert!(cues > 30, "{cues}");
+    }
+}
+
+#[test]
+fn only_the_second_edition_draws_its_classes_unasked() {
+    for edition in [1, 2] {
+        let scenario = write(
+            "raft-kv",
+            &format!("[swarm]\npairwise = true\nedition = {edition}"),
+            &[],
+        );
+        let all = ingredients::all(&scenario, scenario.swarm.as_ref().unwrap());
+        for class in CLASSES.iter().filter(|class| class.edition() == 2) {
+            let is_drawn = all.iter().any(|one| one.name == class.name);
+            assert_eq!(is_drawn, edition == 2, "{}", class.name);
+        }
+    }
+}
+
+#[test]
+fn each_new_class_passes_and_its_capsule_is_the_same_run() {
+    for (seed, class) in (0..).zip(CLASSES.iter().filter(|class| class.edition() == 2)) {
+        let sections = format!(
+            "[time]\nchaos = \"1500ms\"\n[swarm]\nedition = 2\nshare = \"100%\"\nclasses = [\"{}\"]",
+            class.name
+        );
+        let scenario = write("raft-kv", &sections, &[("cluster.nodes", "3")]);
+        let report = run(&scenario, seed, RunOptions::default());
+        assert_eq!(report.failure, None, "{}", class.name);
+        let capsule = Capsule::of_seed("mine", &scenario, seed, None).unwrap();
+        assert_eq!(capsule.outcome.end, report.end.0, "{}", class.name);
+    }
+}
