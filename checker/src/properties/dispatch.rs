@@ -257,15 +257,6 @@ impl Properties {
         index_order::booted(&self.ghost, step, snapshot, entries)?;
         let survivor = committed_immutable::survivor(&self.ghost, step).filter(|_| !damaged);
 
-        // A sole voter may lead while it writes its term. If a crash comes first, nobody can tell that it has led.
-        let known = self.ghost.nodes().map(|(id, node)| match id == step.node {
-            true => node.durable.term.max(hard_state.term),
-            false => node.durable.term.max(node.term),
-        });
-        let known = known.max().unwrap_or_default();
-        if self.election_safety.forget_after(known) {
-            self.log_matching.forget_after(known);
-        }
         if damaged {
             self.ghost.forfeit(step.node);
         }

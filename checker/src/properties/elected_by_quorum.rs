@@ -2,8 +2,8 @@
 //!
 //! A vote counts once it has been sent or made durable, including the winner's own. The check runs at the election
 //! itself, so it catches a vote that was counted twice or belongs to a different term even if no second leader results.
-//! A sole voter asks nobody, and may lead while it writes its vote. If it shows that term to another node too early,
-//! `election-safety` or `log-matching` notices after a crash.
+//! A sole voter asks nobody, and may lead while it writes its vote. `election-safety` notices if it wins that term
+//! again after a crash.
 
 use super::PropertyInfo;
 use super::ghost::Ghost;

@@ -2,8 +2,7 @@
 //!
 //! The winner of every term is kept for the whole run, so a second leader is caught even if the first is long gone. A
 //! candidate always campaigns in a term it has just entered, so one node winning the same term twice is also a
-//! violation, unless a crash undid the first win before its disk or any other node had that term. `legal-roles` checks
-//! whether a node may win from its previous role.
+//! violation. `legal-roles` checks whether a node may win from its previous role.
 
 use std::collections::BTreeMap;
 
@@ -23,11 +22,6 @@ pub struct ElectionSafety {
 }
 
 impl ElectionSafety {
-    /// Forgets the wins of the terms after `term`, which have left no trace. Returns whether there were any.
-    pub fn forget_after(&mut self, term: u64) -> bool {
-        !self.winners.split_off(&term.saturating_add(1)).is_empty()
-    }
-
     /// Records that the node became leader of `term`, and checks that the term was not won before.
     pub fn won(&mut self, step: Step, term: u64) -> PropertyResult {
         let Some(first) = self.winners.insert(term, step.node) else {

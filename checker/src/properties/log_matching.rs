@@ -36,13 +36,6 @@ impl LogMatching {
         self.latest.push(mark);
     }
 
-    /// Forgets the entries of the terms after `term`, which no log holds any more.
-    pub fn forget_after(&mut self, term: u64) {
-        self.older.retain(|(_, held), _| *held <= term);
-        let lost = self.latest.iter_mut().filter(|latest| latest.term > term);
-        lost.for_each(|latest| *latest = LogPosition { term: 0, chain: 0 });
-    }
-
     /// Checks an entry about to be added at `index` to either of the node's logs. `index` must be at most one above the
     /// highest seen so far.
     pub fn appended(&mut self, ghost: &Ghost, step: Step, index: u64, mark: LogPosition) -> PropertyResult {

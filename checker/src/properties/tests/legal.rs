@@ -6,7 +6,7 @@ mod leaders;
 mod membership;
 
 use super::broken::committed;
-use super::{EntryMark, Feed, Observation, Properties, Role, applied, booted, durable, entry, role, timed, vote};
+use super::{Feed, Observation, Properties, Role, applied, booted, durable, entry, role, timed, vote};
 
 #[test]
 fn a_leader_of_an_old_term_may_learn_late_that_its_entry_is_committed() {
@@ -196,26 +196,6 @@ fn a_cluster_of_one_elects_and_commits_alone() {
 }
 
 #[test]
-fn a_sole_voter_leads_while_it_writes_its_term_and_a_crash_undoes_that_unless_others_know() {
-    for is_known in [false, true] {
-        let mut feed = timed(Feed::new(1));
-        feed.elect(0, 1, &[]);
-        feed.ok(0, Observation::Appended(entry(1, 1)));
-        feed.ok(1, booted(u64::from(is_known), None, 0, &[]));
-        feed.ok(0, Observation::Crashed);
-        feed.ok(0, booted(0, None, 0, &[]));
-        feed.stand(0, 1);
-        if is_known {
-            feed.breaks(0, role(Role::Leader, 1), "election-safety/term-won-twice");
-        } else {
-            feed.ok(0, role(Role::Leader, 1));
-            feed.store(
-                0,
-                EntryMark {
-                    digest: 7,
-                    ..entry(1, 1)
-                },
-            );
-        }
-    }
+fn a_sole_voter_may_lead_while_it_writes_its_vote() {
+    timed(Feed::new(1)).elect(0, 1, &[]);
 }

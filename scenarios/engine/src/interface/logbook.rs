@@ -85,6 +85,10 @@ pub struct Logbook {
     durable_last: u64,
     /// The place in `notes` of a `Dropped` whose entries may still be appended again.
     dropped: Option<usize>,
+    /// With a durable log, which holds messages back, the latest durable term.
+    durable_term: Option<u64>,
+    /// The place in `notes` of a sole voter's win. They wait from there on, since a crash would undo it without trace.
+    hidden: Option<usize>,
     /// The indexes of the snapshots that have replaced the whole log, and are not durable yet.
     replaced: BTreeSet<u64>,
     /// The configurations in the log and the snapshot, by index, and the active one.
@@ -186,6 +190,8 @@ impl Logbook {
             durable_last: log.last(),
             log,
             dropped: None,
+            durable_term: None,
+            hidden: None,
             replaced: BTreeSet::new(),
             configurations: BTreeMap::new(),
             members: Members::default(),
@@ -198,6 +204,18 @@ impl Logbook {
     pub(crate) fn with_founders(mut self, count: u16) -> Self {
         self.members.voters = (0..count.into()).collect();
         self
+    }
+
+    /// Makes the win of a sole voter count only once its term is durable, it commits, or it is revealed.
+    pub(crate) fn hiding_lone_wins(mut self) -> Self {
+        self.durable_term = Some(self.term);
+        self
+    }
+
+    /// Records that other nodes could learn of this node's leadership now. A [durable log](crate::kit::DurableLog)
+    /// otherwise reports a sole voter's win only with its durable term, its first commit or its first message.
+    pub fn reveal_win(&mut self) {
+        self.hidden = None;
     }
 
     /// Returns the node's current role.
@@ -253,6 +271,10 @@ impl Logbook {
             self.note(Observation::Term { term });
         }
         if is_entered || role != self.role {
+            let is_early = role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
+            if is_early && self.members.has_quorum(|voter| voter == u32::from(ctx.id().0)) {
+                self.hidden.get_or_insert(self.notes.len());
+            }
             self.note(Observation::Role { role, term });
             let role = match role {
                 Role::Follower | Role::Learner => TracedRole::Follower,
@@ -425,6 +447,7 @@ impl Logbook {
     pub fn committed<P: Process>(&mut self, index: u64, ctx: &mut Context<'_, P>) {
         if index != self.commit && (index > 0 || self.commit > self.start()) {
             let was = std::mem::replace(&mut self.commit, index);
+            self.reveal_win();
             self.note(Observation::Committed { index });
             ctx.tell(|| Commit { index, was });
         }
@@ -481,6 +504,8 @@ impl Logbook {
     /// Records that a sync has covered this write and all earlier ones.
     pub fn durable(&mut self, written: LogWrite) {
         if let Some((term, voted_for)) = written.hard {
+            self.durable_term = self.durable_term.map(|_| term);
+            self.hidden = self.hidden.filter(|_| term < self.term);
             self.note(Observation::DurableHardState { term, voted_for });
         }
         if let Some(LogMark { index, term }) = written.installed {
@@ -505,7 +530,8 @@ impl Logbook {
     /// Returns the reporter's first error. The remaining observations are discarded.
     pub fn tell<T: Reporter>(&mut self, tell: &mut T) -> Result<(), T::Stop> {
         self.dropped = None;
-        self.notes.drain(..).try_for_each(|note| match &note {
+        let due = self.hidden.as_mut().map_or(self.notes.len(), std::mem::take);
+        self.notes.drain(..due).try_for_each(|note| match &note {
             Note::Plain(observation) => tell.observation(observation),
             Note::Dropped(tail) => match tail.front() {
                 Some(first) => tell.observation(&Observation::Truncated { from: first.index }),

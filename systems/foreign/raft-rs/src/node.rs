@@ -66,7 +66,7 @@ impl Process for Server {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let mut server = Self {
             config: config.clone(),
-            raft: RawNode::new(&raft, storage, &logger).expect("the settings are valid"),
+            raft: kit::require(RawNode::new(&raft, storage, &logger), "the library cannot start"),
             log,
             service: Service::new(&config.kit, ctx),
             members: ConfState::default(),

@@ -26,7 +26,8 @@ impl Server {
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
             self.report_role(ctx);
-            // 1. Messages that need not wait.
+            // 1. Messages that need not wait. A sole voter's would show its win to any learner (raft-rs-1).
+            self.log.book.reveal_win();
             let messages = self.address(ready.take_messages());
             self.log.send(messages, ctx);
             // 2., 4. and 5. A leader's snapshot, new entries and the hard state.
@@ -133,7 +134,7 @@ impl Server {
         if members::is_change(entry) {
             if !(entry.data.is_empty() && self.has(Mutant::EmptyEntriesSkipped)) {
                 let change: ConfChangeV2 = decoded(&entry.data);
-                self.members = self.raft.apply_conf_change(&change).expect("the leader has checked it");
+                self.members = kit::require(self.raft.apply_conf_change(&change), "the members cannot change");
                 answer = (!change.context.is_empty()).then(|| (kit::decode(&change.context), Reply::Done));
             }
         } else if !entry.data.is_empty() {

@@ -53,7 +53,9 @@ impl<P: Storable, T> DurableLog<P, T> {
             commit: hard.commit,
         };
         let log = Self {
-            book: Logbook::new(found, ctx).with_founders(options.founders),
+            book: Logbook::new(found, ctx)
+                .with_founders(options.founders)
+                .hiding_lone_wins(),
             journal,
             staged: Vec::new(),
             reports: Vec::new(),
@@ -124,6 +126,7 @@ impl<P: Storable, T> DurableLog<P, T> {
     /// Sends messages that need not wait, and reports the votes among them.
     pub fn send(&mut self, messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
         for (to, message) in messages {
+            self.book.reveal_win();
             if let Some(vote) = P::find_vote(&message) {
                 let (term, candidate) = match vote {
                     Vote::Requested(term) => (term, ctx.id().0.into()),

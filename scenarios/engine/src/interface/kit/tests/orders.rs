@@ -120,3 +120,40 @@ fn a_call_out_of_order_is_named() {
         assert!(panic.downcast_ref::<String>().unwrap().ends_with(remedy), "{remedy}");
     }
 }
+
+#[test]
+fn the_win_of_a_sole_voter_counts_once_it_could_outlast_a_crash() {
+    fn win(log: &mut DurableLog<Node, u8>, ctx: &mut Context<'_, Node>) {
+        let voters = vec![0];
+        log.book.acts_under(
+            0,
+            &Members {
+                voters,
+                ..Members::default()
+            },
+            ctx,
+        );
+        log.book.set_role(Role::Leader, 1, Some(0), ctx);
+        log.stage(
+            Change::new(Some(HardState::new(1, Some(NodeId(0)), 0)), None, vec![at(1, 1)]),
+            ctx,
+        );
+    }
+    let scripts: [Script; 4] = [
+        |node, ctx| win(&mut node.log, ctx),
+        |node, ctx| {
+            win(&mut node.log, ctx);
+            node.log.flush(Vec::new(), 0, ctx);
+        },
+        |node, ctx| {
+            win(&mut node.log, ctx);
+            node.log.book.committed(1, ctx);
+        },
+        |node, ctx| {
+            win(&mut node.log, ctx);
+            node.log.send(vec![(NodeId(1), Response::new(1, Reply::Done, 0))], ctx);
+        },
+    ];
+    let is_told = scripts.map(|script| observe(&mut run(None, script)).contains("Role Appended"));
+    assert_eq!(is_told, [false, true, true, true]);
+}
