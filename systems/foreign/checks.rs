@@ -26,19 +26,29 @@ pub fn assert_repeats(scenario: &Scenario, seeds: Range<u64>) {
     }
 }
 
-/// Asserts that some seed of some scenario finds each planted bug, except for those that are `slow` to find.
+/// Asserts that some seed of some scenario finds each planted bug but the `slow` ones, and words it well.
 pub fn assert_bugs_are_found(system: &Info, scenarios: &[Scenario], seeds: Range<u64>, slow: &[&str]) {
     for bug in system.bugs.iter().filter(|bug| !slow.contains(&bug.id)) {
         let options = RunOptions {
             bug: Some(bug),
             ..RunOptions::default()
         };
-        let fails = |seed| {
+        let fail = |seed| {
             scenarios
                 .iter()
-                .any(|scenario| guarded(scenario, seed, options).failure.is_some())
+                .find_map(|scenario| guarded(scenario, seed, options).failure)
         };
-        assert!(seeds.clone().any(fails), "{} is not found", bug.id);
+        let failure = seeds
+            .clone()
+            .find_map(fail)
+            .unwrap_or_else(|| panic!("{} is not found", bug.id));
+        // A panic in a library, whose folder has a version, is in the library's words.
+        let flaws = squall::wording::find_flaws(&failure.message);
+        assert!(
+            flaws.is_empty() || failure.signature.contains("-0."),
+            "{}: {flaws:?}",
+            bug.id
+        );
     }
 }
 

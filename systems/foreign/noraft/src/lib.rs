@@ -26,7 +26,10 @@ impl System for NoraftKv {
         inspect(service), logbook(book), members(book),
         properties("legal-roles", "configuration-of-log", "quorum-overlap"),
         assumptions,
-        bugs(SentBeforeSync, AnsweredBeforeCommit, ReadOnLeadersWord, SnapshotWithoutSessions; Mutant::PLANTED),
+        bugs(
+            SentBeforeSync, TermForgotten, OwnEntriesForgotten, SnapshotNotWritten, AnsweredBeforeCommit,
+            ReadOnLeadersWord, SnapshotWithoutSessions; Mutant::PLANTED
+        ),
     }
 
     fn name(&self) -> &'static str {
@@ -74,11 +77,8 @@ kit::settings! {
 }
 
 squall::planted_bugs! {
-    /// A mistake in driving this library, or in its records on disk. The other usual ones are planted in the kit.
+    /// A mistake in driving this library in particular. The usual ones are the kit's.
     pub enum Mutant {
-        TermForgotten = "term-forgotten", "term and vote are not written", breaks "monotonic-term";
-        OwnEntriesForgotten = "own-entries-forgotten", "a leader sends its entries and does not write them", breaks "committed-immutable";
-        SnapshotNotWritten = "snapshot-not-written", "a leader's snapshot is installed and not written", breaks "committed-immutable";
         AppliedWhenAppended = "applied-when-appended", "log entries are applied, committed or not", breaks "apply-order";
         CommandsByIndex = "commands-by-index", "a command is looked up by the index of its entry alone, without the term", breaks "state-machine-safety";
         AppliedAsShown = "applied-as-shown", "applying starts at the last applied entry, as in the loop that the documentation shows", breaks "apply-order";

@@ -6,7 +6,7 @@ use super::message::Message;
 use super::{Mutant, Settings};
 use noraft::Message::{AppendEntriesCall, AppendEntriesReply};
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
-use squall::kit::{Journal, Options, Request, Response, Service};
+use squall::kit::{Journal, Mistake, Options, Request, Response, Service, require};
 use squall::logbook::{LogWrite, Logbook, RecoveredState};
 use squall::prelude::*;
 use std::collections::{BTreeMap, VecDeque};
@@ -178,7 +178,7 @@ impl Server {
         if self.settings.ignores_disruption && filters && self.raft.could_be_disruptive_request_vote(call) {
             return;
         }
-        self.raft.handle_message(call).expect("it is of a valid Raft execution");
+        require(self.raft.handle_message(call), "the message is of no valid execution");
         if let Some(entries) = message.entries {
             entries.unpack(&mut self.commands);
             self.heard.insert(call.from(), message.round);
@@ -231,7 +231,8 @@ impl Server {
     /// Executes the actions in the library's order: writes first, then sends.
     fn act(&mut self, installed: Option<Snapshot>, ctx: &mut Ctx<'_>) {
         let (mut saved, mut written, mut outbox) = (Saved::default(), LogWrite::default(), Vec::new());
-        saved.snapshot = installed.filter(|_| !self.has(Mutant::SnapshotNotWritten));
+        let makes = |mistake| self.options.mistake == Some(mistake);
+        saved.snapshot = installed.filter(|_| !makes(Mistake::SnapshotNotWritten));
         written.installed = saved.snapshot.as_ref().map(|snapshot| snapshot.last);
         let applied = LogIndex::new(self.service.applied());
         for action in std::mem::take(self.raft.actions_mut()) {
@@ -247,11 +248,11 @@ impl Server {
                 }
                 Action::SaveCurrentTerm | Action::SaveVotedFor => {
                     let (term, vote) = (self.raft.current_term().get(), self.raft.voted_for());
-                    saved.hard = (!self.has(Mutant::TermForgotten)).then(|| (term, vote.map(noraft::NodeId::get)));
+                    saved.hard = (!makes(Mistake::TermForgotten)).then(|| (term, vote.map(noraft::NodeId::get)));
                     written.hard = Some((term, None));
                 }
                 Action::AppendLogEntries(entries) => {
-                    let is_forgotten = self.is_primary() && self.has(Mutant::OwnEntriesForgotten);
+                    let is_forgotten = self.is_primary() && makes(Mistake::OwnEntriesForgotten);
                     saved.entries = (!is_forgotten).then(|| Entries::pack(&entries, &self.commands));
                     written.entries = marks(&entries, &self.commands);
                 }

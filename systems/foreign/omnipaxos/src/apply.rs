@@ -41,7 +41,7 @@ impl Server {
         let Command { session, sequence, .. } = *command;
         // Session and sequence number identify a command.
         let content = (u64::from(session) << 48 | sequence).to_le_bytes();
-        self.service.decide(&content, vec![command.clone()]);
+        self.service.decide_named(&content, command.clone());
         if let Some(reply) = self.service.execute(command) {
             self.service.answer(Attempt { session, sequence }, reply, ctx);
         }
@@ -50,7 +50,8 @@ impl Server {
     fn stop(&mut self, sign: StopSign, ctx: &mut Ctx<'_>) {
         let by = sign.metadata.expect("it names the operator's request");
         let (session, sequence) = kit::decode(&by);
-        self.service.decide(&by, Vec::new());
+        let name = format!("the stop sign that command {sequence} of session {session} asked for");
+        self.service.decide_named(&by, name);
         self.service.answer(Attempt { session, sequence }, Reply::Done, ctx);
         self.begin(Checkpoint {
             members: sign.next_config,

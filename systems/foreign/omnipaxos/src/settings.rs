@@ -88,6 +88,6 @@ impl ServerConfig {
     pub(super) fn instance(&self, members: &ClusterConfig, log: Log) -> Option<Paxos> {
         let build = || members.clone().build_for_server(self.paxos.clone(), log);
         let is_member = members.nodes.contains(&self.paxos.pid);
-        is_member.then(|| build().expect("the settings are valid"))
+        is_member.then(|| kit::require(build(), "the library refuses its settings"))
     }
 }

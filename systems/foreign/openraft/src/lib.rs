@@ -40,6 +40,7 @@ impl System for OpenraftKv {
         // this library's rule: a new leader also takes the commit index from a late message of its predecessor.
         properties("one-durable-vote"; except "election-safety", "commit-own-term"),
         assumptions,
+        bugs(SnapshotWithoutSessions, ReadOnLeadersWord, ReadBeforeApplied; Mutant::PLANTED),
     }
 
     fn name(&self) -> &'static str {
@@ -78,9 +79,5 @@ impl System for OpenraftKv {
     ) -> bool {
         let held = |server: &Server| observer::list_configurations(&server.host.stored.borrow());
         kit::can_lose(lost, all, commands, held)
-    }
-
-    fn bugs(&self) -> &'static [PlantedBug] {
-        Mutant::PLANTED
     }
 }

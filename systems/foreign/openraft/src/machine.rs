@@ -11,6 +11,7 @@ use openraft::alias::{SnapshotMetaOf, StoredMembershipOf};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, RaftSnapshotBuilder, SnapshotMeta, StoredMembership};
 use serde::{Deserialize, Serialize};
+use squall::kit::Mistake;
 use squall::prelude::{Reply, Store};
 use std::io;
 
@@ -68,9 +69,9 @@ impl RaftStateMachine<Types> for Host {
 
     async fn get_snapshot_builder(&mut self) -> Builder {
         let mut state = self.state.borrow().clone();
-        match self.config.mutant {
-            Some(Mutant::SnapshotWithoutSessions) => state.store.forget_sessions(),
-            Some(Mutant::SnapshotWithoutMembers) => state.members = StoredMembership::default(),
+        match (self.config.kit.mistake, self.config.mutant) {
+            (Some(Mistake::SnapshotWithoutSessions), _) => state.store.forget_sessions(),
+            (_, Some(Mutant::SnapshotWithoutMembers)) => state.members = StoredMembership::default(),
             _ => {}
         }
         Builder(self.clone(), state)

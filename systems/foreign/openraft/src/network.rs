@@ -15,6 +15,7 @@ use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{self, AppendEntriesRequest, StreamAppendResult, VoteRequest, VoteResponse};
 use openraft::{AsyncRuntime, EmptyNode};
 use serde::Serialize;
+use squall::kit::require;
 use squall::prelude::{NodeId, Payload};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -105,24 +106,24 @@ pub(crate) async fn receive(host: Host, raft: Raft, from: NodeId, Message { call
                 return;
             }
             let mut responses = pin!(raft.stream_append(stream::iter([request])));
-            Body::Appended(responses.next().await.expect(RUNS).expect(RUNS))
+            Body::Appended(require(responses.next().await.expect(RUNS), RUNS))
         }
         Body::Vote(request) => {
-            let response = raft.vote(request).await.expect(RUNS);
+            let response = require(raft.vote(request).await, RUNS);
             if response.vote_granted {
                 observer::vote_cast(&host, response.vote);
             }
             Body::Voted(response)
         }
-        Body::PreVote(request) => Body::Voted(raft.pre_vote(request).await.expect(RUNS)),
+        Body::PreVote(request) => Body::Voted(require(raft.pre_vote(request).await, RUNS)),
         Body::Snapshot(vote, state) => {
             if host.config.settings.probes_before_snapshot {
                 workarounds::probe_before_snapshot(&raft, vote, state.applied).await;
             }
             let response = raft.install_full_snapshot(vote, state.into_snapshot()).await;
-            Body::Installed(response.expect(RUNS).vote)
+            Body::Installed(require(response, RUNS).vote)
         }
-        Body::Transfer(request) => Body::Transferred(raft.handle_transfer_leader(request).await.expect(RUNS)),
+        Body::Transfer(request) => Body::Transferred(require(raft.handle_transfer_leader(request).await, RUNS)),
         response => {
             if let Some(caller) = host.calls.borrow_mut().waiting.remove(&call) {
                 _ = caller.send(response);

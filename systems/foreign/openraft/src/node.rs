@@ -10,7 +10,7 @@ use crate::settings::{Mutant, Settings};
 use crate::types::{Raft, Types};
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Config, RaftMetrics};
-use squall::kit::{Journal, Options, Request, Response};
+use squall::kit::{Journal, Options, Request, Response, require};
 use squall::prelude::*;
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -133,7 +133,7 @@ async fn start(host: Host, started: Rc<OnceCell<Raft>>) {
         host.clone(),
         host.clone(),
     );
-    let raft = raft.await.expect("the library cannot start from its storage");
+    let raft = require(raft.await, "the library cannot start from its storage");
     let raft = started.get_or_init(|| raft);
     if host.id == 0 {
         // After a restart "it will simply return an error and remain safe".

@@ -2,13 +2,12 @@
 
 use crate::host::Host;
 use crate::runtime::Runtime;
-use crate::settings::Mutant;
 use crate::types::{Proposal, Raft, Types};
 use crate::workarounds;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{AsyncRuntime, ChangeMembers, EmptyNode, LogIdOptionExt, ReadPolicy};
-use squall::kit::{Request, Response};
+use squall::kit::{Mistake, Request, Response};
 use squall::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,9 +61,9 @@ async fn read(host: &Host, raft: &Raft, operation: &Operation) -> Reply {
         "lease" => ReadPolicy::LeaseRead,
         _ => ReadPolicy::ReadIndex,
     };
-    let is_safe = match host.config.mutant {
-        Some(Mutant::ReadOnLeadersWord) => true,
-        Some(Mutant::ReadBeforeApplied) => raft.get_read_linearizer(policy).await.is_ok(),
+    let is_safe = match host.config.kit.mistake {
+        Some(Mistake::ReadOnLeadersWord) => true,
+        Some(Mistake::ReadBeforeApplied) => raft.get_read_linearizer(policy).await.is_ok(),
         _ => raft.ensure_linearizable(policy).await.is_ok(),
     };
     if !is_safe {

@@ -24,6 +24,6 @@ pub struct Proposal(pub Command);
 
 impl fmt::Display for Proposal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "command {} of session {}", self.0.sequence, self.0.session)
+        self.0.fmt(formatter)
     }
 }

@@ -24,7 +24,7 @@ impl System for QuepaxaKv {
         decided,
         assumptions,
         bugs(
-            SentBeforeSync,
+            SentBeforeSync, SnapshotNotWritten,
             AnsweredBeforeCommit = "answered-at-once",
             ReadOnLeadersWord = "reads-locally",
             SnapshotWithoutSessions;
@@ -61,6 +61,5 @@ squall::planted_bugs! {
         CommitsAppliedAgain = "commits-applied-again", "slots that are committed again after a restart are applied again", breaks "decided-agrees";
         EmptySlotsSkipped = "empty-slots-skipped", "slots without entries are not counted", breaks "decided-agrees";
         SnapshotAlwaysTaken = "snapshot-always-taken", "a peer's snapshot replaces the state though the library has refused it", breaks "decided-agrees";
-        SnapshotNotWritten = "snapshot-not-written", "a peer's snapshot is installed and not written", breaks "decided-agrees";
     }
 }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use quepaxa::{Action, Config, Entry, Input, Outbound, PersistId, ProposalId, Replica, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use squall::decided::Decided;
-use squall::kit::{self, Journal, Options, Request, Response, Service, State};
+use squall::kit::{self, Journal, Mistake, Options, Request, Response, Service, State, require};
 use squall::prelude::*;
 
 /// A message between servers.
@@ -48,6 +48,7 @@ enum Written {
 /// A server of the key-value service.
 pub struct Server {
     mutant: Option<Mutant>,
+    mistake: Option<Mistake>,
     replica: Replica,
     journal: Journal<Saved, Message, Written>,
     /// Requests wait under the library's proposal or read ID.
@@ -95,9 +96,10 @@ impl Process for Server {
         let seed: Vec<u8> = (0..4).flat_map(|_| ctx.random().to_le_bytes()).collect();
         let seed = seed.try_into().expect("it has 32 bytes");
         let settings = Config::new(*b"squall's cluster", quepaxa::NodeId(ctx.id().0.into()), members, seed);
-        let replica = Replica::new(settings, records, now(ctx)).expect("the settings and the records are sound");
+        let replica = require(Replica::new(settings, records, now(ctx)), "the library cannot start");
         let mut server = Self {
             mutant,
+            mistake: options.mistake,
             replica,
             journal,
             service: Service::new(&options, ctx),
@@ -114,7 +116,7 @@ impl Process for Server {
     }
 
     fn on_timer(&mut self, ctx: &mut Ctx<'_>) {
-        self.replica.handle_timeout(now(ctx)).expect("all actions were taken");
+        require(self.replica.handle_timeout(now(ctx)), "the library refuses a timeout");
         self.act(ctx);
     }
 
@@ -122,7 +124,7 @@ impl Process for Server {
         match message {
             Message::Library(bytes) => {
                 let input = Input::Message(bytes.into());
-                self.replica.handle(now(ctx), input).expect("all actions were taken");
+                require(self.replica.handle(now(ctx), input), "the library refuses a message");
             }
             Message::Fetch => {
                 let snapshot = self.snapshot.clone().map(Message::Snapshot);
@@ -132,7 +134,7 @@ impl Process for Server {
                 // "Store it durably before executing the checkpoint `Persist`": the checkpoint follows it in the same
                 // file.
                 if self.install(&snapshot, ctx) || self.has(Mutant::SnapshotAlwaysTaken) {
-                    if !self.has(Mutant::SnapshotNotWritten) {
+                    if self.mistake != Some(Mistake::SnapshotNotWritten) {
                         self.journal.append(&Saved::Snapshot(snapshot.clone()), ctx);
                     }
                     self.adopt(snapshot);
@@ -153,7 +155,7 @@ impl Process for Server {
                     self.replica.compact(now(ctx), last, core_state)
                 }
             };
-            done.expect("the library has asked for it");
+            require(done, "the library refuses a completed write");
             self.act(ctx);
         }
     }
@@ -167,7 +169,7 @@ impl Process for Server {
             Operation::Read { .. } => self.replica.read_barrier(now(ctx)),
             _ => self.replica.propose(now(ctx), kit::encode(&request.command()).into()),
         };
-        let id = id.expect("there are fewer clients than it takes proposals");
+        let id = require(id, "the library refuses a proposal");
         self.service.proposed(id, client, request, ctx);
         self.act(ctx);
     }
@@ -233,7 +235,7 @@ impl Server {
     fn install(&mut self, snapshot: &Snapshot, ctx: &Ctx<'_>) -> bool {
         let (last, core_state) = (Slot(snapshot.slots - 1), snapshot.core_state.clone().into());
         let is_news = self.replica.install_snapshot(now(ctx), last, core_state);
-        is_news.expect("a server of this service took it")
+        require(is_news, "the library refuses a snapshot")
     }
 
     fn adopt(&mut self, snapshot: Snapshot) {

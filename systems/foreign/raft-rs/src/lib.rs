@@ -31,7 +31,10 @@ impl System for RaftRs {
         logbook(log.book),
         members(log.book),
         // The README says why the other properties do not apply.
-        properties("one-durable-vote", "legal-roles", "quorum-overlap", "read-freshness", "leads-until-removed"),
+        properties(
+            "one-durable-vote", "elected-by-quorum", "legal-roles", "quorum-overlap", "read-freshness",
+            "leads-until-removed"
+        ),
         assumptions,
         bugs(; Mutant::PLANTED),
     }
