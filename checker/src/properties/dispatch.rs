@@ -64,7 +64,9 @@ impl Properties {
                 let verdict = self.one_durable_vote.cast(&self.ghost, step, term, candidate);
                 self.enabled.pass(verdict)?;
                 self.enabled
-                    .pass(self.election_restriction.voted(step, term, candidate))
+                    .pass(self.election_restriction.voted(step, term, candidate))?;
+                let ends = &self.election_restriction;
+                self.pass_or_defer(self.fit_after_loss.voted(&self.ghost, ends, step, term, candidate))
             }
             Observation::Committed { index } => self.committed_up_to(step, index),
             Observation::Applied { entry, state_hash } => self.applied(step, &entry, state_hash),
@@ -196,6 +198,7 @@ impl Properties {
                 Ok(())
             }
             Observation::TransferOrdered { term, member } => {
+                self.lease_promise.ordered(step, term);
                 let verdict = transfer_when_caught_up::ordered(&self.ghost, &self.leader_progress, step, term, member);
                 self.enabled.pass(verdict)
             }
@@ -210,7 +213,11 @@ impl Properties {
     /// Handles observations of leases, reads and sessions, which do not affect the log.
     fn check_client(&mut self, step: Step, observation: &Observation<'_>) -> PropertyResult {
         let verdict = match *observation {
-            Observation::LeaseHeld { until } => self.lease_disjointness.held(&self.ghost, step, until),
+            Observation::LeaseHeld { until } => {
+                self.enabled
+                    .pass(self.lease_disjointness.held(&self.ghost, step, until))?;
+                return self.pass_or_defer(self.lease_promise.held(&self.ghost, step, until));
+            }
             Observation::LeaseDropped => {
                 self.lease_disjointness.dropped(step);
                 Ok(())
@@ -257,6 +264,8 @@ impl Properties {
         index_order::booted(&self.ghost, step, snapshot, entries)?;
         let survivor = committed_immutable::survivor(&self.ghost, step).filter(|_| !damaged);
 
+        self.fit_after_loss
+            .boots(&self.ghost, step, snapshot + entries.len() as u64, damaged);
         if damaged {
             self.ghost.forfeit(step.node);
         }
@@ -264,6 +273,8 @@ impl Properties {
         self.read_freshness.restarted(step);
         self.no_disruption.restarted(step);
         self.bounded_catch_up.restarted(step);
+        self.proposal_outcome.restarted(step);
+        self.lease_promise.booted(step, hard_state.term);
         self.transfer_holds_writes.ended(step);
         self.ghost.boot(step.node, hard_state, snapshot, base);
         for entry in entries {
@@ -338,6 +349,7 @@ impl Properties {
             .pass(leader_append_only::truncated(&self.ghost, step, from))?;
         self.enabled
             .pass(committed_immutable::truncated(&self.ghost, step, from))?;
+        self.fit_after_loss.shortens(&self.ghost, step, from.saturating_sub(1));
         let node = self.ghost.node_mut(step.node);
         node.log.truncate(from);
         node.truncated_from = node.truncated_from.min(from);
@@ -404,9 +416,11 @@ impl Properties {
         if node.leads() && index > self.ghost.committed_last() {
             let verdict = self.quorum_overlap.committed(&self.ghost, step, index, under);
             self.enabled.pass(verdict)?;
+            self.pass_or_defer(self.committed_acknowledged.committed(&self.ghost, step, index))?;
         }
         self.ghost.commit(step.node, index, under);
-        Ok(())
+        let verdict = self.proposal_outcome.committed(&self.ghost, step);
+        self.pass_or_defer(verdict)
     }
 
     fn applied(&mut self, step: Step, entry: &EntryMark, state_hash: u64) -> PropertyResult {
@@ -438,6 +452,7 @@ impl Properties {
             return Ok(());
         }
         let mark = self.committed_mark(index);
+        self.fit_after_loss.shortens(&self.ghost, step, 0);
         self.ghost.install(step.node, index, mark);
         self.election_restriction.shortened(&self.ghost, step);
         self.configuration_of_log.changed(&self.ghost, step);

@@ -18,9 +18,9 @@ pub const INFO: PropertyInfo = PropertyInfo {
 
 /// The end of a log, ordered as in §5.4.1: by the term of the last entry, then by its index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-struct LogEnd {
-    term: u64,
-    index: u64,
+pub struct LogEnd {
+    pub term: u64,
+    pub index: u64,
 }
 
 impl LogEnd {
@@ -31,7 +31,7 @@ impl LogEnd {
         }
     }
 
-    fn describe(self) -> String {
+    pub fn describe(self) -> String {
         match self.index {
             0 => "was empty".to_owned(),
             index => format!("ended with entry {index} of term {}", self.term),
@@ -94,11 +94,17 @@ impl ElectionRestriction {
         self.node(step.node).stood = Some((term, LogEnd::of(&ghost.node(step.node).log)));
     }
 
+    /// Returns the end of the log with which `candidate` campaigned in `term`, unless it has campaigned again since.
+    pub fn stood(&self, candidate: u32, term: u64) -> Option<LogEnd> {
+        let (stood_in, end) = self.nodes.get(candidate as usize)?.stood?;
+        (stood_in == term).then_some(end)
+    }
+
     /// Checks a vote that the node sent.
     pub fn voted(&self, step: Step, term: u64, candidate: u32) -> PropertyResult {
         let of = |node: u32| self.nodes.get(node as usize).copied().unwrap_or_default();
         let in_term = |known: Option<(u64, LogEnd)>| known.filter(|(known, _)| *known == term).map(|(_, end)| end);
-        let (Some(own), Some(its)) = (in_term(of(step.node).entered), in_term(of(candidate).stood)) else {
+        let (Some(own), Some(its)) = (in_term(of(step.node).entered), self.stood(candidate, term)) else {
             return Ok(());
         };
         if its >= own {

@@ -22,6 +22,11 @@ pub struct ElectionSafety {
 }
 
 impl ElectionSafety {
+    /// Returns the node that won `term`, if any did.
+    pub fn winner(&self, term: u64) -> Option<u32> {
+        self.winners.get(&term).copied()
+    }
+
     /// Records that the node became leader of `term`, and checks that the term was not won before.
     pub fn won(&mut self, step: Step, term: u64) -> PropertyResult {
         let Some(first) = self.winners.insert(term, step.node) else {

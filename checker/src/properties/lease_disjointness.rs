@@ -113,6 +113,12 @@ impl LeaseDisjointness {
         Err(violation.in_term(term).with_nodes([holder]))
     }
 
+    /// Returns the node that holds a valid lease of `term` at `time`, if any.
+    pub fn holder(&self, ghost: &Ghost, term: u64, time: u64) -> Option<u32> {
+        let (holder, _) = self.valid(ghost, time).find(|(_, lease)| lease.term == term)?;
+        Some(holder)
+    }
+
     /// The leases that are valid at `time`.
     fn valid<'a>(&'a self, ghost: &'a Ghost, time: u64) -> impl Iterator<Item = (u32, Lease)> + 'a {
         (0..).zip(self.leases.iter().copied()).filter(move |(holder, lease)| {

@@ -44,11 +44,17 @@
 //! | `transfer-holds-writes` | a leader appends no commands during a leadership transfer | thesis §3.10 |
 //! | `transfer-when-caught-up` | a leader tells a member to campaign only if it holds the leader's whole log | thesis §3.10 |
 //! | `quiet-when-settled` | a group goes quiet only when the whole log is committed and on every member's disk | CockroachDB, TiKV |
+//! | `acknowledged-durable` | a node acknowledges only its leader's log, once the entries and the term are durable | Raft figure 2, §5.3; thesis §3.8 |
+//! | `committed-acknowledged` | a leader commits only what a quorum has acknowledged in its term | Raft figure 2, §5.3; raft.tla `AdvanceCommitIndex` |
+//! | `proposal-outcome` | a proposal that is answered as committed is committed, and a refused one never is | Raft §8; thesis §6.3 |
+//! | `lease-promise` | a node that has promised to wait does not vote under the lease; no lease follows a transfer | thesis §6.4.1, §3.10 |
+//! | `fit-after-loss` | a node neither votes nor acknowledges against what its disk has lost | Alagappan et al. 2018; Michael et al. 2017 |
 //!
 //! Each property has its own file, which also holds its private state. Shared state is in `ghost` and `configuration`,
 //! and `dispatch` routes observations to properties. The properties from `configuration-of-log` onward check only what
 //! the harness reports, and hold trivially without configurations, leases, reads or sessions. `no-disruption`,
-//! `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the nodes' settings ([`Properties::timing`]).
+//! `elected-by-quorum`, `heartbeat-pause` and `check-quorum` need the nodes' settings ([`Properties::timing`]). Those
+//! from `acknowledged-durable` onward need [`Fact`]s, which `dispatch_facts` routes, and accuse no node without them.
 //!
 //! Not checked here: liveness, and what clients see (that is linearizability).
 //!
@@ -65,20 +71,25 @@
 //! assert_eq!(violation.signature(), "legal-roles/follower-to-leader");
 //! ```
 
+mod acknowledged_durable;
 mod apply_order;
 mod bounded_catch_up;
 mod check_quorum;
 mod commit_own_term;
+mod committed_acknowledged;
 mod committed_durable;
 mod committed_immutable;
 mod configuration;
 mod configuration_of_log;
 mod dispatch;
+mod dispatch_facts;
 mod elected_by_quorum;
 mod election_restriction;
 mod election_safety;
 mod enabled;
 mod exactly_once;
+mod fact;
+mod fit_after_loss;
 mod ghost;
 mod heartbeat_pause;
 mod index_order;
@@ -87,6 +98,7 @@ mod leader_completeness;
 mod leader_progress;
 mod leads_until_removed;
 mod lease_disjointness;
+mod lease_promise;
 mod legal_roles;
 mod log_matching;
 mod monotonic_commit;
@@ -97,6 +109,7 @@ mod nothing_under_way;
 mod observation;
 mod one_change_at_a_time;
 mod one_durable_vote;
+mod proposal_outcome;
 mod quiet_when_settled;
 mod quorum_overlap;
 mod read_freshness;
@@ -113,6 +126,7 @@ use serde::Serialize;
 
 use enabled::EnabledProperties;
 pub use enabled::UnknownProperty;
+pub use fact::{Fact, ProposalOutcome};
 use ghost::Ghost;
 pub use observation::{At, EntryMark, Observation, Role};
 use violation::Step;
@@ -164,6 +178,11 @@ pub const PROPERTIES: &[PropertyInfo] = &[
     transfer_holds_writes::INFO,
     transfer_when_caught_up::INFO,
     quiet_when_settled::INFO,
+    acknowledged_durable::INFO,
+    committed_acknowledged::INFO,
+    proposal_outcome::INFO,
+    lease_promise::INFO,
+    fit_after_loss::INFO,
 ];
 
 /// The node settings that some properties depend on, shared by all nodes. Times are in nanoseconds on a node's own
@@ -213,6 +232,13 @@ pub struct Properties {
     bounded_catch_up: bounded_catch_up::BoundedCatchUp,
     leads_until_removed: leads_until_removed::LeadsUntilRemoved,
     transfer_holds_writes: transfer_holds_writes::TransferHoldsWrites,
+    committed_acknowledged: committed_acknowledged::CommittedAcknowledged,
+    proposal_outcome: proposal_outcome::ProposalOutcomes,
+    lease_promise: lease_promise::LeasePromise,
+    fit_after_loss: fit_after_loss::FitAfterLoss,
+    /// Whether violations of the properties over facts wait for the end of the run, and the first that does.
+    defers_facts: bool,
+    deferred: Option<Box<Violation>>,
     pre_vote: bool,
     timing: Option<Timing>,
     violation: Option<Box<Violation>>,
@@ -249,6 +275,12 @@ impl Properties {
             bounded_catch_up: bounded_catch_up::BoundedCatchUp::default(),
             leads_until_removed: leads_until_removed::LeadsUntilRemoved::default(),
             transfer_holds_writes: transfer_holds_writes::TransferHoldsWrites::default(),
+            committed_acknowledged: committed_acknowledged::CommittedAcknowledged::default(),
+            proposal_outcome: proposal_outcome::ProposalOutcomes::default(),
+            lease_promise: lease_promise::LeasePromise::default(),
+            fit_after_loss: fit_after_loss::FitAfterLoss::default(),
+            defers_facts: false,
+            deferred: None,
             pre_vote: true,
             timing: None,
             violation: None,
@@ -382,12 +414,12 @@ impl Properties {
         if let Some(violation) = &self.violation {
             return Err(violation.clone());
         }
-        if self.lost {
-            return Ok(());
+        if !self.lost {
+            self.enabled.pass(self.configuration_of_log.at_rest(&self.ghost))?;
+            self.enabled.pass(self.one_change_at_a_time.at_rest(&self.ghost))?;
+            self.enabled.pass(self.transfer_holds_writes.at_rest())?;
+            self.enabled.pass(committed_durable::at_rest(&self.ghost, at))?;
         }
-        self.enabled.pass(self.configuration_of_log.at_rest(&self.ghost))?;
-        self.enabled.pass(self.one_change_at_a_time.at_rest(&self.ghost))?;
-        self.enabled.pass(self.transfer_holds_writes.at_rest())?;
-        self.enabled.pass(committed_durable::at_rest(&self.ghost, at))
+        self.deferred.clone().map_or(Ok(()), Err)
     }
 }

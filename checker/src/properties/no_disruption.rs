@@ -12,7 +12,7 @@
 //!
 //! The term may still change while a leader is running. A correct leader steps down when it cannot hear a quorum, a
 //! quorum that cannot hear it elects another, and connectivity is up to the network. Promises that a node made before a
-//! restart are covered by `lease-disjointness`.
+//! restart are covered by `lease-promise`.
 
 use super::PropertyInfo;
 use super::Timing;

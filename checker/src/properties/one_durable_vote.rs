@@ -47,6 +47,11 @@ impl OneDurableVote {
         Some(votes[at].1)
     }
 
+    /// Returns the highest term in which a vote of `node` was sent or made durable.
+    pub fn latest(&self, node: u32) -> Option<u64> {
+        self.votes.get(node as usize)?.last().map(|(term, _)| *term)
+    }
+
     /// Checks a hard state that is about to become durable. Its term must not have decreased.
     pub fn durable(&mut self, ghost: &Ghost, step: Step, hard_state: HardState) -> PropertyResult {
         self.replaced(ghost, step, hard_state, "durable-vote-changed")

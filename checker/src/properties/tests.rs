@@ -2,11 +2,13 @@
 //!
 //! `cluster` is a small, correct Raft that reports what it does, and `clean` runs it under arbitrary schedules.
 //! `broken` has one stream per rule of each property, and `legal` has streams that are surprising but correct. `only`
-//! tests enabling a subset of the properties, and `state_hash` tests state hashing.
+//! tests enabling a subset of the properties, and `state_hash` tests state hashing. `facts` has both kinds of streams
+//! for the properties over facts.
 
 mod broken;
 mod clean;
 mod cluster;
+mod facts;
 mod legal;
 mod only;
 mod state_hash;
