@@ -1,4 +1,4 @@
-//! `kills.tsv`: the run that killed each mutant in the last pass. The next pass tries that run first.
+//! `kills.tsv`: the run that killed each mutant of the open half in the last pass. The next pass tries it first.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -2,10 +2,12 @@
 //!
 //! Unlike planted bugs, mutants are not hand-picked. All are compiled into one binary behind runtime switches, so
 //! thousands need only one build. Each is tested on the runs of a sweep that it can change. A survivor points to an
-//! unchecked property, a limit that no scenario reaches, or unnecessary code.
+//! unchecked property, a limit that no scenario reaches, or unnecessary code. Half of the mutants are `held_back`, and
+//! the headline is their score with generic checks only.
 
 mod baseline;
 mod edits;
+mod held_back;
 mod journal;
 mod kills;
 mod pass;
@@ -27,7 +29,8 @@ use anyhow::{Context, Result};
 use clap::Parser;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use pass::Pass;
+use held_back::{Score, is_held_back};
+use pass::{Budgets, Pass};
 use protocol::View;
 use trials::SEEDS;
 
@@ -37,7 +40,7 @@ const DIGESTS: &str = "squall/tests/digests.txt";
 const DOCUMENT: &str = "docs/measurements/mutants.md";
 const RESULTS: &str = "tools/mutants/RESULTS.md";
 /// What stands in [`RESULTS`] above the table by file and the survivors.
-const RESULTS_HEAD: &str = "# Mutants by file, and the survivors\n\n\
+const RESULTS_HEAD: &str = "# The open half of the mutants by file, and its survivors\n\n\
     Written by `make mutants`. [Method and score](../../docs/measurements/mutants.md).\n\n";
 /// The heading in [`DOCUMENT`] after which everything is generated.
 const GENERATED: &str = "## The last pass\n";
@@ -69,6 +72,9 @@ struct Arguments {
     /// The seed that divides the mutants into parts
     #[arg(long, default_value_t = 0, requires = "part")]
     part_seed: u64,
+    /// Score with generic checks only, and print the report instead of writing docs/measurements/mutants.md
+    #[arg(long, conflicts_with = "verify")]
+    generic_only: bool,
     /// Only check, with an unoptimised build, the digests and that the mutants in kills.tsv still die
     #[arg(long)]
     verify: bool,
@@ -109,6 +115,7 @@ fn main() -> Result<()> {
     };
     let mut mutants = tree.mutants();
     mutants.retain(|mutant| is_in_part(&mutant.name, arguments.part.unwrap_or((1, 1)), arguments.part_seed));
+    let (held_back, mutants): (Vec<_>, Vec<_>) = mutants.into_iter().partition(|mutant| is_held_back(&mutant.name));
     let scenarios = pool.start()?.scenarios.clone();
     let results = folder.join(format!("results-{:016x}", xxh3_64(&fs::read(&pool.binary)?)));
     let pass = Pass {
@@ -118,6 +125,10 @@ fn main() -> Result<()> {
         trials: &trials::Trials::open(&results)?,
         survivors: &survivors,
         remembered: &kills::Kills::read(&root.join(KILLS), &scenarios)?,
+        views: match arguments.generic_only {
+            true => &[View::Generic],
+            false => &[View::Harness, View::Generic, View::Clients],
+        },
     };
     if arguments.verify {
         pass.compare_digests(&fs::read_to_string(root.join(DIGESTS)).context(DIGESTS)?)?;
@@ -129,23 +140,52 @@ fn main() -> Result<()> {
         return Ok(());
     }
     pass.baseline(arguments.seeds)?;
-    pass.search(View::Harness, arguments.budget, arguments.harmless_budget)?;
-    pass.search(View::Clients, arguments.clients_budget, arguments.harmless_budget)?;
-    publish(&pass, &arguments, &root)
+    let budgets = Budgets {
+        full: arguments.budget,
+        harmless: arguments.harmless_budget,
+        clients: arguments.clients_budget,
+    };
+    pass.score(budgets)?;
+    let options = format!(
+        "{:?}",
+        (
+            budgets,
+            pass.views,
+            arguments.seeds,
+            arguments.part,
+            arguments.part_seed
+        )
+    );
+    let held_back = held_back::score(&held_back, &results.join("held-back.jsonl"), &options, |mutants| {
+        // Nothing that is known about one of these mutants may change how it is tested.
+        let (survivors, remembered) = (&survivors::Survivors::default(), &kills::Kills::default());
+        Pass {
+            mutants,
+            survivors,
+            remembered,
+            ..pass
+        }
+        .score(budgets)
+    })?;
+    publish(&pass, &held_back, &arguments, &root)
 }
 
-/// Prints the results. Those of a whole pass are also written to the repository.
-fn publish(pass: &Pass<'_>, arguments: &Arguments, root: &Path) -> Result<()> {
+/// Prints the results of a pass over the open half, and the other half's score. Those of a whole pass are also written to
+/// the repository.
+fn publish(pass: &Pass<'_>, held_back: &Score, arguments: &Arguments, root: &Path) -> Result<()> {
     let Pass {
         mutants,
         trials,
         survivors,
+        views,
         ..
     } = *pass;
     let report = report::Report {
         mutants,
         trials,
         survivors,
+        held_back,
+        views,
     };
     let [budget, harmless, clients] =
         [arguments.budget, arguments.harmless_budget, arguments.clients_budget].map(Duration::from_micros);
@@ -156,14 +196,14 @@ fn publish(pass: &Pass<'_>, arguments: &Arguments, root: &Path) -> Result<()> {
     );
     println!("{summary}");
     for mutant in mutants.iter().filter(|mutant| survivors.class(mutant).is_some()) {
-        if let Some((_, finding)) = trials.kill(mutant, View::Harness) {
+        if let Some((_, finding)) = trials.kill(mutant, views[0]) {
             eprintln!(
                 "{SURVIVORS}: remove {}, which dies of {}",
                 mutant.name, finding.signature
             );
         }
     }
-    if arguments.part.is_some() {
+    if arguments.part.is_some() || arguments.generic_only {
         print!("{}", report.details());
         return Ok(());
     }

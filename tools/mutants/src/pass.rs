@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 
+use crate::held_back::Score;
 use crate::kills::Kills;
 use crate::protocol::{Request, Run, Scenario, View};
 use crate::survivors::{Class, Survivors};
@@ -12,7 +13,18 @@ use crate::worker::Pool;
 /// The CPU time of a mutant in the first round, in microseconds. Each round has four times that of the one before.
 const FIRST_BUDGET: u64 = 125_000;
 
+/// The CPU time of a mutant, in microseconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Budgets {
+    pub full: u64,
+    /// For one that is listed as other than missed.
+    pub harmless: u64,
+    /// In the clients' view.
+    pub clients: u64,
+}
+
 /// One pass over some mutants.
+#[derive(Clone, Copy)]
 pub struct Pass<'a> {
     pub pool: &'a Pool,
     pub scenarios: &'a [Scenario],
@@ -20,6 +32,8 @@ pub struct Pass<'a> {
     pub trials: &'a Trials,
     pub survivors: &'a Survivors,
     pub remembered: &'a Kills,
+    /// The views to search, beginning with the one that checks most.
+    pub views: &'a [View],
 }
 
 impl Pass<'_> {
@@ -62,11 +76,35 @@ impl Pass<'_> {
             .for_each(&runs, |worker, run| self.trials.baseline.of(worker, *run).map(drop))
     }
 
-    /// Gives each mutant up to `budget` microseconds, or `harmless` if it is listed as other than missed.
+    /// Searches for a kill of each mutant in each view, and counts them.
     ///
     /// # Errors
     /// Fails if the original program does.
-    pub fn search(&self, view: View, budget: u64, harmless: u64) -> Result<()> {
+    pub fn score(&self, budgets: Budgets) -> Result<Score> {
+        let mut score = Score {
+            mutants: self.mutants.len(),
+            ..Score::default()
+        };
+        for &view in self.views {
+            let budget = if view == View::Clients {
+                budgets.clients
+            } else {
+                budgets.full
+            };
+            self.search(view, budget, budgets.harmless)?;
+            score.killed.insert(
+                view,
+                self.mutants
+                    .iter()
+                    .filter_map(|mutant| self.trials.kill(mutant, view))
+                    .count(),
+            );
+        }
+        Ok(score)
+    }
+
+    /// Gives each mutant up to `budget` microseconds, or `harmless` if it is listed as other than missed.
+    fn search(&self, view: View, budget: u64, harmless: u64) -> Result<()> {
         let mut round = 0;
         while round < budget {
             round = (4 * round).max(FIRST_BUDGET).min(budget);
@@ -86,12 +124,12 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Returns the mutants that are left to kill. The clients see no more than the whole harness does.
+    /// Returns the mutants that are left to kill. No view sees more than the first.
     fn alive(&self, view: View) -> Vec<&Mutant> {
         let is_killed = |mutant, view| self.trials.kill(mutant, view).is_some();
         let alive = self.mutants.iter().filter(|mutant| !is_killed(mutant, view));
         alive
-            .filter(|mutant| view == View::Harness || is_killed(mutant, View::Harness))
+            .filter(|mutant| view == self.views[0] || is_killed(mutant, self.views[0]))
             .collect()
     }
 
@@ -134,7 +172,7 @@ impl Pass<'_> {
     pub fn kills(&self) -> Kills {
         let mut kills = Kills::default();
         for mutant in self.mutants {
-            for view in [View::Harness, View::Clients] {
+            for &view in self.views {
                 let trial = self.trials.of(mutant, view);
                 let untried = self
                     .remembered

@@ -27,6 +27,8 @@ pub struct Run {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum View {
+    /// What any system gets: the properties of replicated logs, the clients' history, recovery, panics and hangs.
+    Generic,
     /// Everything that a sweep checks.
     Harness,
     /// Only the clients' history, recovery after the faults, and that nodes neither panic nor hang.
@@ -48,8 +50,12 @@ pub struct Request {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// A property of the nodes' behaviour.
+    /// A property that any system can have.
     Property,
+    /// A property of the service's own, or a situation that the scenario rules out.
+    OwnProperty,
+    /// A conformance check, which shows that the behaviour has changed.
+    Conformance,
     /// The check of the clients' history.
     History,
     /// The cluster did not recover.

@@ -1,15 +1,24 @@
-//! The report: the score, kills by kind and by file, and every survivor with its reason and the evidence.
+//! The report: the score of the held-back half, and for the open half its kills by kind and by file, and every survivor
+//! with its reason and the evidence.
 
 use std::collections::BTreeSet;
 
+use crate::held_back::Score;
 use crate::protocol::{Kind, View};
 use crate::survivors::{Class, Survivors};
 use crate::tree::Mutant;
 use crate::trials::Trials;
 
-const VIEWS: [View; 2] = [View::Harness, View::Clients];
-const KINDS: [(Kind, &str); 6] = [
-    (Kind::Property, "a property"),
+/// The columns. The first is the headline.
+const VIEWS: [(View, &str); 3] = [
+    (View::Generic, "**generic checks only**"),
+    (View::Harness, "all checks"),
+    (View::Clients, "clients' view"),
+];
+const KINDS: [(Kind, &str); 8] = [
+    (Kind::Property, "a generic property"),
+    (Kind::OwnProperty, "a property of the service's own"),
+    (Kind::Conformance, "a conformance check (behaviour changed)"),
     (Kind::History, "the clients' history"),
     (Kind::Liveness, "no recovery"),
     (Kind::Panic, "a panic"),
@@ -25,7 +34,11 @@ const CLASSES: [(Class, &str); 4] = [
 
 /// The results of a pass.
 pub struct Report<'a> {
+    /// The open half. Of the other, a report knows only the score.
     pub mutants: &'a [Mutant],
+    pub held_back: &'a Score,
+    /// The views that were searched, beginning with the one that checks most.
+    pub views: &'a [View],
     pub trials: &'a Trials,
     pub survivors: &'a Survivors,
 }
@@ -33,8 +46,21 @@ pub struct Report<'a> {
 impl Report<'_> {
     /// Renders the score and the cost as Markdown.
     pub fn summary(&self) -> String {
-        let row =
-            |title: &str, cell: &dyn Fn(View) -> String| format!("| {title} | {} |\n", VIEWS.map(cell).join(" | "));
+        let columns = || VIEWS.into_iter().filter(|(view, _)| self.views.contains(view));
+        let head = |title: &str| {
+            let names: Vec<&str> = columns().map(|(_, name)| name).collect();
+            format!(
+                "| {title} | {} |\n|---|{}\n",
+                names.join(" | "),
+                "--:|".repeat(names.len())
+            )
+        };
+        let row = |title: &str, cell: &dyn Fn(View) -> String| {
+            format!(
+                "| {title} | {} |\n",
+                Vec::from_iter(columns().map(|(view, _)| cell(view))).join(" | ")
+            )
+        };
         let kills = |view| {
             self.mutants
                 .iter()
@@ -42,8 +68,16 @@ impl Report<'_> {
         };
         let differing = self.mutants.len() - self.surviving(Some(Class::Equivalent)).count();
         let wrong = differing - self.surviving(Some(Class::Performance)).count();
-        let mut text = "| | whole harness | clients' view |\n|---|--:|--:|\n".to_owned();
-        text += &row("**killed**", &|view| kills(view).count().to_string());
+        let Score { mutants, killed } = self.held_back;
+        let mut text = head("**held-back half**");
+        text += &row("killed", &|view| killed[&view].to_string());
+        text += &row(
+            &format!("**of its {mutants} mutants**, equivalent ones included"),
+            &|view| percent(killed[&view], *mutants),
+        );
+        text += "\n";
+        text += &head("open half");
+        text += &row("killed", &|view| kills(view).count().to_string());
         for (total, which) in [
             (self.mutants.len(), "mutants"),
             (differing, "that are not equivalent"),
@@ -70,9 +104,7 @@ impl Report<'_> {
                 .map(|mutant| self.trials.of(mutant, view).micros)
                 .sum::<u64>()
         };
-        text += &row("CPU seconds of this pass", &|view| {
-            (spent(view) / 1_000_000).to_string()
-        });
+        text += &row("CPU seconds", &|view| (spent(view) / 1_000_000).to_string());
         let runs = self.trials.baseline.runs();
         let seconds = runs.values().map(|run| run.micros).sum::<u64>() / 1_000_000;
         text + &format!(
@@ -93,7 +125,10 @@ impl Report<'_> {
                 .map(|file| self.row(file, |mutant| mutant.file == file)),
         );
         text += &self.row("**all**", |_| true);
-        let unread: Vec<String> = self.surviving(None).map(|mutant| self.item(mutant)).collect();
+        let unread: Vec<String> = self
+            .surviving(None)
+            .map(|mutant| self.item(mutant, self.views[0]))
+            .collect();
         if !unread.is_empty() {
             text += &format!("\n### Not read yet: {}\n\n{}", unread.len(), unread.concat());
         }
@@ -102,11 +137,24 @@ impl Report<'_> {
             text += &format!("\n### {title}: {}\n", of_class.len());
             for reason in &self.survivors.reasons {
                 let covered = of_class.iter().filter(|mutant| reason.mutants.contains(&mutant.name));
-                let items: String = covered.map(|mutant| self.item(mutant)).collect();
+                let items: String = covered.map(|mutant| self.item(mutant, self.views[0])).collect();
                 if !items.is_empty() {
                     text += &format!("\n{}\n\n{items}", reason.because);
                 }
             }
+        }
+        let is_killed = |mutant: &Mutant, view| self.trials.kill(mutant, view).is_some();
+        let beyond = self
+            .mutants
+            .iter()
+            .filter(|mutant| is_killed(mutant, self.views[0]) && !is_killed(mutant, View::Generic));
+        let beyond: Vec<String> = beyond.map(|mutant| self.item(mutant, View::Generic)).collect();
+        if !beyond.is_empty() {
+            text += &format!(
+                "\n### Killed, but by no generic check: {}\n\n{}",
+                beyond.len(),
+                beyond.concat()
+            );
         }
         text
     }
@@ -115,7 +163,7 @@ impl Report<'_> {
         let alive = self
             .mutants
             .iter()
-            .filter(|mutant| self.trials.kill(mutant, View::Harness).is_none());
+            .filter(|mutant| self.trials.kill(mutant, self.views[0]).is_none());
         alive.filter(move |mutant| self.survivors.class(mutant) == class)
     }
 
@@ -136,9 +184,9 @@ impl Report<'_> {
         )
     }
 
-    fn item(&self, mutant: &Mutant) -> String {
-        let trial = self.trials.of(mutant, View::Harness);
-        let infected = self.trials.candidates(mutant, View::Harness).len();
+    fn item(&self, mutant: &Mutant, view: View) -> String {
+        let trial = self.trials.of(mutant, view);
+        let infected = self.trials.candidates(mutant, view).len();
         let evidence = format!(
             "{infected} infected, {} tried, {} differed",
             trial.tried.len(),
@@ -152,4 +200,32 @@ impl Report<'_> {
 fn percent(part: usize, total: usize) -> String {
     let thousandths = part * 1_000 / total.max(1);
     format!("{}.{} %", thousandths / 10, thousandths % 10)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_headline_is_the_generic_score_of_the_held_back_half() {
+        let folder = std::env::temp_dir().join(format!("mutants-report-{}", std::process::id()));
+        let report = Report {
+            mutants: &[],
+            held_back: &Score {
+                mutants: 8,
+                killed: [(View::Generic, 5), (View::Harness, 7)].into(),
+            },
+            views: &[View::Harness, View::Generic],
+            trials: &Trials::open(&folder).unwrap(),
+            survivors: &Survivors::default(),
+        };
+        let summary = report.summary();
+        let lines: Vec<&str> = summary.lines().collect();
+        assert_eq!(
+            lines[0],
+            "| **held-back half** | **generic checks only** | all checks |"
+        );
+        assert!(lines[3].ends_with("| 62.5 % | 87.5 % |"), "{summary}");
+        std::fs::remove_dir(folder).unwrap();
+    }
 }

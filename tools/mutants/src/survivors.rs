@@ -1,4 +1,4 @@
-//! `survivors.toml`: why mutants survive, found out by reading.
+//! `survivors.toml`: why mutants of the open half survive, found out by reading.
 
 use std::path::Path;
 
@@ -32,7 +32,7 @@ pub struct Reason {
 }
 
 /// The contents of the file.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Survivors {
     #[serde(default, rename = "reason")]

@@ -8,6 +8,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use crate::baseline::Baseline;
+use crate::held_back::is_held_back;
 use crate::journal;
 use crate::protocol::{Finding, Kind, Request, Response, Run, View};
 use crate::tree::Mutant;
@@ -17,6 +18,7 @@ use crate::worker::Worker;
 pub const SEEDS: u64 = 32;
 
 /// What is known about a mutant in one view: a line of `trials.jsonl`. Later lines replace earlier ones.
+/// Those of the held-back half are not written.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Trial {
     pub name: String,
@@ -73,12 +75,15 @@ impl Trials {
         })
     }
 
-    /// Returns what killed a mutant. A failure that needed no property counts for the clients' view as well.
+    /// Returns what killed a mutant. A failure that needed no property counts for the clients' view as well. The
+    /// generic view takes nothing over, since even a panic may have come from a check that it does not have.
     pub fn kill(&self, mutant: &Mutant, view: View) -> Option<(Run, Finding)> {
-        let needs_no_property = |(_, found): &(Run, Finding)| !matches!(found.kind, Kind::Property | Kind::UnmetGoal);
+        let is_visible = |(_, found): &(Run, Finding)| {
+            view == View::Clients && matches!(found.kind, Kind::History | Kind::Liveness | Kind::Panic | Kind::Hang)
+        };
         self.of(mutant, view)
             .kill
-            .or_else(|| self.of(mutant, View::Harness).kill.filter(needs_no_property))
+            .or_else(|| self.of(mutant, View::Harness).kill.filter(is_visible))
     }
 
     /// Returns the baseline's runs that infect a mutant, most promising first. Scenarios take turns, and one gets more
@@ -135,7 +140,9 @@ impl Trials {
             }
         }
         if search.trial.tried.len() > before {
-            journal::append(&self.path, &search.trial)?;
+            if !is_held_back(&mutant.name) {
+                journal::append(&self.path, &search.trial)?;
+            }
             self.known().insert((mutant.name.clone(), view), search.trial);
         }
         Ok(())

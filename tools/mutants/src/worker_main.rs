@@ -8,7 +8,7 @@ mod protocol;
 
 use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
 use squall::clock::{Stopwatch, ThreadStopwatch};
-use squall::run::{Probe, RunOptions, Steering, run_steered};
+use squall::run::{MUST_NOT_HAPPEN, Probe, RunOptions, Steering, run_steered};
 use squall::scenario::Scenario;
 use squall::tally::Tally;
 use squall::verdict::{Failure, FailureKind, LINEARIZABLE, RECOVERS};
@@ -64,9 +64,16 @@ fn exit_if_stuck(counter: &AtomicU64, patience: Duration, code: i32) {
 }
 
 fn execute(mut scenario: Scenario, request: Request) -> Response {
-    if request.view == View::Clients {
-        scenario.expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()];
-        scenario.expect.never.clear();
+    let expect = &mut scenario.expect;
+    match request.view {
+        View::Harness => {}
+        View::Generic => expect.properties.retain(|name| !is_specific(name)),
+        View::Clients => expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()],
+    }
+    if request.view != View::Harness {
+        // Either would keep the contract running, and a panic in it would count as a kill.
+        expect.never.clear();
+        expect.reach.clear();
     }
     let watch = ThreadStopwatch::start();
     let count = || EVENTS.store(EVENTS.load(Relaxed) + 1, Relaxed);
@@ -95,12 +102,18 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
     }
 }
 
+fn is_specific(property: &str) -> bool {
+    raft_kv::info().specific_properties().any(|name| name == property)
+}
+
 /// Classifies a failure. A checker that gives up has found nothing.
 fn finding(failure: Failure) -> Option<Finding> {
     let kind = match (failure.kind, &*failure.property) {
         (_, "run" | "runs-on") => Kind::Hang,
         (FailureKind::Inconclusive | FailureKind::NonDeterminism, _) => return None,
         (FailureKind::Safety, LINEARIZABLE) => Kind::History,
+        _ if failure.is_conformance() => Kind::Conformance,
+        (FailureKind::Safety, name) if is_specific(name) || name == MUST_NOT_HAPPEN => Kind::OwnProperty,
         (FailureKind::Safety, _) => Kind::Property,
         (FailureKind::Liveness, _) => Kind::Liveness,
         (FailureKind::Panic | FailureKind::Harness, _) => Kind::Panic,
