@@ -2,7 +2,8 @@
 //!
 //! Those tools cannot see the engine, so both sides take the names from here.
 
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{OnceLock, PoisonError, RwLock};
 
 /// The property that a client's view of the store is linearizable.
 pub const LINEARIZABLE: &str = "linearizable";
@@ -12,6 +13,26 @@ pub const RECOVERS: &str = "recovers";
 
 /// The property that no situation of `[expect] never` is reached.
 pub const MUST_NOT_HAPPEN: &str = "must-not-happen";
+
+/// What the breach of a conformance check is called.
+pub const BEHAVIOUR_CHANGED: &str = "behaviour changed";
+
+/// The own properties of this program's systems, each with whether it is a conformance check.
+static OWN_PROPERTIES: RwLock<BTreeMap<&'static str, bool>> = RwLock::new(BTreeMap::new());
+
+/// Records a system's own property. The engine calls this when the system is registered.
+pub fn declare_property(name: &'static str, is_conformance: bool) {
+    let mut declared = OWN_PROPERTIES.write().unwrap_or_else(PoisonError::into_inner);
+    // If two systems disagree about a name, a violation must not be played down.
+    *declared.entry(name).or_insert(true) &= is_conformance;
+}
+
+/// Returns whether this program knows the property as a conformance check. Failures and traces record only its name,
+/// so those that were stored before it was marked are told apart too.
+pub fn is_conformance(property: &str) -> bool {
+    let declared = OWN_PROPERTIES.read().unwrap_or_else(PoisonError::into_inner);
+    declared.get(property) == Some(&true)
+}
 
 /// Looks up the description of a planted bug by its id.
 pub type BugLookup = fn(&str) -> Option<&'static str>;

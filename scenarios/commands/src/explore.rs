@@ -333,7 +333,7 @@ impl ExploreResult {
         let mut text = String::new();
         for failed in &self.failures {
             let _ = writeln!(text, "{BAD}FAIL{BAD:#} {}  {}", failed.scenario, failed.failure);
-            let _ = writeln!(text, "     {}: {}", failed.failure.kind.name(), failed.failure.message);
+            let _ = writeln!(text, "     {}: {}", failed.failure.label(), failed.failure.message);
             let _ = writeln!(text, "     runs:   {} with this signature", grouped(failed.count));
             if let Some(capsule) = &failed.capsule {
                 let _ = writeln!(text, "     shrink: {}", command("shrink", capsule));

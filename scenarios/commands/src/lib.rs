@@ -90,7 +90,7 @@ Exit codes:
   70   squall itself panicked: a bug in the tool, which says nothing about the code under test
   97   a capsule's failure is gone or has changed
   98   inconclusive: a checker gave up, or something expected never happened
-  100  a safety violation
+  100  a safety violation, or a conformance check says that behaviour changed
   101  a panic in the code under test
   102  a liveness violation, or a run that is stuck
   103  non-determinism: one seed gave two different runs

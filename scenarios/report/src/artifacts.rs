@@ -239,7 +239,7 @@ fn summary(subject: &Subject, group: &Group, seed: u64, result: &RunResult, trac
         "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. {again}\n\n\
          ```sh\n{replay}\n{program} replay {trace}\n```\n\n```text\n{text}```\n",
         signature = failure.signature,
-        kind = failure.kind.name(),
+        kind = failure.label(),
         message = failure.message,
         count = group.count,
         s = plural(group.count),
@@ -268,7 +268,7 @@ fn summary_of_process(subject: &Subject, group: &Group, seed: u64) -> String {
         "# {signature}\n\n{kind}: {message}\n\nSeen in {count} run{s}; first in scenario `{scenario}`, seed `{seed}`. The run hangs or \
          ends its process, so it was not repeated for a trace.\n\n```sh\n{replay}\n```\n\n```text\n{details}```\n",
         signature = failure.signature,
-        kind = failure.kind.name(),
+        kind = failure.label(),
         message = failure.message,
         count = group.count,
         s = plural(group.count),

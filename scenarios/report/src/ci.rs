@@ -268,6 +268,9 @@ impl Case {
                 case.add_property((name, &*plain::line(value)));
             }
         }
+        if failed.failure.is_conformance() {
+            case.add_property(("conformance", "true"));
+        }
         case.set_system_out(failed.text());
         case
     }
@@ -330,7 +333,7 @@ impl CaseFailure {
     }
 
     fn describe(&self, message: &str) -> String {
-        let mut text = format!("{}: {message}\n", self.failure.kind.name());
+        let mut text = format!("{}: {message}\n", self.failure.label());
         for (name, value) in [
             ("seed", &self.seed),
             ("replay", &self.replay),

@@ -336,7 +336,7 @@ pub fn render_failure(seed: &str, scenario: &str, failure: &Failure, layout: Lay
     let (scenario, what) = (plain::line(scenario), plain::line(&what));
     let head = format!("{BAD}FAIL{BAD:#} {seed}  {scenario}  {BAD}{what}{BAD:#}\n");
     let message = wrapped(
-        &format!("{}: {}", failure.kind.name(), failure.message),
+        &format!("{}: {}", failure.label(), failure.message),
         layout.width - INDENT,
     )
     .join("\n");

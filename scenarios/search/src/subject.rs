@@ -20,6 +20,11 @@ use std::path::Path;
 /// The scenario that is run when none is named.
 pub const DEFAULT: &str = "storm";
 
+/// The path of an override that a [`Loader`] replaces by one skip for each property that is specific to the scenario's
+/// system. Its value is not read.
+#[doc(hidden)]
+pub const GENERIC_ONLY: &str = "expect.generic-only";
+
 /// Returns a warning if overriding a swarm has removed all of the scenario's expectations.
 fn expects_nothing(scenario: &Scenario, set: &[(String, String)]) -> Option<String> {
     let expect = &scenario.expect;
@@ -83,17 +88,25 @@ impl Loader<'_> {
         } else {
             self.system.scenario(name)?.text.to_owned()
         };
-        let scenario = scenario::parse(name, &text, self.set, &self.system.known)?;
+        let mut set = self.set.to_vec();
+        set.retain(|(path, _)| path != GENERIC_ONLY);
+        let mut scenario = scenario::parse(name, &text, &set, &self.system.known)?;
+        // Only now is the system known, since a file may name its own.
+        if set.len() < self.set.len() {
+            let specific = system::of(&scenario).specific_properties();
+            set.extend(specific.map(|property| (scenario::SKIP_ALSO.to_owned(), property.to_owned())));
+            scenario = scenario::parse(name, &text, &set, &self.system.known)?;
+        }
         let bug = self.bug.map(|bug| system::of(&scenario).bug(bug)).transpose()?;
         let idle = scenario::idle(&scenario);
-        let warnings = idle.iter().map(|idle| idle.located(name, &text, self.set).to_string());
+        let warnings = idle.iter().map(|idle| idle.located(name, &text, &set).to_string());
         let found = scenario::find_warnings(&scenario);
-        let warnings = warnings.chain(found.iter().map(|warning| warning.locate(name, &text, self.set)));
-        let warnings = warnings.chain(expects_nothing(&scenario, self.set)).collect();
+        let warnings = warnings.chain(found.iter().map(|warning| warning.locate(name, &text, &set)));
+        let warnings = warnings.chain(expects_nothing(&scenario, &set)).collect();
         Ok(Subject {
             name: name.to_owned(),
             scenario,
-            set: self.set.to_vec(),
+            set,
             bug,
             isolated: None,
             warnings,

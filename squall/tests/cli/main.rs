@@ -6,6 +6,7 @@ mod campaign;
 mod capsules;
 mod check;
 mod ci;
+mod conformance;
 mod debugging;
 mod drills;
 mod exhaust;

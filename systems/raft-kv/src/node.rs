@@ -207,6 +207,7 @@ impl KvNode {
         };
         match input {
             Input::Read { id } => self.observer.read_asked(id),
+            Input::Propose { id, .. } | Input::ChangeMembership { id, .. } => self.observer.proposal_asked(id),
             Input::Campaign => self.observer.campaign_asked(),
             Input::Transfer { id, .. } if self.is_primary() => self.observer.transfer_asked(id),
             _ => {}
@@ -502,6 +503,7 @@ impl KvNode {
             },
             Outcome::Unknown => Reply::Unknown,
         };
+        self.observer.answered(answer, &reply);
         self.contract.responded(&pending.operation, answer.outcome, &reply);
         ctx.respond(
             pending.client,

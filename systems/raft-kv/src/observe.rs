@@ -1,12 +1,14 @@
 //! Turns what a node does into observations for the checkers, in the order in which it happened within one event.
 
+mod facts;
+
 use super::benefits::Benefits;
 use super::heard_from_leader::heard;
 use super::limits;
 use super::members::{Members, node_index};
 use super::store::{Applied, Command, code};
 use super::tracker::Transition;
-use checker::properties::{EntryMark, Observation, Role};
+use checker::properties::{EntryMark, Fact, Observation, Role};
 use raft_core::{
     Body, Configuration, Content, DurableState, Entry, EntryId, Message, Output, Persist, Raft, Refusal, RequestId,
     Snapshot, Term,
@@ -34,12 +36,17 @@ pub struct Observer {
     benefits: Benefits,
     /// The transfer request that the node has not answered yet.
     transfer: Option<RequestId>,
+    /// The proposal or change that the core is about to handle.
+    proposal: Option<RequestId>,
+    /// With leases: how long the node must wait for a leader that it has heard.
+    promise: Option<u64>,
 }
 
 /// One observation, owned.
 #[derive(Clone, Debug)]
 enum Note {
     Plain(Observation<'static>),
+    Fact(Fact),
     ServiceSignal(ServiceSignal),
     Sometimes(Sometimes),
     Configuration {
@@ -81,6 +88,8 @@ impl Observer {
             members: Members::default(),
             benefits: Benefits::default(),
             transfer: None,
+            proposal: None,
+            promise: None,
         };
         if let Some(snapshot) = state.snapshot.as_ref().filter(|_| on) {
             observer.configuration(snapshot.last.index, &snapshot.configuration);
@@ -99,6 +108,7 @@ impl Observer {
     /// Observes the core right after it was restored.
     pub(super) fn booted(&mut self, raft: &Raft) {
         self.benefits.booted(raft);
+        self.started(raft.config());
         let (index, _) = raft.configuration();
         if index > 0 {
             self.note(Observation::ConfigurationActive { index });
@@ -133,6 +143,7 @@ impl Observer {
         }
         let told = self.notes.iter().try_for_each(|note| match note {
             Note::Plain(observation) => tell.observation(observation),
+            Note::Fact(fact) => tell.fact(fact),
             Note::ServiceSignal(signal) => {
                 tell.signal(*signal);
                 Ok(())
@@ -260,6 +271,9 @@ impl Observer {
             }
             let heard = heard(message, raft, self.clock);
             self.notes.extend(heard.map(Note::Plain));
+            if let Some(Observation::LeaderHeard { term, .. }) = heard {
+                self.promised(term);
+            }
             self.members.received(message, raft, self.clock);
         }
     }
@@ -303,6 +317,7 @@ impl Observer {
             self.role_changed(transition, raft, outputs);
         }
         self.transfer_answered(outputs);
+        let proposal = self.proposal.take().filter(|_| before.role == raft_core::Role::Leader);
         let (mut commit, mut configuration_replaced) = (before.commit, false);
         for output in outputs {
             match output {
@@ -312,6 +327,7 @@ impl Observer {
                 }
                 Output::Persist(persist) => {
                     self.log_changed(persist);
+                    self.proposed(proposal, persist);
                     configuration_replaced |= persist.entries.iter().any(|entry| entry.index == before.configuration);
                 }
                 Output::Send(message) if matches!(message.body, Body::TimeoutNow) => {
@@ -431,12 +447,14 @@ impl Observer {
                 self.note(Observation::QuietOrdered { term, member });
                 return self.members.sent(message, self.clock);
             }
+            Body::AppendAccepted { .. } => return self.acknowledged(message),
             _ => return self.members.sent(message, self.clock),
         };
         self.note(Observation::VoteCast {
             term: message.term,
             candidate: node_index(candidate),
         });
+        self.voted(message.term);
     }
 
     /// A write is durable.

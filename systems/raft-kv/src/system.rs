@@ -193,6 +193,11 @@ impl System for RaftKv {
         PROPERTIES.iter().map(|property| property.name).collect()
     }
 
+    /// A planted bug then shows the harm that it does, under the signature that stored results have for it.
+    fn defers_facts(&self) -> bool {
+        true
+    }
+
     fn properties(&self) -> Vec<OwnProperty<KvNode>> {
         properties::all()
     }

@@ -58,7 +58,14 @@ impl MeasurementArgs {
             set: &[self.set.clone(), self.skipped.overrides()].concat(),
             ..Loader::new(global.system())
         };
-        Ok(loader.load_all(&self.scenario)?)
+        let mut subjects = loader.load_all(&self.scenario)?;
+        if self.skipped.generic_only {
+            // What a scenario rules out is no generic check either, and would count as a detection.
+            subjects
+                .iter_mut()
+                .for_each(|subject| subject.scenario.expect.never.clear());
+        }
+        Ok(subjects)
     }
 
     pub(super) fn jobs(&self) -> usize {

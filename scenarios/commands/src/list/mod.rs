@@ -73,6 +73,9 @@ struct Item {
     /// Paper, thesis or specification, for properties.
     #[serde(skip_serializing_if = "Option::is_none")]
     source: Option<&'static str>,
+    /// For a property, whether it is a conformance check.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    conformance: bool,
     /// For a fault, the scenario settings that enable it.
     #[serde(skip_serializing_if = "Option::is_none")]
     knobs: Option<&'static str>,
@@ -90,6 +93,7 @@ impl Item {
             name: name.into(),
             about: about.into(),
             source: None,
+            conformance: false,
             knobs: None,
             models: None,
             example: None,
@@ -210,10 +214,10 @@ fn list_properties(global: &Global) -> Vec<Item> {
         source: Some(property.source),
         ..Item::new(property.name, property.about)
     });
-    let own = system
-        .own_properties
-        .iter()
-        .map(|(name, about)| Item::new(*name, *about));
+    let own = system.own_properties.iter().map(|(name, about)| Item {
+        conformance: squall_base::names::is_conformance(name),
+        ..Item::new(*name, *about)
+    });
     let of_clients = Item {
         source: Some("Herlihy and Wing 1990"),
         ..Item::new(LINEARIZABLE, "what the clients saw has a linearization")
@@ -229,7 +233,13 @@ fn text(items: &[Item]) -> String {
     let names = items.iter().map(|item| item.name.chars().count()).max().unwrap_or(0);
     let mut table = Table::new(2, ["name", "about"]);
     for item in items {
-        let source = item.source.map_or_else(String::new, |source| format!(" ({source})"));
+        let mark = item
+            .conformance
+            .then_some("conformance: reported as \"behaviour changed\"");
+        let source = item
+            .source
+            .or(mark)
+            .map_or_else(String::new, |source| format!(" ({source})"));
         let mut lines = wrapped(&format!("{}{source}", item.about), layout().width - names - 2);
         lines.extend(
             item.knobs

@@ -12,7 +12,7 @@ use squall_engine::shrink::Options;
 use squall_engine::system::PlantedBug;
 use squall_search::explore::Strategy;
 use squall_search::store::failures::file_of;
-use squall_search::subject::Loader;
+use squall_search::subject::{GENERIC_ONLY, Loader};
 use squall_search::sweep::isolate::Limits;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -40,13 +40,17 @@ pub(crate) struct Skipped {
     /// Do not check this property (`squall list properties`); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     skip_property: Vec<String>,
+    /// Check only what any system gets: the log's properties, the history, recovery and panics
+    #[arg(long)]
+    pub(crate) generic_only: bool,
 }
 
 impl Skipped {
     /// Returns the overrides that leave them out.
     pub(crate) fn overrides(&self) -> Vec<(String, String)> {
         let skip = |name: &String| (SKIP_ALSO.to_owned(), name.clone());
-        self.skip_property.iter().map(skip).collect()
+        let generic = self.generic_only.then(|| (GENERIC_ONLY.to_owned(), String::new()));
+        self.skip_property.iter().map(skip).chain(generic).collect()
     }
 }
 

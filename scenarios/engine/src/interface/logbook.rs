@@ -38,12 +38,13 @@
 //! }
 //! ```
 
+mod facts;
 mod held;
 
-pub use checker::properties::Role;
+pub use checker::properties::{ProposalOutcome, Role};
 
 use crate::system::{NodeProgress, Reporter};
-use checker::properties::{EntryMark, Observation};
+use checker::properties::{EntryMark, Fact, Observation};
 use held::HeldLog;
 use simulator::trace::events::{
     Append, Apply, Commit, Configured, Install, LogMark, Recovered, RoleChanged, Snapshot, TracedRole, Truncate, Vote,
@@ -152,6 +153,7 @@ pub fn digest(content: &[u8], sort: u64) -> u64 {
 #[derive(Clone, Debug)]
 enum Note {
     Plain(Observation<'static>),
+    Fact(Fact),
     Booted(RecoveredState),
     Configuration(u64, Members),
     /// The entries after an installed snapshot, which the checkers keep unless they are told of a truncation.
@@ -181,7 +183,7 @@ impl Logbook {
             applied: snapshot.index,
         });
         Self {
-            notes: vec![Note::Booted(found)],
+            notes: vec![Note::Booted(found), Note::Fact(Fact::Started { clock: ctx.now().0 })],
             role: Role::Follower,
             term,
             vote,
@@ -537,6 +539,7 @@ impl Logbook {
                 Some(first) => tell.observation(&Observation::Truncated { from: first.index }),
                 None => Ok(()),
             },
+            Note::Fact(fact) => tell.fact(fact),
             Note::Booted(found) => tell.observation(&Observation::Booted {
                 term: found.term,
                 voted_for: found.vote,

@@ -1,8 +1,10 @@
 //! Run failures and their exit codes.
 
 use checker::properties::Violation;
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 use simulator::{Halt, Time};
+use squall_base::names;
 use std::fmt;
 
 pub use squall_base::names::{LINEARIZABLE, RECOVERS};
@@ -19,7 +21,8 @@ pub enum FailureKind {
     Inconclusive,
     /// The harness panicked. This says nothing about the code under test.
     Harness,
-    /// A safety property was violated, or a history is not linearizable.
+    /// A safety property was violated, or a history is not linearizable. The breach of a conformance check has this
+    /// kind too, and says so in `conformance`.
     Safety,
     /// The code under test panicked.
     Panic,
@@ -42,7 +45,7 @@ impl FailureKind {
         }
     }
 
-    /// Returns a human-readable name.
+    /// Returns a human-readable name. To name a failure, use [`Failure::label`].
     pub fn name(self) -> &'static str {
         match self {
             Self::Inconclusive => "inconclusive",
@@ -56,8 +59,8 @@ impl FailureKind {
 }
 
 /// Why a run did not pass.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(transform = describe_conformance))]
 pub struct Failure {
     /// The category of the failure.
     pub kind: FailureKind,
@@ -102,6 +105,20 @@ impl Failure {
         }
     }
 
+    /// Returns whether a [conformance check](crate::system::OwnProperty::conformance) failed: the system behaves
+    /// differently than it did, which need not be wrong. In JSON, such a failure has `"conformance": true`.
+    pub fn is_conformance(&self) -> bool {
+        self.kind == FailureKind::Safety && names::is_conformance(&self.property)
+    }
+
+    /// Returns what to call the failure, such as `safety violation` or `behaviour changed`.
+    pub fn label(&self) -> &'static str {
+        match self.is_conformance() {
+            true => names::BEHAVIOUR_CHANGED,
+            false => self.kind.name(),
+        }
+    }
+
     /// Returns the violated rule: the part of the signature after the property.
     pub fn rule(&self) -> &str {
         let rest = self.signature.strip_prefix(&self.property);
@@ -136,6 +153,43 @@ impl Failure {
             time: Some(halt.at().0),
             ..failure
         }
+    }
+}
+
+/// The field that only the JSON of a failure has. Users can write the struct as a literal, so it cannot grow.
+const CONFORMANCE: &str = "conformance";
+
+impl Serialize for Failure {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // `conformance` follows from the property, so a format that has no names for fields does without it.
+        let is_marked = serializer.is_human_readable() && self.is_conformance();
+        let mut fields = serializer.serialize_struct("Failure", 11 + usize::from(is_marked))?;
+        fields.serialize_field("kind", &self.kind)?;
+        if is_marked {
+            fields.serialize_field(CONFORMANCE, &true)?;
+        }
+        fields.serialize_field("property", &self.property)?;
+        fields.serialize_field("signature", &self.signature)?;
+        fields.serialize_field("message", &self.message)?;
+        fields.serialize_field("event", &self.event)?;
+        fields.serialize_field("time", &self.time)?;
+        fields.serialize_field("node", &self.node)?;
+        fields.serialize_field("nodes", &self.nodes)?;
+        fields.serialize_field("entries", &self.entries)?;
+        fields.serialize_field("operations", &self.operations)?;
+        fields.serialize_field("details", &self.details)?;
+        fields.end()
+    }
+}
+
+#[cfg(feature = "schema")]
+fn describe_conformance(schema: &mut schemars::Schema) {
+    let field = schemars::json_schema!({
+        "description": "Present if a conformance check failed: the behaviour has changed, which need not be wrong.",
+        "type": "boolean",
+    });
+    if let Some(fields) = schema.get_mut("properties").and_then(|fields| fields.as_object_mut()) {
+        fields.insert(CONFORMANCE.to_owned(), field.into());
     }
 }
 

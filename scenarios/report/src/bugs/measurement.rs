@@ -2,13 +2,14 @@
 
 use crate::bugs::{format_quantile, seconds};
 use serde::Serialize;
+use squall_base::names::BEHAVIOUR_CHANGED;
 use squall_base::seed::format_seed;
 use squall_base::text::layout::Layout;
 use squall_base::text::style::{BAD, GOOD};
 use squall_base::text::table::Table;
 use squall_base::text::{counted, grouped, plural, span};
 use squall_base::{TOOL, exit};
-use squall_search::bugs::{BugReport, FinishedTrial, Plan, Quantile, median_of_medians};
+use squall_search::bugs::{BugReport, Finding, FinishedTrial, Plan, Quantile, median_of_medians};
 use squall_search::explore::Strategy;
 use squall_search::store::trials::micros;
 use std::fmt::Write as _;
@@ -30,7 +31,12 @@ pub fn describe_trial(ended: &FinishedTrial) -> String {
     let blind = if *blind { ", blind" } else { "" };
     match &trial.found {
         Some(found) => format!(
-            "{bug} range {range}{blind}: found {cost}: {} {}  {}",
+            "{bug} range {range}{blind}: {} {cost}: {} {}  {}",
+            if found.is_conformance() {
+                BEHAVIOUR_CHANGED
+            } else {
+                "found"
+            },
             found.scenario,
             if found.steered {
                 "(steered)".to_owned()
@@ -73,6 +79,8 @@ pub struct BugRow {
     #[serde(flatten)]
     pub report: BugReport,
     found: usize,
+    /// The number of the trials in `found` that a conformance check ended.
+    behaviour_changed: usize,
     found_blind: usize,
     client_visible: bool,
     runs_median: Option<Quantile>,
@@ -138,7 +146,7 @@ impl BugsResult {
         format!("{text}\n\n{}\n", self.summary())
     }
 
-    /// Sums up the measurement in one sentence.
+    /// Sums up the measurement in one sentence. A trial that a conformance check ended counts in none of its scores.
     pub fn summary(&self) -> String {
         let harmful = || self.bugs.iter().filter(|row| row.report.bug.is_harmful());
         let ids =
@@ -146,10 +154,12 @@ impl BugsResult {
         // An interruption can leave bugs with no trials at all.
         let untried = ids(&|row| row.report.trials.is_empty());
         let missed = ids(&|row| row.found == 0 && !row.report.trials.is_empty());
+        let changed = ids(&|row| row.found > 0 && row.found == row.behaviour_changed);
         let all = harmful().count();
-        let found = all - missed.len() - untried.len();
+        let found = all - missed.len() - untried.len() - changed.len();
         let controls = self.bugs.len() - all;
-        let within = |limit: u64| harmful().filter(|row| row.is_found_within(limit)).count();
+        let scored: Vec<BugReport> = harmful().map(BugRow::censor_changes).collect();
+        let within = |limit: u64| scored.iter().filter(|report| is_found_within(report, limit)).count();
         let mut text = format!(
             "{found} of {} found in {} of {} CPU",
             counted(all as u64, "bug"),
@@ -160,7 +170,7 @@ impl BugsResult {
             let _ = write!(text, ", {} in most trials", within(self.budget_us.saturating_mul(2)));
         }
         if self.cpu_us_median.is_some() {
-            let median = format_quantile(self.cpu_us_median, seconds);
+            let median = format_quantile(median_of_medians(&scored), seconds);
             let _ = write!(
                 text,
                 "; the median bug took {median} CPU-s, and {} took under 0.2",
@@ -178,6 +188,10 @@ impl BugsResult {
             if outages > 0 {
                 let _ = write!(text, " ({outages} of them only as an outage)");
             }
+        }
+        if !changed.is_empty() {
+            let ids = changed.join(" ");
+            let _ = write!(text, "; only {BEHAVIOUR_CHANGED} (--generic-only searches on): {ids}");
         }
         if !missed.is_empty() {
             let _ = write!(text, "; not found: {}", missed.join(" "));
@@ -211,15 +225,25 @@ const HEAD: [&str; 11] = [
     "first oracle",
 ];
 
+/// Returns whether the bug was found in most ranges, with a median time below `limit` microseconds.
+fn is_found_within(report: &BugReport, limit: u64) -> bool {
+    matches!(report.cpu_us(50), Some(Quantile::Exactly(us)) if us < limit)
+}
+
 impl BugRow {
-    /// Returns whether the bug was found in most ranges, with a median time below `limit` microseconds.
-    fn is_found_within(&self, limit: u64) -> bool {
-        matches!(self.cpu_us_median, Some(Quantile::Exactly(us)) if us < limit)
+    /// Returns the trials, with those that a conformance check ended as if they had found nothing by then.
+    fn censor_changes(&self) -> BugReport {
+        let mut report = self.report.clone();
+        for trial in &mut report.trials {
+            trial.found.take_if(|finding| finding.is_conformance());
+        }
+        report
     }
 
     fn new(report: BugReport) -> Self {
         Self {
             found: report.times_found(),
+            behaviour_changed: report.times_changed(),
             found_blind: report.times_found_blind(),
             client_visible: report.is_visible(),
             runs_median: report.runs(50),
@@ -243,6 +267,9 @@ impl BugRow {
         let seconds = |quantile| format_quantile(quantile, seconds);
         let typical = self.report.typical();
         let mut oracle = typical.map_or("–", |finding| finding.property.as_str()).to_owned();
+        if typical.is_some_and(Finding::is_conformance) {
+            let _ = write!(oracle, " ({BEHAVIOUR_CHANGED})");
+        }
         if self.client_visible {
             oracle += "; clients notice";
         }

@@ -97,6 +97,13 @@ pub struct Finding {
     pub signature: String,
 }
 
+impl Finding {
+    /// Returns whether a conformance check failed, which shows a change and no harm.
+    pub fn is_conformance(&self) -> bool {
+        self.kind == FailureKind::Safety && squall_base::names::is_conformance(&self.property)
+    }
+}
+
 /// The progress of a measurement.
 #[derive(Clone, Copy, Debug)]
 pub struct TrialProgress {

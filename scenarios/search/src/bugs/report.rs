@@ -47,6 +47,11 @@ impl BugReport {
         found(&self.trials).count()
     }
 
+    /// Returns the number of those trials that ended only because a conformance check saw the behaviour change.
+    pub fn times_changed(&self) -> usize {
+        found(&self.trials).filter(|finding| finding.is_conformance()).count()
+    }
+
     /// Returns the number of blind trials that found the bug.
     pub fn times_found_blind(&self) -> usize {
         found(&self.blind).count()

@@ -300,6 +300,9 @@ fn property(signature: &str) -> PropertyDescription {
         names::LINEARIZABLE => Some("clients see what a single copy of the data would have shown them"),
         names::MUST_NOT_HAPPEN => Some("no situation that the scenario's `[expect] never` names is reached"),
         names::RECOVERS => Some("after the faults the cluster recovers and serves every client again within a bound"),
+        _ if names::is_conformance(name) => Some(
+            "behaviour changed; this conformance check pins down one implementation, so the change need not be a bug",
+        ),
         _ => known.map(|property| property.about),
     };
     PropertyDescription {

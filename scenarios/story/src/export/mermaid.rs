@@ -94,8 +94,12 @@ fn violation(timeline: &Timeline<'_>) -> Option<String> {
     let judged = timeline.events[timeline.failing()?];
     let lane = timeline.lane_of(judged).filter(|lane| *lane < timeline.nodes())?;
     let property = timeline.violated()?.property;
+    let what = match squall_base::names::is_conformance(&property) {
+        true => "BEHAVIOUR CHANGED",
+        false => "VIOLATION",
+    };
     Some(format!(
-        "Note over {}: VIOLATION {}",
+        "Note over {}: {what} {}",
         timeline.lanes[lane],
         plain(&property)
     ))

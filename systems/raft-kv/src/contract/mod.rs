@@ -4,7 +4,11 @@
 //! can satisfy both while it ignores a limit, refuses without a reason, or does its work only after a timeout. So each
 //! clause here keeps its own account of the node's inputs and outputs, and demands the effect at every chance.
 //!
-//! A clause looks at one node, on that node's clock, so no fault excuses a breach.
+//! A clause looks at one node, on that node's clock, so no fault excuses a breach. But it mirrors this one core, so a
+//! correct change may break it: the contract is a conformance check, and a breach means that behaviour has changed.
+//!
+//! What every correct log must do is for the properties, whose violations a run reports first. Rules that overlap with
+//! those, such as `acknowledged-early`, are here for the stored capsules that check only the contract's version.
 
 /// Returns a breach of `rule` unless the condition holds. The message continues a sentence that begins with the node.
 macro_rules! require {

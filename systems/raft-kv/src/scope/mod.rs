@@ -96,14 +96,19 @@ pub const QUOTA_NAMES: [&str; 7] = [
     "write errors",
 ];
 
-/// Properties that are not checked. They measure durations, and nothing takes time here. The last one counts
-/// rejections, which would triple the number of states.
-const UNCHECKED: [&str; 5] = [
+/// Properties that are not checked. They measure durations, and nothing takes time here. `bounded-catch-up` counts
+/// rejections, which would triple the number of states. Those after it need facts, which are not reported here.
+const UNCHECKED: [&str; 10] = [
     "no-disruption",
     "heartbeat-pause",
     "check-quorum",
     "lease-disjointness",
     "bounded-catch-up",
+    "acknowledged-durable",
+    "committed-acknowledged",
+    "proposal-outcome",
+    "lease-promise",
+    "fit-after-loss",
 ];
 
 /// The heartbeat interval, in nanoseconds. The value is arbitrary.

@@ -17,6 +17,20 @@ pub enum Vote {
     Granted(u64),
 }
 
+/// What a message says of its sender's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Acknowledgement {
+    term: u64,
+    index: u64,
+}
+
+impl Acknowledgement {
+    /// Describes a message of `term` that tells the leader that the sender holds its log up to `index`.
+    pub fn new(term: u64, index: u64) -> Self {
+        Self { term, index }
+    }
+}
+
 /// A [`Journal`] of [`Change`]s, which tells its [`Logbook`] what the node holds in memory, what has become durable,
 /// and which votes leave. `T` is the receipt of a batch, as in a journal.
 #[derive(Clone)]
@@ -123,7 +137,7 @@ impl<P: Storable, T> DurableLog<P, T> {
         Some(receipt)
     }
 
-    /// Sends messages that need not wait, and reports the votes among them.
+    /// Sends messages that need not wait, and reports the votes and acknowledgements among them.
     pub fn send(&mut self, messages: Vec<(NodeId, P::Message)>, ctx: &mut Context<'_, P>) {
         for (to, message) in messages {
             self.book.reveal_win();
@@ -133,6 +147,9 @@ impl<P: Storable, T> DurableLog<P, T> {
                     Vote::Granted(term) => (term, to.0.into()),
                 };
                 self.book.note(Observation::VoteCast { term, candidate });
+            }
+            if let Some(Acknowledgement { term, index }) = P::find_acknowledgement(&message) {
+                self.book.acknowledged(to, term, index);
             }
             ctx.send(to, message);
         }

@@ -28,6 +28,12 @@ pub trait Storable: Process {
     fn find_vote(_message: &Self::Message) -> Option<Vote> {
         None
     }
+
+    /// Returns the acknowledgement in a message, if a leader may count it toward a commit. The properties
+    /// `acknowledged-durable`, `committed-acknowledged` and `fit-after-loss` need this.
+    fn find_acknowledgement(_message: &Self::Message) -> Option<super::Acknowledgement> {
+        None
+    }
 }
 
 /// The state that Raft keeps on disk apart from its log.

@@ -46,7 +46,7 @@ mod tests;
 #[doc(inline)]
 pub use crate::{__kit_defaults as defaults, __kit_settings as settings};
 pub use defaults::{assume_peers, can_lose, scenarios_with_peers};
-pub use durable::{DurableLog, Vote};
+pub use durable::{Acknowledgement, DurableLog, Vote};
 pub use journal::Journal;
 pub use memory::{Change, HardState, MemoryLog, Storable};
 pub use service::{Request, Response, Service, State};

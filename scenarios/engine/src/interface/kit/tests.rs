@@ -34,6 +34,10 @@ impl Storable for Node {
     fn find_vote(message: &Response) -> Option<Vote> {
         Some(Vote::Granted(message.sequence))
     }
+
+    fn find_acknowledgement(message: &Response) -> Option<super::Acknowledgement> {
+        Some(super::Acknowledgement::new(message.sequence, 5))
+    }
 }
 
 impl Process for Node {
@@ -94,6 +98,12 @@ impl Reporter for Witness {
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), ()> {
         self.1
             .extend(format!("{observation:?}").split([' ', '(']).next().map(str::to_owned));
+        Ok(())
+    }
+    fn fact(&mut self, fact: &checker::properties::Fact) -> Result<(), ()> {
+        if let checker::properties::Fact::Acknowledged { leader, term, index } = fact {
+            self.1.push(format!("Acknowledged(n{leader},{term},{index})"));
+        }
         Ok(())
     }
     fn sometimes(&mut self, _: &str) {}
@@ -174,11 +184,14 @@ fn a_message_leaves_once_its_write_is_durable() {
     let (mut world, durable) = (run(None, store), "DurableHardState DurableInstalled DurableAppended");
     assert_eq!(
         observe(&mut world),
-        format!("Term Role Installed Appended {durable} VoteCast")
+        format!("Term Role Installed Appended {durable} VoteCast Acknowledged(n1,2,5)")
     );
     assert_eq!(world.process(NodeId(0)).unwrap().receipts, [7, 8]);
     let early = observe(&mut run(Some(Mistake::SentBeforeSync), store));
-    assert_eq!(early, format!("Term Role Installed Appended VoteCast {durable}"));
+    assert_eq!(
+        early,
+        format!("Term Role Installed Appended VoteCast Acknowledged(n1,2,5) {durable}")
+    );
 }
 
 #[test]

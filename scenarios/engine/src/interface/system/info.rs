@@ -47,6 +47,9 @@ pub fn register<S: System>(system: &S) -> &'static Info {
     }
     let info: &'static Info = Box::leak(Box::new(Info::of(system)));
     systems.push(info);
+    for property in system.properties() {
+        squall_base::names::declare_property(property.name, property.is_conformance);
+    }
     squall_base::names::set_bug_lookup(|id| all().iter().find_map(|system| Some(system.bug(id).ok()?.about)));
     info
 }
@@ -179,6 +182,13 @@ impl Info {
             not_planted: system.not_planted(),
             known,
         }
+    }
+
+    /// Returns the properties that were written for this system alone. The others are *generic*: those of replicated
+    /// logs, `decided-agrees`, the clients' history and recovery, which any system can have.
+    pub fn specific_properties(&self) -> impl Iterator<Item = &'static str> {
+        let own = self.own_properties.iter().map(|(name, _)| *name);
+        own.filter(|name| *name != crate::decided::DecidedAgrees::NAME)
     }
 
     /// Looks up a planted bug by ID or name, ignoring case.

@@ -31,7 +31,7 @@ use crate::operation::{Operation, Reply, Value};
 use crate::recovery::Quorums;
 use crate::scenario::{FaultKind, Model, Scenario, Setting};
 use crate::situations::{ServiceSignal, Situation, Sometimes};
-use checker::properties::Observation;
+use checker::properties::{Fact, Observation};
 use serde::Serialize;
 use simulator::{ClientOf, Duration, LocalTime, NodeId, Process, World};
 use std::collections::{BTreeMap, BTreeSet};
@@ -151,6 +151,12 @@ pub trait System: Sized + Send + Sync + 'static {
     /// With a logbook, start from [`logbook::PROPERTIES`](crate::logbook::PROPERTIES).
     fn log_properties(&self) -> Vec<&'static str> {
         Vec::new()
+    }
+
+    /// Returns whether a violation of a property over [`Fact`]s waits for the end of the run, so that the run reports
+    /// the harm instead if any comes of it. By default it ends the run at once, which gives the shorter story.
+    fn defers_facts(&self) -> bool {
+        false
     }
 
     /// Returns the last index and term of the snapshot that the founding members start with. The default, `(0, 0)`,
@@ -362,6 +368,15 @@ pub trait Reporter {
     /// # Errors
     /// Returns an error if the observation violates a property.
     fn observation(&mut self, observation: &Observation<'_>) -> Result<(), Self::Stop>;
+
+    /// Reports a fact to the property checkers, in order with the observations. Does nothing by default.
+    ///
+    /// # Errors
+    /// Returns an error if the fact violates a property.
+    fn fact(&mut self, fact: &Fact) -> Result<(), Self::Stop> {
+        let _ = fact;
+        Ok(())
+    }
 
     /// Reports that a client operation, identified by `(session, sequence)`, took effect at position `place` in the
     /// system's total order, such as a log slot. The checker tries that order first, which lets it decide histories

@@ -1,7 +1,8 @@
 //! Custom properties: invariants over a system's nodes that must hold after every event.
 //!
 //! A [`Property`] inspects the nodes after each event and may keep state. If it fails, the run ends with a safety
-//! violation under the property's name. [`OwnProperty`] creates a fresh instance for each run.
+//! violation under the property's name, or as "behaviour changed" if it is a [conformance](OwnProperty::conformance)
+//! check. [`OwnProperty`] creates a fresh instance for each run.
 
 use super::{Cluster, Nodes};
 use simulator::{NodeId, Process, Step, Time};
@@ -151,10 +152,12 @@ pub struct OwnProperty<P: Process> {
     /// A one-line description of the invariant.
     pub about: &'static str,
     make: Box<Make<P>>,
+    is_deferred: bool,
+    pub(super) is_conformance: bool,
 }
 
-/// Creates an instance for a run.
-type Make<P> = dyn Fn(&Cluster<'_>) -> Box<dyn Judge<P>>;
+/// Creates an instance for a run, which is deferred if the flag is set.
+type Make<P> = dyn Fn(&Cluster<'_>, bool) -> Box<dyn Judge<P>>;
 
 impl<P: Process> OwnProperty<P> {
     /// Declares a property that starts each run as `J::default()`.
@@ -171,13 +174,79 @@ impl<P: Process> OwnProperty<P> {
         Self {
             name,
             about,
-            make: Box::new(move |cluster| Box::new(make(cluster))),
+            make: Box::new(move |cluster, is_deferred| match is_deferred {
+                true => Box::new(Deferred {
+                    property: make(cluster),
+                    kept: None,
+                }),
+                false => Box::new(make(cluster)),
+            }),
+            is_deferred: false,
+            is_conformance: false,
         }
+    }
+
+    /// Keeps the first violation until the end of the run, or for 100,000 events. If it leads to lost data or an outage
+    /// by then, the run reports that instead. Of several deferred properties, the first that is declared is reported.
+    #[must_use]
+    pub fn deferred(mut self) -> Self {
+        self.is_deferred = true;
+        self
+    }
+
+    /// Marks the property as a conformance check: it pins down how this implementation behaves, and a correct change
+    /// may break it.
+    ///
+    /// A breach is [deferred](Self::deferred), and reported as "behaviour changed" instead of as a safety violation.
+    /// The run still fails, with the exit code 100. Reports know a property only by its name, so the mark has no effect
+    /// if another system of the program has an unmarked property of that name.
+    #[must_use]
+    pub fn conformance(mut self) -> Self {
+        self.is_conformance = true;
+        self.deferred()
     }
 
     /// Creates an instance for a run.
     pub(crate) fn judge(&self, cluster: &Cluster<'_>) -> Box<dyn Judge<P>> {
-        (self.make)(cluster)
+        (self.make)(cluster, self.is_deferred)
+    }
+}
+
+/// A property whose first violation waits for the end of the run.
+#[derive(Clone)]
+struct Deferred<J> {
+    property: J,
+    /// The violation, and the number of events since.
+    kept: Option<(Broken, u32)>,
+}
+
+/// The most events for which a violation is kept. It may have started a storm of messages that never ends.
+const DEFERRED_MAX: u32 = 100_000;
+
+impl<P: Process, J: Property<P>> Property<P> for Deferred<J> {
+    fn judge(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
+        match &mut self.kept {
+            None => {
+                if let Err(broken) = Property::judge(&mut self.property, moment) {
+                    let dated = if broken.occurred.is_some() {
+                        broken
+                    } else {
+                        broken.at(moment)
+                    };
+                    self.kept = Some((dated, 0));
+                }
+            }
+            Some((_, DEFERRED_MAX)) => return Property::at_rest(self, moment),
+            Some((_, events)) => *events += 1,
+        }
+        Ok(())
+    }
+
+    fn at_rest(&mut self, moment: &Moment<'_, P>) -> Result<(), Broken> {
+        match self.kept.take() {
+            Some((broken, _)) => Err(broken),
+            None => Property::at_rest(&mut self.property, moment),
+        }
     }
 }
 

@@ -47,7 +47,6 @@ use crate::workloads::online::Online;
 use allowance::Allowance;
 use checker::history::History;
 use checker::properties::Properties;
-use judgement::Judgement;
 use prepare::{is_listed, prepared};
 use runner::runner;
 use simulator::{ConfigError, DecisionSource, DigestAlgorithm, NodeId, Step, Time, TraceSink};
@@ -366,14 +365,7 @@ impl<S: System> Run<'_, S> {
             return self.report(given.seed, *given.draw, Some(*failure), History::new());
         }
         let seen = self.seen();
-        if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
-            failure = self.find_refusal_with_effect();
-        }
-        if failure.is_none() && is_listed(scenario, LINEARIZABLE) {
-            let judgement = Judgement::of(scenario.workload.model, &seen);
-            judgement.tell(&mut self.world);
-            failure = judgement.failure().map(|failure| self.mention_refusals(failure));
-        }
+        failure = self.find_gravest(failure, &seen);
         if let Some(failure) = failure.as_deref_mut() {
             self.add_breaches(failure);
             self.tell(failure);

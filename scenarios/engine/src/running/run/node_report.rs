@@ -4,7 +4,7 @@ use crate::situations::{ServiceSignal, Situation, Watcher};
 use crate::system::Reporter;
 use crate::workloads::history::EffectIndexes;
 use crate::workloads::online::Online;
-use checker::properties::{At, EntryMark, Observation, Properties, Violation};
+use checker::properties::{At, EntryMark, Fact, Observation, Properties, Violation};
 use simulator::{Clock, LocalTime};
 
 /// Receives one node's reports for one event.
@@ -39,6 +39,11 @@ impl Reporter for NodeReport<'_> {
             online.observe(observation);
         }
         self.properties.observe(self.at, self.node, observation)
+    }
+
+    #[inline]
+    fn fact(&mut self, fact: &Fact) -> Result<(), Box<Violation>> {
+        self.properties.observe_fact(self.at, self.node, fact)
     }
 
     fn took_effect(&mut self, (session, sequence): (u32, u64), place: u64) {

@@ -127,5 +127,6 @@ fn properties<S: System>(system: &S, (scenario, draw): (&Scenario, &Parameters),
         .founded_at(index, term)
         .pre_vote(rules.pre_vote && is_sure(Flip::PreVote))
         .timing(timing);
+    let all = if system.defers_facts() { all.defer_facts() } else { all };
     all.only(&listed).expect("every listed property is one of them")
 }

@@ -3,7 +3,8 @@
 use super::allowance::Allowance;
 use super::judgement::Judgement;
 use super::node_report::NodeReport;
-use super::{Checked, DigestMark, MUST_NOT_HAPPEN, Run};
+use super::prepare::is_listed;
+use super::{Checked, DigestMark, LINEARIZABLE, MUST_NOT_HAPPEN, Run};
 use crate::panics;
 use crate::situations::Connectivity;
 use crate::system::{Broken, Moment, NodeStatus, PlantedBug, System};
@@ -382,6 +383,32 @@ impl<S: System> Run<'_, S> {
         let verdict = self.properties.at_rest(at);
         verdict.or_else(|violation| self.violated(&violation))?;
         self.own_properties_hold(None)
+    }
+
+    /// Returns what to report of a run that has `ended` so, and whose clients have `seen` this. Neither a change in
+    /// behaviour nor a run that was cut short may hide a violation that is still to be reported.
+    pub(super) fn find_gravest(&mut self, ended: Option<Box<Failure>>, seen: &ClientHistory) -> Option<Box<Failure>> {
+        let is_minor = |failure: &Failure| failure.is_conformance() || failure.kind == FailureKind::Inconclusive;
+        if let Some(deferred) = self
+            .properties
+            .deferred()
+            .filter(|_| ended.as_deref().is_none_or(is_minor))
+        {
+            return self.violated(deferred).err();
+        }
+        if !ended.as_deref().is_none_or(Failure::is_conformance) || !is_listed(self.scenario, LINEARIZABLE) {
+            return ended;
+        }
+        if let Some(failure) = self.find_refusal_with_effect() {
+            return Some(failure);
+        }
+        let judgement = Judgement::of(self.scenario.workload.model, seen);
+        let judged = judgement.failure();
+        if ended.is_some() && judged.as_ref().is_none_or(is_minor) {
+            return ended;
+        }
+        judgement.tell(&mut self.world);
+        judged.map(|failure| self.mention_refusals(failure))
     }
 
     /// Returns a failure if a receiver accepted a corrupt frame as valid.
