@@ -211,10 +211,10 @@ impl Header {
             seeds: self.seeds.clone(),
             ..other.clone()
         };
-        self.difference(&same_seeds).or_else(|| {
-            let (ours, theirs) = (self.writer(), other.writer());
-            (ours != theirs).then(|| format!("by {theirs}, not {ours}, and the runs of two builds may differ"))
-        })
+        // The build comes first: one with other properties writes the same scenario file out differently.
+        let (ours, theirs) = (self.writer(), other.writer());
+        let build = (ours != theirs).then(|| format!("by {theirs}, not {ours}, and the runs of two builds may differ"));
+        build.or_else(|| self.difference(&same_seeds))
     }
 
     /// Names the binary that ran the sweep.

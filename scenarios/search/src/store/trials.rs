@@ -44,6 +44,18 @@ struct TrialsHeader {
     first_range: u64,
 }
 
+/// Returns whether `scenario` has this `hash`, or had it in an earlier build. The hash covers the properties that are
+/// checked, and the list of those of a log grows at its end.
+fn had_hash(scenario: &squall_engine::scenario::Scenario, hash: &str) -> bool {
+    let mut earlier = scenario.clone();
+    let mut added = squall_engine::system::of(scenario).log_properties.iter().rev();
+    while header::hash(earlier.to_toml().as_bytes()) != hash {
+        let Some(last) = added.next() else { return false };
+        earlier.expect.properties.retain(|name| name != last);
+    }
+    true
+}
+
 impl TrialsHeader {
     fn new(plan: &Plan<'_>) -> Self {
         let scenario = |scenario: &squall_engine::scenario::Scenario| {
@@ -140,7 +152,15 @@ impl Trials {
                 program::name()
             ))
         })?;
-        if let Some(difference) = TrialsHeader::new(plan).difference(&header) {
+        let mut ours = TrialsHeader::new(plan);
+        let mut pairs = plan.scenarios.iter().zip(&header.scenarios);
+        if header.build != ours.build
+            && header.scenarios.len() == plan.scenarios.len()
+            && pairs.all(|(scenario, (_, hash))| had_hash(scenario, hash))
+        {
+            ours.scenarios.clone_from(&header.scenarios);
+        }
+        if let Some(difference) = ours.difference(&header) {
             return Err(reader.reject(format!(
                 "it is a measurement {difference}: give the arguments that this line records, or start over with --out \
                  and another file"
