@@ -69,9 +69,10 @@ topics! {
     Replay = "replay",
     /// A sync's duration in nanoseconds.
     Sync = "sync",
-    /// 1 if a sync fails at random.
+    /// 1 if a sync fails at random. For a node's link to itself: 1 if a failed sync leaves its writes readable.
     SyncError = "sync-error",
     /// The fate of an unsynced write at power loss: 0 if kept, 1 if lost, 2 + N if N of its bytes survive.
+    /// For a node's link to itself: 1 if a crash kills only the process.
     Fate = "fate",
     /// 1 if the disk had reordered its writes at a crash or a failed sync.
     WriteOrder = "write-order",
@@ -79,7 +80,7 @@ topics! {
     Rename = "rename",
     /// Which of several files is damaged.
     File = "file",
-    /// Where durable bytes are damaged.
+    /// Where durable bytes are damaged. For a node's link to itself: the file and region that a fault is aimed at.
     Damage = "damage",
     /// The node hit by a fault that does not name one.
     Target = "target",
@@ -104,7 +105,8 @@ pub enum DecisionScope {
     World,
     /// A node or a client.
     One(Endpoint),
-    /// The link from the first endpoint to the second.
+    /// The link from the first endpoint to the second. In a topic of the disk, a node's link to itself holds the
+    /// decisions of [`DiskModel`](crate::DiskModel) and [`FaultAim`](crate::FaultAim), so that they shift no others.
     Link(Endpoint, Endpoint),
 }
 

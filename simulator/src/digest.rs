@@ -173,6 +173,7 @@ pub(crate) enum Entry {
     File = 28,
     Rename = 29,
     DriftOver = 30,
+    Cache = 31,
 }
 
 /// The running digest of a world.

@@ -1,8 +1,8 @@
 //! A file on a node's disk. Writes are volatile until a sync completes, and a crash decides which of them survive.
 //!
 //! This module tracks volatile writes, in-flight syncs and active disk faults. See `image` for the durable bytes,
-//! `fate` for the outcome of a write, `files` for a node's additional files, and `settled` for the bytes that may
-//! decay. `kernel` schedules sync completions.
+//! `fate` for the outcome of a write, `files` for a node's additional files, `decay` and `settled` for damage, and
+//! `cache` for what a [`DiskModel`] lets outlive a process. `kernel` schedules sync completions.
 //!
 //! A crash visits the volatile writes in order, and the `disk` stream decides whether each is kept, lost or torn. After
 //! the first lost or torn write all later ones are lost too, unless the disk reorders. A failed sync does the same to
@@ -13,24 +13,34 @@
 //! Three faults break the guarantee of a completed sync: lying syncs, misdirected writes and decay.
 //! `World::broken_promises` counts their effects, so that a harness knows which nodes to trust.
 
+mod aim;
+mod cache;
 mod config;
+mod decay;
 mod fate;
 mod fault;
 mod files;
 mod image;
+mod model;
 mod settled;
 mod stray;
 
 use crate::latency::Latency;
 use crate::random::Stream;
 use crate::time::{Duration, Time};
+pub(crate) use aim::{ANYWHERE, AimedLie};
+pub use aim::{FaultAim, FileRegion};
+pub(crate) use cache::BootViews;
+use cache::Phantoms;
 pub use config::DiskConfig;
+pub(crate) use decay::Decay;
 pub(crate) use fate::{Fate, WriteOutcome};
 pub use fault::DiskFault;
 pub use files::FileId;
 pub(crate) use files::{Files, Inode};
 pub use image::DiskImage;
 use image::Pages;
+pub use model::{DiskEffect, DiskModel};
 use serde::{Deserialize, Serialize};
 use settled::Settling;
 use std::collections::VecDeque;
@@ -40,9 +50,6 @@ use stray::Stray;
 /// The sector size. A write tears either at a sector boundary or at an arbitrary byte, and a sector becomes unreadable
 /// as a whole.
 pub const SECTOR_BYTES: u64 = 512;
-
-/// The maximum number of attempts to find a location to damage.
-const TRIES: u32 = 8;
 
 /// Identifies one call of `sync`. The process chooses the token, and the world only hands it back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -90,6 +97,12 @@ struct VolatileWrite {
     refused: bool,
     /// Whether a lying sync has reported the write durable.
     promised: bool,
+}
+
+impl VolatileWrite {
+    fn range(&self) -> Range<u64> {
+        self.offset..self.offset + self.len as u64
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -153,6 +166,9 @@ pub(crate) struct Disk {
     /// How many of the writes made and resolved were discards, which do not vouch for earlier writes.
     discards_made: u64,
     discards_resolved: u64,
+    /// How many of the writes were made before the process started.
+    inherited: u64,
+    phantoms: Phantoms,
     /// In-flight syncs in call order, which is also completion order.
     syncs: VecDeque<PendingSync>,
     /// The completion time of the latest in-flight sync. No later sync may overtake it.
@@ -172,7 +188,8 @@ impl Disk {
 
     /// Returns the disk's memory use in bytes, including shared pages.
     pub fn resident(&self) -> usize {
-        self.durable.resident() + self.bytes.capacity() + self.writes.capacity() * size_of::<VolatileWrite>()
+        let volatile = self.bytes.capacity() + self.writes.capacity() * size_of::<VolatileWrite>();
+        self.durable.resident() + self.phantoms.resident() + volatile
     }
 
     /// Returns the number of times that data covered by a completed sync was lost or changed.
@@ -182,7 +199,11 @@ impl Disk {
 
     /// Returns whether a misdirected write is lost without a trace.
     pub fn has_silent_loss(&self) -> bool {
-        self.stray.as_ref().is_some_and(|stray| stray.is_erased)
+        // A write in the page cache hides the stray copy from a process that boots, and erases it at the next sync.
+        let is_hidden = |stray: &Stray| self.list_inherited().any(|write| stray.is_hit_by(&write.range()));
+        self.stray
+            .as_ref()
+            .is_some_and(|stray| stray.is_erased || is_hidden(stray))
     }
 
     /// Lends the image to a booting process. Until it is put back, the disk accepts writes and syncs but completes
@@ -246,10 +267,9 @@ impl Disk {
     pub fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let mut out = self.image().read(offset, len);
         let until = offset.saturating_add(len as u64);
-        let written = self.writes.iter().filter(|write| !write.refused && write.len > 0);
-        let end = written.map(|write| write.offset + write.len as u64).max().unwrap_or(0);
         // The gap between the end of the file and a write past it reads as zeros.
-        out.resize(out.len().max(end.min(until).saturating_sub(offset) as usize), 0);
+        out.resize(out.len().max(self.end().min(until).saturating_sub(offset) as usize), 0);
+        self.phantoms.overlay(offset, &mut out);
         let mut from = self.consumed;
         for write in &self.writes {
             let bytes = &self.bytes[from..from + write.len];
@@ -276,7 +296,7 @@ impl Disk {
     pub fn end(&self) -> u64 {
         let written = self.writes.iter().filter(|write| !write.refused && write.len > 0);
         let ends = written.map(|write| write.offset + write.len as u64);
-        ends.fold(self.durable.len(), u64::max)
+        ends.fold(self.durable.len().max(self.phantoms.end()), u64::max)
     }
 
     /// Starts a sync of all writes made so far, and returns its completion time.
@@ -309,6 +329,25 @@ impl Disk {
         }
     }
 
+    /// Returns whether one of `lies` applies to the oldest in-flight sync or, if `at_boot`, to a sync of the inherited
+    /// writes. `name` is the name of this file.
+    #[cold]
+    pub fn is_lied_about(&self, lies: &[AimedLie], name: Option<FileId>, at_boot: bool) -> bool {
+        let count = if at_boot {
+            self.list_inherited().count()
+        } else {
+            self.covered().count()
+        };
+        // A write that was promised before does not count, or one lie would make all later syncs lie.
+        let writes = || self.writes.iter().take(count).filter(|write| !write.promised);
+        let touches = |region: FileRegion| {
+            let region = region.locate(&self.held());
+            writes().any(|write| aim::overlap(&write.range(), &region))
+        };
+        lies.iter()
+            .any(|lie| (lie.file.is_none() || lie.file == name) && lie.region.is_none_or(touches))
+    }
+
     fn covered(&self) -> impl Iterator<Item = &VolatileWrite> {
         let covers = self.syncs.front().map_or(0, |sync| sync.covers);
         self.writes.iter().take(covers.saturating_sub(self.resolved) as usize)
@@ -327,12 +366,20 @@ impl Disk {
         let mut landed = None;
         while self.resolved < sync.covers {
             let write = self.pop_write();
-            let bytes = write.offset..write.offset + write.len as u64;
-            let misdirected = self
-                .faults
-                .misdirects
-                .then(|| self.misdirected(&bytes, config, stream, now))
-                .flatten();
+            let bytes = write.range();
+            let pick_landing = || {
+                let within = ANYWHERE;
+                self.pick_landing(
+                    &bytes,
+                    &mut Decay {
+                        config,
+                        stream,
+                        now,
+                        within,
+                    },
+                )
+            };
+            let misdirected = self.faults.misdirects.then(pick_landing).flatten();
             if misdirected.is_some() {
                 self.faults.misdirects = false;
                 self.misdirected = Some(bytes.clone());
@@ -365,33 +412,30 @@ impl Disk {
         (sync.done(None), promised as u64)
     }
 
-    /// Fails the oldest in-flight sync. Each write it covers is kept, lost or torn, and is no longer volatile.
+    /// Fails the oldest in-flight sync. Each write it covers is kept, lost or torn, and is no longer volatile. With
+    /// `leaves_phantoms`, what was lost stays readable.
     pub fn fail(
         &mut self,
         error: DiskError,
+        leaves_phantoms: bool,
         config: &DiskConfig,
         stream: &mut Stream,
         outcome: impl FnMut(WriteOutcome),
     ) -> Completion {
         let sync = self.pop_sync();
-        self.decide(sync.covers, config, stream, outcome);
+        self.decide(sync.covers, leaves_phantoms, config, stream, outcome);
         sync.done(Some(error))
     }
 
     /// Cuts the power: decides the fate of each volatile write and drops the in-flight syncs.
     pub fn crash(&mut self, config: &DiskConfig, stream: &mut Stream, outcome: impl FnMut(WriteOutcome)) {
-        self.decide(self.made, config, stream, outcome);
-        self.syncs.clear();
-        self.last_completion = Time::ZERO;
-        self.faults.held = 0;
+        self.decide(self.made, false, config, stream, outcome);
+        self.abandon_syncs();
     }
 
     /// Erases all durable data, and returns whether there was any. The process is down, so nothing is volatile.
     pub fn erase(&mut self) -> bool {
-        assert!(
-            self.writes.is_empty(),
-            "disk: it is erased while there are volatile writes"
-        );
+        assert!(!self.has_cache(), "disk: it is erased while there are volatile writes");
         let held = self.durable.len() > 0;
         self.broken_promises += u64::from(held);
         self.durable = Pages::default();
@@ -402,12 +446,20 @@ impl Disk {
     }
 
     /// Decides the fates of the volatile writes up to number `covers`, oldest first.
-    fn decide(&mut self, covers: u64, config: &DiskConfig, stream: &mut Stream, mut outcome: impl FnMut(WriteOutcome)) {
+    fn decide(
+        &mut self,
+        covers: u64,
+        leaves_phantoms: bool,
+        config: &DiskConfig,
+        stream: &mut Stream,
+        mut outcome: impl FnMut(WriteOutcome),
+    ) {
         let count = covers.saturating_sub(self.resolved) as usize;
         let mut decider = fate::FateDecider::new(config, stream, count);
         for _ in 0..count {
             let write = self.pop_write();
-            let decided = decider.decide(&write);
+            let mut decided = decider.decide(&write);
+            decided.inherited = self.resolved < self.inherited;
             let survives = match decided.fate {
                 Fate::Kept => Some(write.len),
                 Fate::Lost => None,
@@ -418,13 +470,24 @@ impl Disk {
             if let Some(len @ 1..) = survives {
                 self.settling.survived(write.offset..write.offset + len as u64);
             }
+            let missing = write.len - survives.unwrap_or(0);
+            if leaves_phantoms && missing > 0 && !write.refused {
+                let bytes = &self.bytes[self.consumed - missing..self.consumed];
+                self.phantoms.insert(write.range().end - missing as u64, bytes);
+                decided.phantom = true;
+            }
             outcome(decided);
         }
+        self.restart_vouching();
+        self.compact();
+    }
+
+    /// Lets only writes from now on vouch for recent data, since the process no longer knows what it knew.
+    fn restart_vouching(&mut self) {
         if let Some(stray) = &mut self.stray {
             stray.known_at = Some(self.made);
         }
         self.settling.writes_lost(self.made - self.discards_made);
-        self.compact();
     }
 
     /// Records that the process has been notified of every completed sync.
@@ -433,82 +496,6 @@ impl Disk {
             stray.known_at.get_or_insert(self.made);
         }
         self.settling.notified(self.made - self.discards_made);
-    }
-
-    /// Flips a few nearby bits in settled bytes. Returns the offset of the first, or `None` if no settled byte was
-    /// found.
-    pub fn rot(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
-        let first = self.settled_place(1, config, stream, now)?.start;
-        self.flip_bits(first, config, stream, now);
-        Some(first)
-    }
-
-    /// Like [`Self::rot`], but searches backwards from the end of the file, in steps that grow by a quarter.
-    pub fn rot_tail(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
-        let (start, end) = (self.durable.start(), self.durable.len());
-        let distances = std::iter::successors(Some(stream.range(4, 64)), |back| back.checked_add(back / 4));
-        let mut places = distances.map_while(|back| end.checked_sub(back).filter(|place| *place >= start));
-        let first = places.find(|place| self.has_settled(&(*place..place + 1), config, now))?;
-        self.flip_bits(first, config, stream, now);
-        Some(first)
-    }
-
-    fn flip_bits(&mut self, first: u64, config: &DiskConfig, stream: &mut Stream, now: Time) {
-        let mut offset = first;
-        for _ in 0..stream.range(1, 8) {
-            self.durable.flip(offset, stream.below(8) as u8);
-            offset += stream.range(1, 4);
-            if !self.has_settled(&(offset..offset + 1), config, now) {
-                break;
-            }
-        }
-        self.broken_promises += 1;
-    }
-
-    /// Makes a settled sector unreadable. Returns its offset, or `None` if no settled sector was found.
-    pub fn lose_sector(&mut self, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
-        let place = self.settled_place(1, config, stream, now)?;
-        let sector = place.start / SECTOR_BYTES;
-        let bytes = sector * SECTOR_BYTES..((sector + 1) * SECTOR_BYTES).min(self.durable.len());
-        if !self.has_settled(&bytes, config, now) {
-            return None;
-        }
-        self.durable.lose_sector(sector);
-        self.broken_promises += 1;
-        Some(bytes.start)
-    }
-
-    /// Picks the offset at which a write meant for `bytes` lands instead. Returns `None` if no suitable settled range
-    /// was found, or if this write may be the one that vouches for the previous misdirected write.
-    fn misdirected(&self, bytes: &Range<u64>, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<u64> {
-        if self
-            .misdirected
-            .as_ref()
-            .is_some_and(|last| !self.has_settled(last, config, now))
-        {
-            return None;
-        }
-        let place = self.settled_place(bytes.end - bytes.start, config, stream, now)?;
-        let apart = place.end <= bytes.start || bytes.end <= place.start;
-        apart.then_some(place.start)
-    }
-
-    /// Picks a random settled range of `len` bytes.
-    fn settled_place(&self, len: u64, config: &DiskConfig, stream: &mut Stream, now: Time) -> Option<Range<u64>> {
-        let first = self.durable.start();
-        let room = (self.durable.len() + 1 - first)
-            .checked_sub(len)
-            .filter(|room| *room > 0 && len > 0)?;
-        let mut draw = || {
-            let start = first + stream.below(room);
-            start..start + len
-        };
-        let mut places = (0..TRIES).map(|_| draw());
-        places.find(|place| self.has_settled(place, config, now))
-    }
-
-    fn has_settled(&self, bytes: &Range<u64>, config: &DiskConfig, now: Time) -> bool {
-        bytes.end <= self.durable.len() && self.settling.has(bytes, now, config.settle_age, self.vouchers())
     }
 
     /// Returns the number of resolved writes that can vouch for earlier durable data.
@@ -530,6 +517,10 @@ impl Disk {
         self.discards_resolved += u64::from(write.discards);
         if let (Some(stray), Some(len)) = (&mut self.stray, survives) {
             stray.overwrite(write.offset..write.offset + len as u64);
+        }
+        if let Some(len) = survives.filter(|_| !self.phantoms.is_empty()) {
+            let start = if write.discards { 0 } else { write.offset };
+            self.phantoms.forget(&(start..write.offset + len as u64));
         }
         match survives {
             Some(_) if write.discards => self.durable.discard(write.offset),
@@ -582,5 +573,7 @@ impl DiskConfig {
     }
 }
 
+#[cfg(test)]
+mod cache_tests;
 #[cfg(test)]
 mod tests;

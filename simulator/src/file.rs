@@ -65,15 +65,23 @@ impl<'a, P: Process> File<'a, P> {
         self.kernel.discard(self.node, self.file, end);
     }
 
-    /// Starts a sync that covers all earlier writes to this file and all earlier name changes.
+    /// Drops the file's clean pages from the page cache, as `posix_fadvise` does. Reads then no longer show writes that
+    /// a failed sync lost (see [`DiskModel::phantom`](crate::DiskModel::phantom)). Unsynced writes stay.
+    pub fn drop_cache(&mut self) {
+        self.kernel.drop_cache(self.node, self.file);
+    }
+
+    /// Starts a sync that covers all earlier writes to this file, those of killed processes included. It covers all
+    /// earlier name changes too, unless [`DiskModel::directory_sync`](crate::DiskModel::directory_sync) is set.
     pub fn sync(&mut self, token: SyncToken) {
         self.kernel.sync(self.node, self.file, token);
     }
 
     /// Renames the file, replacing any file named `to`. Returns false if the file does not exist.
     ///
-    /// As in a journaling file system, the rename becomes durable with the next sync of any file. After a crash the
-    /// name refers to either the old file or this one, which may be incomplete unless its own writes were synced.
+    /// The rename becomes durable with [`Context::sync_directory`](crate::Context::sync_directory) or, by default, with
+    /// the next sync of any file. After a crash the name refers to either the old file or this one, which may be
+    /// incomplete unless its own writes were synced.
     ///
     /// # Panics
     ///

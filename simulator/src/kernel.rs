@@ -5,6 +5,7 @@
 //! writing, and [`crate::world`] for dispatching events.
 
 mod armed_crash;
+mod cache;
 mod disk;
 mod hold;
 mod late;
@@ -17,7 +18,7 @@ use crate::clock::Clock;
 use crate::config::WorldConfig;
 use crate::decision::{DecisionScope, DecisionSource, Decisions, Topic};
 use crate::digest::Digester;
-use crate::disk::{Disk, DiskConfig, FileId, Files, Inode};
+use crate::disk::{AimedLie, Disk, DiskConfig, DiskEffect, DiskModel, FileId, Files, Inode};
 use crate::event::{Event, NodeEvent};
 use crate::exposure::{Exposure, FaultClass};
 use crate::fault::Applied;
@@ -33,6 +34,7 @@ use crate::time::{Duration, LocalTime, Time};
 use crate::timer::{Fired, Timer};
 use crate::trace::Recorder;
 pub(crate) use armed_crash::{ArmedCrash, FiredCrash};
+pub(crate) use cache::Ending;
 use hold::Holds;
 use late::LateMessages;
 use memory::Memory;
@@ -62,6 +64,10 @@ pub(crate) struct NodeState<M, Q, R> {
     /// The main file. The others are in `files`.
     pub disk: Disk,
     pub files: Files,
+    /// The lies that are confined to a file or a region. Some may be over.
+    pub aimed_lies: Vec<AimedLie>,
+    /// The count of each [`DiskEffect`].
+    pub disk_effects: [u64; DiskEffect::ALL.len()],
     pub stream: Stream,
     /// The events that arrived during a pause, in order. Empty unless the node is paused or catching up.
     pub waiting: VecDeque<NodeEvent<M, Q, R>>,
@@ -91,13 +97,13 @@ impl<M, Q, R> NodeState<M, Q, R> {
         self.up && !self.exiting
     }
 
-    /// Opens a file, creating it if necessary.
+    /// Opens a file. If necessary, event `seq` creates it.
     #[inline]
-    pub fn open(&mut self, file: FileId) -> (Inode, &mut Disk) {
+    pub fn open(&mut self, file: FileId, seq: u64) -> (Inode, &mut Disk) {
         if file == FileId::MAIN {
             return (Inode::MAIN, &mut self.disk);
         }
-        let inode = self.files.open(file, self.disk.faults);
+        let inode = self.files.open(file, self.disk.faults, seq);
         (
             inode,
             self.files.inode_mut(inode).expect("files: a name stands for a file"),
@@ -173,6 +179,9 @@ pub(crate) struct Kernel<M, Q, R> {
     armed_crashes: u32,
     pub fired_crash: Option<FiredCrash>,
     pub disk_config: DiskConfig,
+    pub disk_model: DiskModel,
+    /// Whether the decisions are supplied, as in a replay.
+    pub is_replay: bool,
     /// The duration of background work.
     pub work: Latency,
     work_stream: Stream,
@@ -213,6 +222,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 timer_cause: 0,
                 disk: Disk::default(),
                 files: Files::default(),
+                aimed_lies: Vec::new(),
+                disk_effects: Default::default(),
                 stream: stream(StreamName::Node(NodeId(index))),
                 waiting: VecDeque::new(),
                 crash_seq: None,
@@ -255,6 +266,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             armed_crashes: 0,
             fired_crash: None,
             disk_config: config.disk,
+            disk_model: DiskModel::default(),
+            is_replay: matches!(config.chance, DecisionSource::Given(_) | DecisionSource::Proposed(_)),
             work: config.work,
             work_stream: stream(StreamName::OwnWork),
             network_stream: stream(StreamName::Network),

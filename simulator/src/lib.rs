@@ -68,7 +68,9 @@ pub use clock::{Clock, ClockConfig};
 pub use config::{ConfigError, WorldConfig};
 pub use decision::{DecisionIndex, DecisionScope, DecisionSource, Decisions, Subject, Topic};
 pub use digest::{Digest, DigestAlgorithm, Stamp};
-pub use disk::{DiskConfig, DiskError, DiskFault, DiskImage, FileId, SyncToken};
+pub use disk::{
+    DiskConfig, DiskEffect, DiskError, DiskFault, DiskImage, DiskModel, FaultAim, FileId, FileRegion, SyncToken,
+};
 pub use exposure::{Exposure, FaultClass};
 pub use fault::{Applied, FaultAction, FaultError, HoldFilter, OneWay, PlannedFault, Target};
 pub use file::File;

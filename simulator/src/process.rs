@@ -70,8 +70,8 @@ pub trait Process: Sized {
     /// The responses that nodes send to clients.
     type Response: Payload;
 
-    /// Starts the process from the durable contents of its disk. Called with an empty disk when the world starts, and
-    /// again after each crash.
+    /// Starts the process from its main file. Called with an empty disk when the world starts, and again after each
+    /// crash. If there is a page cache, only [`DiskImage::synced`] is known to be durable.
     fn boot(config: &Self::Config, disk: &DiskImage<'_>, ctx: &mut Context<'_, Self>) -> Self;
 
     /// Called when a message arrives.
@@ -244,11 +244,17 @@ impl<'a, P: Process> Context<'a, P> {
     /// /// A crash leaves either the old snapshot or the new one, and only the new one once this sync completes.
     /// fn install<P: Process>(ctx: &mut Context<'_, P>) {
     ///     ctx.file(DRAFT).rename(SNAPSHOT);
-    ///     ctx.file(SNAPSHOT).sync(SyncToken(2));
+    ///     ctx.sync_directory(SyncToken(2));
     /// }
     /// ```
     pub fn file(&mut self, file: FileId) -> File<'_, P> {
         File::new(self.kernel, self.node, file)
+    }
+
+    /// Starts a sync of the directory, which covers every earlier creation, rename and removal of a file, and no file's
+    /// contents. It ends like any other sync. The main file needs none: it exists from the start.
+    pub fn sync_directory(&mut self, token: SyncToken) {
+        self.kernel.sync_directory(self.node, token);
     }
 
     /// Returns the names of this node's files in order, excluding the main file.
@@ -270,7 +276,8 @@ impl<'a, P: Process> Context<'a, P> {
     }
 
     /// Stops this process after the current event and restarts it from disk after a delay. It handles no events in
-    /// between. Unsynced writes are treated as in a crash, but the stop does not count as a fault.
+    /// between. Unsynced writes stay in the page cache if there is one ([`crate::DiskModel::has_cache`]), and are
+    /// otherwise treated as in a crash. The stop does not count as a fault.
     pub fn restart(&mut self, after: Duration) {
         self.kernel.exit(self.node, after);
     }

@@ -1,8 +1,9 @@
 //! The event loop, which dispatches the earliest event to its process or client and reports the result.
 //!
-//! The world owns the processes and the clients. See `faults` for fault injection, `view` for inspection, and `kernel`
-//! for the handling of effects.
+//! The world owns the processes and the clients. See `boot` for their start, `faults` for fault injection, `view` for
+//! inspection, and `kernel` for the handling of effects.
 
+mod boot;
 mod faults;
 mod fork;
 mod harness;
@@ -11,9 +12,8 @@ mod view;
 
 use crate::client::{ClientContext, ClientOf, NoClient};
 use crate::config::{ConfigError, WorldConfig};
-use crate::decision::Topic;
 use crate::digest::Entry;
-use crate::disk::DiskImage;
+use crate::disk::{DiskModel, FaultAim};
 use crate::event::{Event, InFlightMessage, Message, NO_ENDPOINT, NodeEvent, party};
 use crate::exposure::FaultClass;
 use crate::fault::PlannedFault;
@@ -28,6 +28,7 @@ use crate::trace::{Recorder, TraceSink};
 use faults::Shift;
 use serde::Serialize;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// More events than this at a single instant indicate a livelock.
@@ -51,6 +52,8 @@ pub struct World<P: Process, C: ClientOf<P> = NoClient<<P as Process>::Request, 
     hosts: Vec<Host<P>>,
     clients: Vec<C>,
     plan: Vec<PlannedFault>,
+    /// The aims of the planned faults that have one, by their index.
+    aims: BTreeMap<usize, FaultAim>,
     /// Whether faults of the plan still fire; healing ends them.
     plan_active: bool,
     /// For each planned fault that was due, whether it fired or why it was skipped.
@@ -91,8 +94,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     ///
     /// Returns any error from [`WorldConfig::check`].
     pub fn try_new(config: WorldConfig, nodes: Vec<P::Config>, clients: Vec<C>) -> Result<Self, ConfigError> {
-        let recorder = Recorder::new(config.trace, config.max_trace);
-        Self::with_recorder(config, nodes, clients, recorder)
+        Self::with_disk_model(config, DiskModel::default(), nodes, clients, None)
     }
 
     /// Like [`World::try_new`], but streams the trace to `sink` from the first boot. The trace settings in
@@ -107,17 +109,25 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         clients: Vec<C>,
         sink: Box<dyn TraceSink>,
     ) -> Result<Self, ConfigError> {
-        Self::with_recorder(config, nodes, clients, Recorder::to(sink))
+        Self::with_disk_model(config, DiskModel::default(), nodes, clients, Some(sink))
     }
 
-    fn with_recorder(
+    /// Like [`World::try_new`] or, with a `sink`, like [`World::recorded`], for disks that follow `model`.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from [`WorldConfig::check`].
+    pub fn with_disk_model(
         config: WorldConfig,
+        model: DiskModel,
         nodes: Vec<P::Config>,
         clients: Vec<C>,
-        recorder: Recorder,
+        sink: Option<Box<dyn TraceSink>>,
     ) -> Result<Self, ConfigError> {
         config.check(nodes.len(), clients.len())?;
+        let recorder = sink.map_or_else(|| Recorder::new(config.trace, config.max_trace), Recorder::to);
         let mut kernel = Kernel::new(&config, nodes.len() as u16, clients.len() as u16, recorder);
+        kernel.set_disk_model(model);
         for (index, fault) in config.plan.iter().enumerate() {
             kernel.schedule(fault.at, Event::Planned { index: index as u32 });
         }
@@ -128,6 +138,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             clients,
             fired: vec![None; config.plan.len()],
             plan: config.plan,
+            aims: BTreeMap::new(),
             plan_active: true,
             max_down: config.max_down,
             steps: 0,
@@ -484,41 +495,6 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         let process = self.hosts[node.index()].process.as_mut();
         let process = process.expect("world: an event is handled by a process that is down");
         call(process, &mut Context::new(&mut self.kernel, node));
-    }
-
-    /// Starts the process of a node from its disk.
-    fn boot(&mut self, node: NodeId, kind: &'static str, cause: Option<u64>) -> u64 {
-        let state = &mut self.kernel.nodes[node.index()];
-        assert!(!state.up, "world: {node} boots while it is up");
-        state.up = true;
-        state.boots = state.boots.saturating_add(1);
-        if state.booted_version != state.version {
-            state.booted_version = state.version;
-            self.kernel.exposure.add(FaultClass::Upgrade);
-        }
-        let state = &mut self.kernel.nodes[node.index()];
-        state.stream.about(Topic::Process, node);
-        let image = state.disk.image();
-        let bytes = image.len() - image.start();
-        let (now, ticket) = (self.kernel.now.0, self.kernel.ticket);
-        self.kernel
-            .digester
-            .entry(Entry::Boot, now, ticket, node.0, NO_ENDPOINT)
-            .u64(bytes);
-        let seq = self.begin(Some(node.into()), kind, cause, || json!({ "bytes": bytes }));
-        // The process borrows the image while it boots. Its writes reach the image only afterwards.
-        let host = &mut self.hosts[node.index()];
-        let image = self.kernel.nodes[node.index()].disk.take_image();
-        let process = P::boot(
-            &host.config,
-            &DiskImage::of(&image),
-            &mut Context::new(&mut self.kernel, node),
-        );
-        self.kernel.nodes[node.index()].disk.put_image(image);
-        host.process = Some(process);
-        self.kernel.current = 0;
-        self.kernel.trace.end_event();
-        seq
     }
 }
 

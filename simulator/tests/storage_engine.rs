@@ -1,13 +1,13 @@
 //! A small but realistic multi-file storage engine, with a segmented log and a snapshot that is replaced by renaming.
 //!
 //! A client counts, and each number is acknowledged once its record is durable. Every few numbers the engine starts a
-//! new segment, writes a new snapshot, syncs it, renames it, syncs again, and removes the segments it covers. No crash
-//! may lose an acknowledged number. Each [`Shortcut`] omits one step; the sweep passes for the correct engine and
-//! catches every shortcut.
+//! new segment, writes a new snapshot, syncs it, renames it, syncs the directory, and removes the segments it covers.
+//! No crash may lose an acknowledged number, on a disk with a page cache and names that need a sync of their own. Each
+//! [`Shortcut`] omits one step; the sweep passes for the correct engine and catches every shortcut.
 
 use simulator::{
-    Client, ClientContext, ClientId, Context, DiskImage, Duration, FaultAction, FileId, Latency, Never, NodeId,
-    Payload, PlannedFault, Process, Ratio, Stream, SyncToken, Target, Time, World, WorldConfig,
+    Client, ClientContext, ClientId, Context, DiskImage, DiskModel, Duration, FaultAction, FileId, Latency, Never,
+    NodeId, Payload, PlannedFault, Process, Ratio, Stream, SyncToken, Target, Time, World, WorldConfig,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +19,10 @@ enum Shortcut {
     RemovesEarly,
     /// Numbers are acknowledged when they are written.
     AnswersUnsynced,
+    /// A new segment is synced, but not the directory that names it.
+    ForgetsDirectory,
+    /// What is found at boot is taken for durable, though a killed process may have left it in the page cache.
+    TrustsCache,
 }
 
 #[derive(Clone, Copy, serde::Serialize)]
@@ -36,6 +40,10 @@ const SNAPSHOT_EVERY: u64 = 5;
 /// Sync tokens for the snapshot steps. A log sync uses its number as the token.
 const DRAFTED: SyncToken = SyncToken(u64::MAX);
 const PLACED: SyncToken = SyncToken(u64::MAX - 1);
+/// The token of each sync at boot.
+const FOUND: SyncToken = SyncToken(u64::MAX - 2);
+/// Set in the token of the directory's sync that follows a log sync.
+const NAMED: u64 = 1 << 62;
 
 struct Engine {
     shortcut: Shortcut,
@@ -46,6 +54,8 @@ struct Engine {
     /// The last number covered by the current or in-progress snapshot.
     snapshot: u64,
     is_making: bool,
+    /// The number of syncs from the boot that are still in flight. No request is served until it is zero.
+    syncs_left: usize,
 }
 
 type Ctx<'a> = Context<'a, Engine>;
@@ -84,7 +94,7 @@ impl Engine {
 
     fn place(&mut self, ctx: &mut Ctx<'_>) {
         assert!(ctx.file(DRAFT).rename(SNAPSHOT), "the draft was written");
-        ctx.file(SNAPSHOT).sync(PLACED);
+        ctx.sync_directory(PLACED);
     }
 
     fn remove_segments(&self, ctx: &mut Ctx<'_>) {
@@ -110,7 +120,15 @@ impl Process for Engine {
             }
             segment = file.0 + 1;
         }
+        let mut syncs_left = 0;
+        if *shortcut != Shortcut::TrustsCache {
+            let files: Vec<FileId> = ctx.files().collect();
+            files.iter().for_each(|file| ctx.file(*file).sync(FOUND));
+            ctx.sync_directory(FOUND);
+            syncs_left = files.len() + 1;
+        }
         Self {
+            syncs_left,
             shortcut: *shortcut,
             last,
             segment,
@@ -125,6 +143,9 @@ impl Process for Engine {
     }
 
     fn on_request(&mut self, from: ClientId, Number(number): Number, ctx: &mut Ctx<'_>) {
+        if self.syncs_left > 0 {
+            return;
+        }
         if number == self.last + 1 {
             let mut segment = ctx.file(FileId(self.segment));
             let end = segment.len();
@@ -147,7 +168,12 @@ impl Process for Engine {
                 self.is_making = false;
                 self.remove_segments(ctx);
             }
-            SyncToken(number) => {
+            FOUND => self.syncs_left -= 1,
+            SyncToken(number) if number & NAMED == 0 && self.shortcut != Shortcut::ForgetsDirectory => {
+                ctx.sync_directory(SyncToken(number | NAMED));
+            }
+            SyncToken(token) => {
+                let number = token & !NAMED;
                 ctx.respond(ClientId(0), Number(number.min(self.last)));
                 if !self.is_making && self.last >= self.snapshot + SNAPSHOT_EVERY {
                     self.begin_snapshot(ctx);
@@ -184,7 +210,7 @@ impl Client for Counter {
 }
 
 /// Runs with about twenty crashes. Returns whether a number was lost, and how many were counted.
-fn run(shortcut: Shortcut, seed: u64) -> (bool, u64) {
+fn run(shortcut: Shortcut, model: DiskModel, seed: u64) -> (bool, u64) {
     let mut config = WorldConfig::new(seed);
     config.network.client_latency = Latency::fixed(Duration::from_micros(100));
     config.disk.sync = Latency::uniform(Duration::ZERO, Duration::from_millis(3));
@@ -201,7 +227,9 @@ fn run(shortcut: Shortcut, seed: u64) -> (bool, u64) {
         };
         config.plan.push(PlannedFault { at, action });
     }
-    let mut world: World<Engine, Counter> = World::new(config, vec![shortcut], vec![Counter { acknowledged: 0 }]);
+    let clients = vec![Counter { acknowledged: 0 }];
+    let mut world: World<Engine, Counter> =
+        World::with_disk_model(config, model, vec![shortcut], clients, None).expect("the configuration is valid");
     while world.step_until(at + Duration::from_millis(100)).is_some() {
         let acknowledged = world.client(ClientId(0)).acknowledged;
         if world
@@ -214,11 +242,21 @@ fn run(shortcut: Shortcut, seed: u64) -> (bool, u64) {
     (false, world.client(ClientId(0)).acknowledged)
 }
 
+fn hard_disk() -> DiskModel {
+    let mut model = DiskModel::default();
+    (model.kill, model.directory_sync) = (Ratio::from_percent(50), true);
+    model
+}
+
 #[test]
 fn no_crash_takes_an_acknowledged_number_from_the_careful_engine() {
     let mut counted = 0;
     for seed in 0..300 {
-        let (lost, numbers) = run(Shortcut::None, seed);
+        let (lost, numbers) = run(
+            Shortcut::None,
+            [hard_disk(), DiskModel::default()][seed as usize % 2],
+            seed,
+        );
         assert!(!lost, "seed {seed} lost one of {numbers} numbers");
         counted += numbers;
     }
@@ -231,8 +269,18 @@ fn each_shortcut_loses_numbers() {
         Shortcut::RenamesUnsynced,
         Shortcut::RemovesEarly,
         Shortcut::AnswersUnsynced,
+        Shortcut::ForgetsDirectory,
+        Shortcut::TrustsCache,
     ] {
-        let found = (0..300).find(|seed| run(shortcut, *seed).0);
+        let found = (0..300).find(|seed| run(shortcut, hard_disk(), *seed).0);
         assert!(found.is_some(), "{shortcut:?} is never found");
+    }
+}
+
+#[test]
+fn the_plain_disk_hides_a_forgotten_directory_and_a_trusted_cache() {
+    for shortcut in [Shortcut::ForgetsDirectory, Shortcut::TrustsCache] {
+        let found = (0..100).find(|seed| run(shortcut, DiskModel::default(), *seed).0);
+        assert_eq!(found, None, "{shortcut:?}");
     }
 }

@@ -49,6 +49,10 @@ pub(crate) struct WriteOutcome {
     pub promised: bool,
     /// Whether this was a discard rather than a write.
     pub discards: bool,
+    /// Whether an earlier process made the write, and the latest one found it in the page cache.
+    pub inherited: bool,
+    /// Whether the part that was lost stays readable.
+    pub phantom: bool,
 }
 
 /// Decides the fates of one disk's volatile writes, oldest first.
@@ -90,6 +94,8 @@ impl<'a> FateDecider<'a> {
             overtook,
             promised: write.promised,
             discards: write.discards,
+            inherited: false,
+            phantom: false,
         }
     }
 

@@ -3,8 +3,10 @@
 //! This module maps names to files and decides which renames survive a crash. Each file is a separate [`Disk`] whose
 //! writes, syncs and decay work as for the main file. Only syncs impose an order between files.
 //!
-//! As in a journaling file system, a rename is visible immediately but stays volatile until a later sync of any file
-//! completes. A crash keeps a prefix of the volatile renames and undoes the rest.
+//! A change of names is visible immediately but stays volatile until a later sync completes. By default, as in a
+//! journaling file system, that is a sync of any file, and a file exists as soon as some of its data is durable. With
+//! `DiskModel::directory_sync`, only a sync of the directory counts, and creating a file is a change like the others. A
+//! power cut keeps a prefix of the volatile changes and undoes the rest.
 
 use super::{ActiveFaults, Disk, DiskConfig};
 use crate::decision::Topic;
@@ -28,9 +30,11 @@ pub(crate) struct Inode(u32);
 
 impl Inode {
     pub const MAIN: Self = Self(0);
+    /// The directory. It has no name and no bytes, and exists so that its syncs are delayed and fail like any other.
+    pub const DIRECTORY: Self = Self(u32::MAX);
 }
 
-/// A volatile rename or removal.
+/// A volatile creation, rename or removal.
 #[derive(Clone, Copy, Debug)]
 struct NameChange {
     /// The previous bindings of the affected names.
@@ -50,9 +54,28 @@ pub(crate) struct Files {
     changes: VecDeque<NameChange>,
     made: u32,
     broken_promises: u64,
+    /// Whether only a sync of the directory makes names durable.
+    needs_directory_sync: bool,
 }
 
 impl Files {
+    pub fn new(needs_directory_sync: bool) -> Self {
+        Self {
+            needs_directory_sync,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the number of volatile changes of names.
+    pub fn count_changes(&self) -> u64 {
+        self.changes.len() as u64
+    }
+
+    /// Returns whether any name or byte is only in the page cache.
+    pub fn has_cache(&self) -> bool {
+        !self.changes.is_empty() || self.inodes.values().any(Disk::has_cache)
+    }
+
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.inodes.is_empty()
@@ -71,6 +94,10 @@ impl Files {
         self.inodes.get(self.names.get(&file)?)
     }
 
+    pub fn find(&self, file: FileId) -> Option<Inode> {
+        self.names.get(&file).copied()
+    }
+
     pub fn name_of(&self, inode: Inode) -> Option<FileId> {
         self.named().find(|(_, named)| *named == inode).map(|(file, _)| file)
     }
@@ -83,21 +110,28 @@ impl Files {
         self.inodes.iter_mut().map(|(inode, disk)| (*inode, disk))
     }
 
-    /// Opens a file. If it does not exist, creates an empty one that inherits the disk's active faults.
-    pub fn open(&mut self, file: FileId, faults: ActiveFaults) -> Inode {
-        let Self {
-            inodes, names, made, ..
-        } = self;
-        *names.entry(file).or_insert_with(|| {
-            *made += 1;
-            let inode = Inode(*made);
-            let disk = Disk {
-                faults: faults.of_another_file(),
-                ..Disk::default()
-            };
-            inodes.insert(inode, disk);
-            inode
-        })
+    /// Opens a file. If it does not exist, event `seq` creates an empty one that inherits the disk's active faults.
+    pub fn open(&mut self, file: FileId, faults: ActiveFaults, seq: u64) -> Inode {
+        if let Some(inode) = self.names.get(&file) {
+            return *inode;
+        }
+        self.made += 1;
+        let inode = Inode(self.made);
+        self.inodes.insert(inode, create(faults));
+        self.names.insert(file, inode);
+        if self.needs_directory_sync {
+            self.changes.push_back(NameChange {
+                before: [(file, None); 2],
+                seq,
+                promised: false,
+            });
+        }
+        inode
+    }
+
+    /// Returns the directory, in order to sync it.
+    pub fn open_directory(&mut self, faults: ActiveFaults) -> &mut Disk {
+        self.inodes.entry(Inode::DIRECTORY).or_insert_with(|| create(faults))
     }
 
     /// Renames a file, replacing any file named `to`, or unlinks it if `to` is `None`. Returns false if the file does
@@ -118,8 +152,12 @@ impl Files {
         true
     }
 
-    /// Makes the name changes before event `before` durable or, if the sync lies, only marks them as promised.
-    pub fn synced(&mut self, before: u64, lies: bool) {
+    /// Handles the end of a sync of `file` that began with event `before`. If it covers names, it makes the earlier
+    /// changes durable or, if it lies, only marks them as promised.
+    pub fn synced(&mut self, file: Inode, before: u64, lies: bool) {
+        if self.needs_directory_sync && file != Inode::DIRECTORY {
+            return;
+        }
         if lies {
             let covered = self.changes.iter_mut().take_while(|change| change.seq < before);
             covered.for_each(|change| change.promised = true);
@@ -157,10 +195,12 @@ impl Files {
         (lost, promised)
     }
 
-    /// After a crash, drops the files that have no name or no surviving data.
+    /// After a power cut, drops the files that have no name, or whose name depends on data that did not survive.
     pub fn forget_nameless(&mut self) {
         let Self { inodes, names, .. } = self;
-        names.retain(|_, inode| inodes.get(inode).is_some_and(|disk| !disk.image().is_empty()));
+        if !self.needs_directory_sync {
+            names.retain(|_, inode| inodes.get(inode).is_some_and(|disk| !disk.image().is_empty()));
+        }
         inodes.retain(|inode, _| names.values().any(|named| named == inode));
     }
 
@@ -170,7 +210,7 @@ impl Files {
         let broken_promises = self.broken_promises();
         *self = Self {
             broken_promises,
-            ..Self::default()
+            ..Self::new(self.needs_directory_sync)
         };
         held
     }
@@ -181,5 +221,13 @@ impl Files {
 
     pub fn resident(&self) -> usize {
         self.inodes.values().map(Disk::resident).sum()
+    }
+}
+
+/// Creates an empty file on a disk that has these faults.
+fn create(faults: ActiveFaults) -> Disk {
+    Disk {
+        faults: faults.of_another_file(),
+        ..Disk::default()
     }
 }

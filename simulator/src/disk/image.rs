@@ -3,7 +3,7 @@
 //! A process reads this image when it boots. Unwritten pages take no memory, so an idle node costs only the pages of
 //! its file, regardless of the disk's capacity.
 
-use super::SECTOR_BYTES;
+use super::{BootViews, SECTOR_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -129,10 +129,15 @@ fn each_part(offset: u64, len: usize, mut act: impl FnMut(u64, Range<usize>, Ran
     }
 }
 
-/// The durable contents of a disk: a flat file in which unwritten bytes read as zero.
+/// The contents of a disk: a flat file in which unwritten bytes read as zero.
+///
+/// They are durable, except in the image that a process boots from if there is a page cache
+/// ([`DiskModel`](crate::DiskModel)). See [`synced`](Self::synced).
 #[derive(Clone, Copy, Debug)]
 pub struct DiskImage<'a> {
     source: Source<'a>,
+    /// Set if `source` shows data that is only in the page cache.
+    views: Option<&'a BootViews>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -160,13 +165,35 @@ impl<'a> DiskImage<'a> {
         );
         Self {
             source: Source::Flat { start, bytes },
+            views: None,
         }
     }
 
     pub(crate) fn of(pages: &'a Pages) -> Self {
         Self {
             source: Source::Pages(pages),
+            views: None,
         }
+    }
+
+    pub(crate) fn of_cache(views: &'a BootViews) -> Self {
+        Self {
+            source: Source::Pages(&views.cached),
+            views: Some(views),
+        }
+    }
+
+    /// Syncs what earlier processes left in the page cache, drops the cache, and returns what the disk then holds.
+    /// Recover from the result: the image itself may show writes that a power cut can still take, and writes whose sync
+    /// failed, which no sync will save.
+    ///
+    /// This stands for a blocking `fsync` at startup, followed by reads with `O_DIRECT`. It takes no time and does not
+    /// fail, though a lying disk lies about it. If nothing is cached, it returns the same image and leaves no event.
+    #[must_use]
+    pub fn synced(&self) -> Self {
+        let Some(views) = self.views else { return *self };
+        views.ask_for_sync();
+        Self::of(&views.synced)
     }
 
     /// Returns the end of the discarded prefix, which is 0 until the process discards something.
@@ -177,7 +204,7 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// Returns the offset just past the last durable byte.
+    /// Returns the offset just past the last byte.
     pub fn len(&self) -> u64 {
         match self.source {
             Source::Flat { start, bytes } => start + bytes.len() as u64,
@@ -185,7 +212,7 @@ impl<'a> DiskImage<'a> {
         }
     }
 
-    /// Returns whether no byte has ever become durable.
+    /// Returns whether the file has never had a byte.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

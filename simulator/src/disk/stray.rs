@@ -25,7 +25,12 @@ impl Stray {
 
     /// Records that `bytes` were overwritten.
     pub fn overwrite(&mut self, bytes: Range<u64>) {
-        self.is_erased |= bytes.start.max(self.landed.start) < bytes.end.min(self.landed.end);
+        self.is_erased |= self.is_hit_by(&bytes);
+    }
+
+    /// Returns whether a write of `bytes` would overwrite some of the stray copy.
+    pub fn is_hit_by(&self, bytes: &Range<u64>) -> bool {
+        super::aim::overlap(bytes, &self.landed)
     }
 
     /// Returns whether the write with this number vouches for it, once it is synced.

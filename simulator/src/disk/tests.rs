@@ -6,6 +6,16 @@ use proptest::prelude::*;
 
 const LIMIT: u64 = 1 << 20;
 
+fn anywhere<'a>(config: &'a DiskConfig, stream: &'a mut Stream, now: Time) -> Decay<'a> {
+    let within = ANYWHERE;
+    Decay {
+        config,
+        stream,
+        now,
+        within,
+    }
+}
+
 #[derive(Clone, Debug)]
 enum Act {
     Write(u64, Vec<u8>),
@@ -257,10 +267,10 @@ fn to_give_something_up_vouches_for_nothing() {
     sync(&mut disk, &mut stream, start);
     disk.discard(500, 0);
     sync(&mut disk, &mut stream, later);
-    assert!((0..100).all(|_| disk.rot(&config, &mut stream, later).is_none()));
+    assert!((0..100).all(|_| disk.rot(&mut anywhere(&config, &mut stream, later)).is_none()));
     disk.write(1_000, &[2], 0, later, LIMIT).unwrap();
     sync(&mut disk, &mut stream, later);
-    let places = (0..100).filter_map(|_| disk.rot(&config, &mut stream, later));
+    let places = (0..100).filter_map(|_| disk.rot(&mut anywhere(&config, &mut stream, later)));
     let places = places.collect::<Vec<_>>();
     assert!(
         !places.is_empty() && places.iter().all(|place| (500..1_000).contains(place)),
@@ -323,7 +333,7 @@ fn what_landed_by_mistake_decays_no_sooner_than_anything_else_that_was_written_l
     let landed =
         write(&mut disk, &mut stream, 5_000, &[7; 100], later).expect("there is something to fall on") as usize;
     for _ in 0..200 {
-        disk.rot(&config, &mut stream, later + config.settle_age);
+        disk.rot(&mut anywhere(&config, &mut stream, later + config.settle_age));
     }
     let bytes = disk.image().to_vec();
     assert_eq!(bytes[landed..landed + 100], [7; 100]);

@@ -1,9 +1,12 @@
 //! The kernel's disk path: volatile writes, sync completion and the effects of a crash.
 
 use super::Kernel;
+use super::cache::decide_phantoms;
 use crate::decision::Topic;
 use crate::digest::Entry;
-use crate::disk::{Completion, DiskError, DiskFull, Fate, FileId, Inode, SyncResult, SyncToken, WriteOutcome};
+use crate::disk::{
+    Completion, DiskEffect, DiskError, DiskFull, Fate, FileId, Inode, SyncResult, SyncToken, WriteOutcome,
+};
 use crate::event::{Event, NO_ENDPOINT};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
@@ -28,7 +31,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         stamp.u64(offset);
         stamp.bytes(bytes);
         let (now, max_bytes) = (self.now, self.disk_config.max_bytes);
-        let (_, disk) = self.nodes[node.index()].open(file);
+        let (_, disk) = self.nodes[node.index()].open(file, seq);
         if let Err(DiskFull) = disk.write(offset, bytes, seq, now, max_bytes) {
             let halt = Halt::DiskFull {
                 node,
@@ -51,7 +54,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             .digester
             .entry(Entry::Discard, self.now.0, self.ticket, node.0, NO_ENDPOINT);
         stamp.u64(end);
-        self.nodes[node.index()].open(file).1.discard(end, seq);
+        self.nodes[node.index()].open(file, seq).1.discard(end, seq);
     }
 
     /// Renames or unlinks a file. Returns false if it does not exist.
@@ -123,6 +126,24 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         let seq = self.note(Some(node.into()), "sync-start", || {
             of_file(file, json!({ "token": token }))
         });
+        let (file, _) = self.nodes[node.index()].open(file, seq);
+        self.start_sync(node, file, token, seq);
+    }
+
+    pub fn sync_directory(&mut self, node: NodeId, token: SyncToken) {
+        if self.is_cut(node) {
+            return;
+        }
+        let fields = || json!({ "token": token, "directory": true });
+        let seq = self.note(Some(node.into()), "sync-start", fields);
+        let state = &mut self.nodes[node.index()];
+        state.files.open_directory(state.disk.faults);
+        self.start_sync(node, Inode::DIRECTORY, token, seq);
+    }
+
+    /// Schedules the end of a sync that event `seq` starts.
+    #[inline(always)]
+    fn start_sync(&mut self, node: NodeId, file: Inode, token: SyncToken, seq: u64) {
         self.disk_stream.about(Topic::Sync, node);
         let (latency, slow) = self.disk_config.sync.draw(&mut self.disk_stream);
         if slow {
@@ -130,7 +151,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         }
         let (now, state) = (self.now, &mut self.nodes[node.index()]);
         let incarnation = state.incarnation;
-        let (file, disk) = state.open(file);
+        let disk = state
+            .file_mut(file)
+            .expect("disk: a file is opened before it is synced");
         let at = disk.sync(token, seq, now, latency);
         let done = Event::SyncDone {
             node,
@@ -171,9 +194,13 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
     fn conclude_sync(&mut self, node: NodeId, file: Inode) -> Option<Completion> {
         let state = &mut self.nodes[node.index()];
         let name = state.name_of(file);
+        let is_lied_to = !state.aimed_lies.is_empty() && state.is_lied_to(file, self.now, false);
         let (disk, config, stream) = (state.file_mut(file)?, &self.disk_config, &mut self.disk_stream);
         stream.about(Topic::SyncError, node);
-        let ending = disk.ending(config, stream, self.now);
+        let ending = match disk.ending(config, stream, self.now) {
+            SyncResult::Durable if is_lied_to => SyncResult::Lie,
+            ending => ending,
+        };
         let lies = ending == SyncResult::Lie;
         let done = match ending {
             SyncResult::Durable => {
@@ -192,14 +219,15 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             }
             SyncResult::Fail(error) => {
                 let mut outcomes = Vec::new();
-                let done = disk.fail(error, config, stream, |outcome| outcomes.push(outcome));
+                let leaves_phantoms = error == DiskError::Io && decide_phantoms(self.disk_model.phantom, stream, node);
+                let done = disk.fail(error, leaves_phantoms, config, stream, |outcome| outcomes.push(outcome));
                 self.note_failure((node, name), done, error, &outcomes);
                 done
             }
         };
         let state = &mut self.nodes[node.index()];
         if !state.files.is_empty() && done.error.is_none() {
-            state.files.synced(done.seq, lies);
+            state.files.synced(file, done.seq, lies);
         }
         Some(done)
     }
@@ -221,9 +249,15 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         for outcome in outcomes {
             self.decided((node, file), cause, outcome);
         }
+        let writes = outcomes.iter().filter(|outcome| outcome.phantom).count();
+        if writes > 0 {
+            self.nodes[node.index()].count(DiskEffect::PhantomWrite);
+            let fields = of_file(file.unwrap_or(FileId::MAIN), json!({ "writes": writes }));
+            self.note_cache(node, "squall:phantoms", cause, fields);
+        }
     }
 
-    fn note_lie(&mut self, node: NodeId, sync: u64, promised: u64) {
+    pub(super) fn note_lie(&mut self, node: NodeId, sync: u64, promised: u64) {
         let seq = self.next_seq();
         self.trace.record(
             seq,
@@ -247,8 +281,11 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
         self.note(Some(node.into()), kind, || of_file(file, json!({ "offset": place })));
     }
 
-    /// Decides which of a node's volatile writes survive a crash. `crash` is the trace number of the crash.
+    /// Decides which of a node's volatile writes survive a power cut, whose trace number is `crash`.
     pub fn cut_power(&mut self, node: NodeId, crash: u64) {
+        if !self.disk_model.phantom.is_zero() {
+            self.lose_phantoms(node, crash);
+        }
         let mut disk = std::mem::take(&mut self.nodes[node.index()].disk);
         let (config, mut stream) = (self.disk_config, self.disk_stream.lend());
         stream.about(Topic::Fate, node);
@@ -275,6 +312,9 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
                 .u64(lost);
             self.exposure
                 .add_many(FaultClass::LyingSync, u32::try_from(promised).unwrap_or(u32::MAX));
+            if self.disk_model.directory_sync && lost > promised {
+                self.nodes[node.index()].count(DiskEffect::NameLost);
+            }
             let cause = Some(crash);
             self.note_caused(Some(node.into()), "renames-lost", cause, || json!({ "count": lost }));
         }
@@ -306,6 +346,8 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
             }
             if outcome.promised && outcome.fate != Fate::Kept {
                 self.exposure.add(FaultClass::LyingSync);
+            } else if outcome.inherited && outcome.fate != Fate::Kept {
+                self.nodes[node.index()].count(DiskEffect::CachedDataLost);
             }
         }
         self.name_file(node, file);
@@ -328,7 +370,7 @@ impl<M: Payload, Q: Payload, R: Payload> Kernel<M, Q, R> {
 }
 
 /// Adds `file` to an event's fields, unless it is the main file.
-fn of_file(file: FileId, mut fields: Value) -> Value {
+pub(super) fn of_file(file: FileId, mut fields: Value) -> Value {
     if file != FileId::MAIN {
         fields["file"] = json!(file);
     }

@@ -131,7 +131,51 @@ const WORLD: &[WorldEvent] = &[
     WorldEvent {
         kinds: &["sync-start", "sync"],
         about: "A sync starts or completes; the cause of the completion is the start.",
-        fields: &[TOKEN, FILE],
+        fields: &[
+            TOKEN,
+            FILE,
+            ("directory", Flag, "Whether it is a sync of the directory."),
+        ],
+    },
+    WorldEvent {
+        kinds: &["squall:cache-kept"],
+        about: "A process ends and its page cache stays; the cause is the crash or the exit.",
+        fields: &[
+            ("writes", Number, "The number of unsynced writes in it."),
+            ("names", Number, "The number of unsynced changes of names in it."),
+        ],
+    },
+    WorldEvent {
+        kinds: &["squall:cache-found"],
+        about: "A process starts while the page cache holds data that is not on the disk; the cause is the restart.",
+        fields: &[("bytes", Number, "The size of that data.")],
+    },
+    WorldEvent {
+        kinds: &["squall:boot-sync"],
+        about: "A process syncs its main file at boot, and reads past the page cache; the cause is the restart.",
+        fields: &[
+            ("writes", Number, "The number of writes that it syncs."),
+            (
+                "bytes",
+                Number,
+                "How many bytes it no longer sees, because their sync had failed.",
+            ),
+        ],
+    },
+    WorldEvent {
+        kinds: &["squall:phantoms"],
+        about: "Writes that a failed sync has lost or torn stay readable; the cause is the failure.",
+        fields: &[("writes", Number, "The number of such writes."), FILE],
+    },
+    WorldEvent {
+        kinds: &["squall:phantoms-gone"],
+        about: "Data that was readable after its sync had failed leaves the page cache.",
+        fields: &[("bytes", Number, "The size of that data."), FILE],
+    },
+    WorldEvent {
+        kinds: &["squall:power-cut"],
+        about: "A node loses power while its process is down, and with it the page cache.",
+        fields: &[],
     },
     WorldEvent {
         kinds: &["sync-fails", "sync-failed"],
@@ -225,7 +269,17 @@ const WORLD: &[WorldEvent] = &[
     WorldEvent {
         kinds: &["disk"],
         about: "A fault is injected into a node's disk.",
-        fields: &[ACTION, TARGET, ("fault", Anything, "The disk fault.")],
+        fields: &[
+            ACTION,
+            TARGET,
+            ("fault", Anything, "The disk fault."),
+            (
+                "file",
+                Number,
+                "The file that the fault is aimed at; 0 is the main file.",
+            ),
+            ("region", Text, "The part of the file that it is aimed at."),
+        ],
     },
     WorldEvent {
         kinds: &["disk-mended"],

@@ -12,9 +12,11 @@ use super::World;
 use crate::client::ClientOf;
 use crate::decision::Topic;
 use crate::digest::Entry;
+use crate::disk::FaultAim;
 use crate::event::{Event, NO_ENDPOINT};
 use crate::fault::{Applied, FaultAction, OneWay, PlannedFault, Target};
 use crate::id::{Endpoint, NodeId};
+use crate::kernel::Ending;
 use crate::latency::Latency;
 use crate::network::{CutId, CutKind};
 use crate::process::Process;
@@ -38,14 +40,28 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     /// # Panics
     ///
     /// Panics if [`FaultAction::check`] rejects the action for this world.
+    pub fn apply(&mut self, action: FaultAction) -> Step {
+        self.apply_aimed(action, FaultAim::default())
+    }
+
+    /// Aims the fault at `index` in the plan, as [`apply_aimed`](Self::apply_aimed) would.
+    pub fn aim_planned(&mut self, index: usize, aim: FaultAim) {
+        self.aims.insert(index, aim);
+    }
+
+    /// Like [`apply`](Self::apply), with an aim. If decisions are supplied, the aim among them replaces this one.
+    ///
+    /// # Panics
+    ///
+    /// Panics if [`FaultAction::check`] rejects the action for this world.
     #[expect(
         clippy::needless_pass_by_value,
         reason = "an action is spent on the world that it is applied to"
     )]
-    pub fn apply(&mut self, action: FaultAction) -> Step {
+    pub fn apply_aimed(&mut self, action: FaultAction, aim: FaultAim) -> Step {
         let Shift { skipped, planned, .. } = *self.shift();
         let events = self.in_this_instant - skipped;
-        let step = self.apply_action(&action, if events == 0 { 0 } else { events + planned });
+        let step = self.apply_action(&action, aim, if events == 0 { 0 } else { events + planned });
         self.shift.planned += u64::from(events == 0 && !matches!(step.kind, StepKind::Skipped { .. }));
         self.kernel.current = 0;
         step
@@ -69,7 +85,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             return None;
         }
         let action = self.plan[index as usize].action.clone();
-        let step = self.apply_action(&action, 0);
+        let aim = self.aims.get(&(index as usize)).copied().unwrap_or_default();
+        let step = self.apply_action(&action, aim, 0);
         self.fired[index as usize] = Some(match step.kind {
             StepKind::Skipped { reason } => Err(reason),
             _ => Ok(()),
@@ -87,7 +104,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         &mut self.shift
     }
 
-    fn apply_action(&mut self, action: &FaultAction, after: u64) -> Step {
+    fn apply_action(&mut self, action: &FaultAction, aim: FaultAim, after: u64) -> Step {
         if let Err(error) = action.check(self.kernel.nodes.len() as u16, self.kernel.client_count()) {
             panic!("world: {error}");
         }
@@ -96,7 +113,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             Some(Some(node)) => Some(node),
             None => None,
         };
-        if let Some(reason) = self.skip_reason(action, node) {
+        if let Some(reason) = self.skip_reason(action, node, aim) {
             return self.skip(action, node, reason);
         }
         if !matches!(action, FaultAction::Isolate { keeps: 1.., .. }) {
@@ -195,7 +212,15 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.kernel.replay(*count);
                 step
             }
-            (FaultAction::Crash { restart_after, .. }, Some(node)) => self.crash(node, *restart_after, action),
+            (FaultAction::Crash { .. }, Some(node)) if !self.is_up(node) => self.cut_power_while_down(node),
+            (FaultAction::Crash { restart_after, .. }, Some(node)) => {
+                let ending = if aim.cuts_power {
+                    Ending::PowerCut
+                } else {
+                    Ending::Crash
+                };
+                self.crash(node, ending, *restart_after, action)
+            }
             (
                 FaultAction::CrashAtDisk {
                     skip,
@@ -234,7 +259,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                 self.mend_disk(*node);
                 self.record(Some(*node), "disk-mended", StepKind::DiskMended, || Value::Null)
             }
-            (FaultAction::Disk { fault, .. }, Some(node)) => self.inject_disk_fault(node, *fault, action),
+            (FaultAction::Disk { fault, .. }, Some(node)) => self.inject_disk_fault(node, *fault, aim, action),
             (FaultAction::Heal, _) => self.end_faults(),
             (_, None) => unreachable!("world: an aimed fault was applied without its target"),
         }
@@ -268,8 +293,13 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     /// Returns the reason to skip an action, if any.
-    fn skip_reason(&self, action: &FaultAction, node: Option<NodeId>) -> Option<SkipReason> {
+    fn skip_reason(&self, action: &FaultAction, node: Option<NodeId>, aim: FaultAim) -> Option<SkipReason> {
+        // Of the crashes of a node that is down, only power cuts are recorded, so a replay takes each for one.
+        let cuts_power = aim.cuts_power || self.kernel.is_replay;
         let pointless = match (action, node) {
+            (FaultAction::Crash { .. }, Some(node)) if cuts_power && !self.is_up(node) => {
+                !self.kernel.nodes[node.index()].has_cache()
+            }
             (FaultAction::Crash { .. } | FaultAction::CrashLoop { .. }, Some(node)) if !self.is_up(node) => true,
             (FaultAction::Wipe { .. }, Some(node)) if self.is_retired(node) => true,
             (FaultAction::Wipe { .. } | FaultAction::Upgrade { .. }, Some(node)) if !self.is_up(node) => false,
@@ -289,8 +319,8 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             (FaultAction::Resume { node }, _) => !self.is_paused(*node),
             (FaultAction::ClockThaw { node, .. }, _) => !self.clock(*node).is_frozen(),
             (FaultAction::MendDisk { node }, _) => {
-                let faults = &self.kernel.nodes[node.index()].disk.faults;
-                !faults.last(self.kernel.now)
+                let (state, now) = (&self.kernel.nodes[node.index()], self.kernel.now);
+                !state.disk.faults.last(now) && state.aimed_lies.iter().all(|lie| lie.until <= now)
             }
             (FaultAction::Mend { id }, _) => !self.kernel.network.has_cut(*id),
             (FaultAction::Release { id }, _) => !self.kernel.has_hold(*id),

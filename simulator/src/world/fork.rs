@@ -24,6 +24,7 @@ impl<P: Process, C: ClientOf<P> + Clone> World<P, C> {
             hosts: self.hosts.iter().map(host).collect::<Option<_>>()?,
             clients: self.clients.clone(),
             plan: self.plan.clone(),
+            aims: self.aims.clone(),
             fired: self.fired.clone(),
             pulse: Pulse::of_this_thread(),
             ..*self

@@ -7,6 +7,7 @@ use crate::disk::{Disk, DiskError, Inode, SyncToken};
 use crate::event::{Event, NO_ENDPOINT, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::id::NodeId;
+use crate::kernel::Ending;
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::Duration;
@@ -99,7 +100,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             self.fold(Entry::Exit, Some(node));
             self.stop(
                 node,
-                "exit",
+                Ending::Exit,
                 Some(restart_after),
                 || json!({ "restart_after": restart_after }),
             )

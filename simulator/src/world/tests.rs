@@ -1,5 +1,7 @@
 //! A scripted process and client, shared by the world tests in the submodules.
 
+mod aims;
+mod cache;
 mod determinism;
 mod disks;
 mod faults;
@@ -13,7 +15,7 @@ mod timing;
 use super::*;
 use crate::client::Client;
 use crate::digest::Stamp;
-use crate::disk::{DiskError, DiskFault, FileId, SyncToken};
+use crate::disk::{DiskError, DiskFault, DiskImage, FileId, SyncToken};
 use crate::exposure::Exposure;
 use crate::fault::{FaultAction, HoldFilter, OneWay, Target};
 use crate::network::{CutId, Impairment};
@@ -38,6 +40,10 @@ enum Op {
     Sync(u64),
     WriteTo(FileId, u64, Vec<u8>),
     SyncOf(FileId, u64),
+    SyncDirectory(u64),
+    DropCache(FileId),
+    /// As the only action of a setup: boots from the synced image.
+    SyncAtBoot,
     /// `None` removes the file.
     Rename(FileId, Option<FileId>),
     Restart(Duration),
@@ -124,6 +130,9 @@ impl Probe {
                 Op::Sync(token) => ctx.sync(SyncToken(token)),
                 Op::WriteTo(file, offset, bytes) => ctx.file(file).write(offset, &bytes),
                 Op::SyncOf(file, token) => ctx.file(file).sync(SyncToken(token)),
+                Op::SyncDirectory(token) => ctx.sync_directory(SyncToken(token)),
+                Op::SyncAtBoot => {}
+                Op::DropCache(file) => ctx.file(file).drop_cache(),
                 Op::Rename(file, to) => {
                     let done = match to {
                         Some(to) => ctx.file(file).rename(to),
@@ -188,6 +197,11 @@ impl Process for Probe {
     type Response = Word;
 
     fn boot(setup: &Setup, disk: &DiskImage<'_>, ctx: &mut Context<'_, Self>) -> Self {
+        let disk = if matches!(setup.ops[..], [Op::SyncAtBoot]) {
+            disk.synced()
+        } else {
+            *disk
+        };
         let (booted_from, primary) = (disk.to_vec(), setup.primary);
         let files: Vec<FileId> = ctx.files().collect();
         let found = files.into_iter().map(|file| (file, ctx.file(file).read(0, usize::MAX)));

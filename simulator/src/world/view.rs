@@ -5,7 +5,7 @@ use crate::client::ClientOf;
 use crate::clock::Clock;
 use crate::decision::Decisions;
 use crate::digest::Digest;
-use crate::disk::{Disk, DiskImage, FileId};
+use crate::disk::{Disk, DiskEffect, DiskImage, FileId};
 use crate::event::{Event, Message};
 use crate::exposure::Exposure;
 use crate::fault::Applied;
@@ -197,6 +197,11 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     pub fn broken_promises(&self, node: NodeId) -> u64 {
         let state = &self.kernel.nodes[node.index()];
         state.disk.broken_promises() + state.files.broken_promises()
+    }
+
+    /// Returns how often the [`DiskModel`](crate::DiskModel) has had this effect on a node.
+    pub fn count_disk_effect(&self, node: NodeId, effect: DiskEffect) -> u64 {
+        self.kernel.nodes[node.index()].disk_effects[effect as usize]
     }
 
     /// Returns the memory use of a node's disk in bytes, including pages shared with clones.

@@ -12,6 +12,7 @@ mod faults;
 mod leases;
 mod lives;
 mod named;
+mod page_cache;
 mod regressions;
 mod scripted;
 mod strictness;

@@ -22,6 +22,8 @@ pub(super) fn declare(cluster: &Cluster<'_>) -> Assumptions {
         .survive(DataLoss::Rot)
         .survive(DataLoss::Misdirect)
         .survive(DataLoss::Wipe)
+        // It has only its main file.
+        .survive_directory_sync()
         // No checksum shows that the end of a file is missing.
         .survive_if(DataLoss::Lie, scenario.disk.distrust, "set `disk.distrust` to true")
         .require(

@@ -218,7 +218,7 @@ impl LogFile {
         self.position.metadata.fence = None;
     }
 
-    /// Reads a file back.
+    /// Reads a file back. All of `image` must be durable: see [`DiskImage::synced`].
     pub fn recover(image: &DiskImage<'_>) -> Recovered {
         Self::recover_with(image, None)
     }
@@ -254,6 +254,7 @@ impl LogFile {
         let unreadable = image.unreadable().any(|sector| sector.end > position.end);
         let loss = reader.loss(unreadable);
         let loss = mutate!(bug, MidLogCorruptionTruncates, loss => None);
+        let loss = mutate!(bug, DamagedHeadStartsAfresh, loss => loss.filter(|_| !reader.at_start));
         let mut file = Self {
             start: bytes.start,
             position,

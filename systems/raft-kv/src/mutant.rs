@@ -1,11 +1,13 @@
 //! The driver's planted bugs, kept separate from the correct code. The bugs of the state machine and the log file are
 //! in their own modules.
 
+pub(super) mod disk;
+
 use super::bugs::{Mutation, ServiceBug, mutate};
 use super::node::{Ctx, KvNode};
 use super::protocol::{Request, Response};
 use raft_core::{Config, ConfigError, DurableState, HardState, Index, Output, Persist, Raft, Term, Time};
-use simulator::{ClientId, Process};
+use simulator::{ClientId, Process, SyncToken};
 use squall::operation::{Operation, Reply};
 
 /// A node's planted bug, and the extra state that it needs.
@@ -16,6 +18,8 @@ pub(super) struct Mutant {
     delayed: Option<Persist>,
     /// `TornTermVote`: the term of the last write that held one.
     written_term: Term,
+    /// `DirectoryNotSynced`: the syncs that have completed before that of the manifest, until it has.
+    before_manifest: Option<Vec<SyncToken>>,
 }
 
 impl Mutant {
@@ -25,6 +29,7 @@ impl Mutant {
             bug,
             delayed: None,
             written_term: term,
+            before_manifest: None,
         }
     }
 }

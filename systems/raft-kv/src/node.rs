@@ -80,6 +80,9 @@ impl Process for KvNode {
 
     fn boot(config: &NodeConfig, disk: &DiskImage<'_>, ctx: &mut Ctx<'_>) -> Self {
         let bug = config.bug;
+        // A killed predecessor may have left records in the page cache, which the core would take for durable.
+        let disk = &mutate!(bug, CacheTakenForDurable | FailedWriteReadBack | DirectoryNotSynced,
+            disk.synced() => super::mutant::disk::open_log(bug, disk, ctx));
         let mut recovered = mutate!(bug, AmnesiacRejoin,
             LogFile::recover_with(disk, bug) => LogFile::recover_with(&DiskImage::new(&[]), bug));
         let is_distrusted = config.distrust && ctx.boots() > 1 || ctx.wiped() || ctx.has_silent_loss();
@@ -127,6 +130,7 @@ impl Process for KvNode {
             backlog: Backlog::default(),
             reported,
         };
+        mutate!(bug, DirectoryNotSynced, () => node.mutant_write_manifest(ctx));
         node.set_timer(ctx);
         Contract::audit(&mut node, ctx);
         node
@@ -154,6 +158,9 @@ impl Process for KvNode {
     }
 
     fn on_sync(&mut self, token: SyncToken, ctx: &mut Ctx<'_>) {
+        if mutate!(self.mutant.bug, DirectoryNotSynced, false => self.mutant_takes_sync(token, ctx)) {
+            return;
+        }
         let Some(synced) = self.storage.synced(token) else {
             return;
         };
@@ -168,6 +175,9 @@ impl Process for KvNode {
     }
 
     fn on_sync_failed(&mut self, token: SyncToken, error: DiskError, ctx: &mut Ctx<'_>) {
+        if mutate!(self.mutant.bug, DirectoryNotSynced, false => self.mutant_takes_failure(ctx)) {
+            return;
+        }
         if let Some(id) = self.storage.failed(token, error, ctx) {
             self.input(Input::WriteFailed(id), ctx);
         }

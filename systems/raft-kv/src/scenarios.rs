@@ -31,6 +31,8 @@ pub(super) const FILES: &[(&str, &str)] = files![
     "failing-disks",
     "decaying-disks",
     "lying-disks",
+    "page-cache",
+    "aimed-damage",
     "rolling-restart",
     "power-loss",
     "upgrade-restart",

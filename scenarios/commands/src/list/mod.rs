@@ -129,8 +129,10 @@ pub(crate) fn list(args: &ListArgs, global: &Global) -> Done {
         ListTopic::Settings => list_settings(global, global.format == OutputFormat::Human),
         ListTopic::Situations => global
             .system()
+            .known
             .situations
             .iter()
+            .filter_map(|name| squall_engine::situations::Situation::from_name(name))
             .map(|situation| Item::new(situation.name(), situation.about()))
             .collect(),
         ListTopic::Bugs => return publish::publish_bug_list(global),

@@ -1,8 +1,9 @@
 //! An append-only record file for a process's persistent state. Each record has a length and a checksum chained to the
 //! previous record's, so recovery never accepts a torn record or anything after it.
 //!
-//! Durable records survive crashes. Bit rot and writes lost by a lying disk are not reported: the file just appears to
-//! end early. A process that needs to detect this must track it separately.
+//! Durable records survive crashes, and whatever recovery returns is durable, even if a killed process had left it in
+//! the page cache. Bit rot and writes lost by a lying disk are not reported: the file just appears to end early. A
+//! process that needs to detect this must track it separately.
 //!
 //! ```
 //! # extern crate squall_engine as squall;
@@ -47,13 +48,15 @@ impl<T> Serialize for Records<T> {
 }
 
 impl<T: Serialize + DeserializeOwned> Records<T> {
-    /// Reads all intact records, oldest first, and returns them with a writer positioned after them.
+    /// Reads all intact records, oldest first, and returns them with a writer positioned after them. They are
+    /// durable: see [`DiskImage::synced`].
     ///
     /// # Panics
     /// Panics if an intact record does not deserialize as `T`. `postcard` can write some types that it cannot read,
     /// such as enums with `#[serde(tag = …)]`; without the panic, all records would appear lost.
     #[track_caller]
     pub fn recover(image: &DiskImage<'_>) -> (Self, Vec<T>) {
+        let image = image.synced();
         let bytes = image.read(0, usize::try_from(image.len()).unwrap_or(usize::MAX));
         let (mut end, mut chain, mut found) = (0, 0, Vec::new());
         while let Some((record, len, checksum)) = whole(&bytes[end..], chain) {

@@ -98,10 +98,7 @@ pub fn world<S: System>(
     let scripted = scenario.orders.iter();
     let scripted = scripted.map(|order| Actor::scripted_among(system, order, &scenario.orders, faults_end));
     let clients = clients.chain(operator).chain(scripted).collect();
-    match sink {
-        None => World::try_new(config, nodes, clients),
-        Some(sink) => World::recorded(config, nodes, clients, sink),
-    }
+    World::with_disk_model(config, scenario.disk_model(), nodes, clients, sink)
 }
 
 /// Returns the network configuration for the fault phase.

@@ -50,6 +50,7 @@ pub const FOR_ANY_SYSTEM: &[(&str, &str)] = files![
     "power-loss",
     "crash-in-a-write",
     "failing-disks",
+    "kills-and-power-cuts",
     "rolling-restart",
     "pauses",
     "clocks",

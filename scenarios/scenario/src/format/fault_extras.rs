@@ -4,6 +4,7 @@
 //! [`Settings`](super::Settings), whose fields are private.
 
 use super::{DiskKind, DurationRange, Fault, FaultKind, Scenario};
+use simulator::{FileId, FileRegion};
 use std::collections::BTreeMap;
 
 /// More keys of one `[[fault]]`.
@@ -18,6 +19,10 @@ pub struct FaultExtras {
     pub max_down: Option<u32>,
     /// `linger`: how long the fault goes on after its `until`. By default it ends at once.
     pub linger: Option<DurationRange>,
+    /// `file` of `disk-lie` and `disk-rot`. By default a lie hits all files, and rot any one.
+    pub file: Option<FileId>,
+    /// `region` of `disk-lie` and `disk-rot`.
+    pub region: Option<FileRegion>,
 }
 
 /// The extras by the position of their fault. The kind guards against a program that has edited the list of faults.

@@ -9,6 +9,7 @@ use super::impair::{Impaired, Impairment};
 use super::setting::{Setting, SettingValue};
 use super::spec::{Damage, Scenario};
 use super::{DiskKind, error::ReadError, error::ScenarioError, log, read::document};
+use simulator::DiskEffect;
 use squall_base::program;
 use std::fmt;
 
@@ -151,6 +152,26 @@ fn settings(scenario: &Scenario, prerequisites: &Prerequisites) -> Vec<Ineffecti
                 remedy: format!("{crashes}; or remove `{key}`"),
             });
         }
+    }
+    let model = scenario.disk_model();
+    let mut kinds = scenario.faults.iter().map(|fault| fault.kind);
+    let has_errors =
+        scenario.disk.error_ppm > 0 || kinds.any(|kind| matches!(kind, FaultKind::Disk(DiskKind::Error { .. })));
+    if !model.kill.is_zero() && !prerequisites.unsynced {
+        all.push(Ineffective {
+            subject: DiskEffect::RestartedFromCache.name().to_owned(),
+            path: "disk.kill".to_owned(),
+            why: "nothing crashes a node, and no sync fails".to_owned(),
+            remedy: format!("{crashes}; or remove `kill`"),
+        });
+    }
+    if !model.phantom.is_zero() && !has_errors {
+        all.push(Ineffective {
+            subject: DiskEffect::PhantomWrite.name().to_owned(),
+            path: "disk.phantom".to_owned(),
+            why: "no sync fails with an I/O error".to_owned(),
+            remedy: "set `disk.error`, or add a `disk-error` fault; or remove `phantom`".to_owned(),
+        });
     }
     all
 }

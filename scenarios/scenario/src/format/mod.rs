@@ -35,6 +35,7 @@ mod cue;
 mod derived;
 mod descriptions;
 mod disk_fault;
+mod disk_model;
 mod error;
 mod fault;
 mod fault_extras;

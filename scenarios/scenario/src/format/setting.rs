@@ -305,6 +305,8 @@ pub struct Settings {
     values: Vec<SettingValue>,
     /// Keys of the faults. Users can write `Fault` as a literal, so it has no room for them.
     pub(super) extras: ExtrasTable,
+    /// The keys of `[disk]` that `Disk` has no room for.
+    pub(super) disk_model: simulator::DiskModel,
     /// `swarm.beyond_assumptions`, for which `Swarm` has no room either.
     pub(crate) is_swarm_unbounded: bool,
     /// `swarm.edition`.
@@ -326,6 +328,7 @@ pub(super) fn system(top: &Section<'_>, known: &KnownNames) -> Result<(KnownName
     let values: Result<Vec<SettingValue>> = known.settings.iter().map(read).collect();
     let settings = Settings {
         values: values?,
+        disk_model: simulator::DiskModel::default(),
         extras: ExtrasTable::new(),
         is_swarm_unbounded: false,
         swarm_edition: 1,

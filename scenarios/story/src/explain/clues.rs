@@ -21,6 +21,8 @@ use std::collections::BTreeSet;
 const SEARCHED_MAX: usize = 5_000;
 /// The maximum number of other replies to one request, and of earlier copies of one message.
 const REPLIES_MAX: usize = 4;
+/// The maximum number of restarts over a page cache that are searched, counted from the explained step.
+const RESTARTS_MAX: usize = 3;
 /// The number of hops by which a value is followed back from the step that took it in.
 const VALUE_HOPS: usize = 2;
 
@@ -32,6 +34,7 @@ pub(crate) fn find(past: Past<'_>, named: &Involved, cast: &BTreeSet<usize>) -> 
     found.add(insistence(past, root).filter(|_| past.is_failure()));
     for &node in cast {
         found.events.extend(lost_writes(past, node));
+        found.events.extend(trace_cache(past, node));
     }
     let is_known = |violated: &Violated| !ingredients::of_property(&violated.property).is_empty();
     if past.is_failure() && !past.scene.violated.as_ref().is_some_and(is_known) {
@@ -160,6 +163,39 @@ fn lost_writes(past: Past<'_>, node: usize) -> Vec<Row> {
     let ends = writes.first().into_iter().chain(writes.last());
     let rows = ends.filter_map(|seq| past.scene.row_of(*seq).ok());
     rows.chain(writes.first().map(|_| crash)).collect()
+}
+
+/// Returns a node's last restart over data that it did not make durable, with the steps that left the data there and
+/// took it away, and its last loss of file names.
+fn trace_cache(past: Past<'_>, node: usize) -> Vec<Row> {
+    let is_unsaved = |row: &Row| {
+        let mut members = past
+            .scene
+            .units
+            .members(past.scene.units.root(*row))
+            .map(|row| past.event(row));
+        !members.any(|event| event.kind == "squall:boot-sync" && event.fields.number("bytes") == Some(0))
+    };
+    let mut rows: Vec<Row> = past.latest(node, &["renames-lost"]).take(1).collect();
+    if let Some(found) = past
+        .latest(node, &["squall:cache-found"])
+        .take(RESTARTS_MAX)
+        .find(is_unsaved)
+    {
+        let before = past.until(found);
+        let started = before.latest(node, &["restart"]).nth(1);
+        rows.push(found);
+        rows.extend(before.latest(node, &["squall:cache-kept"]).next());
+        rows.extend(
+            before
+                .latest(node, &["squall:phantoms"])
+                .next()
+                .filter(|row| Some(*row) > started),
+        );
+        let losses = past.latest(node, &["squall:phantoms-gone", "squall:power-cut"]);
+        rows.extend(losses.take_while(|row| *row > found).last());
+    }
+    rows
 }
 
 /// Returns the steps in which a node first heard of each suspect text and, if the violation names the node, the last

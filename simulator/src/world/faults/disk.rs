@@ -3,7 +3,7 @@
 use super::describe;
 use crate::client::ClientOf;
 use crate::decision::Topic;
-use crate::disk::{ActiveFaults, Disk, DiskFault, Inode};
+use crate::disk::{ANYWHERE, ActiveFaults, AimedLie, Decay, Disk, DiskFault, FaultAim, FileId, Inode};
 use crate::event::Event;
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
@@ -12,22 +12,42 @@ use crate::process::Process;
 use crate::step::{SkipReason, Step, StepKind};
 use crate::time::Duration;
 use crate::world::World;
+use serde_json::{Value, json};
 
 impl<P: Process, C: ClientOf<P>> World<P, C> {
-    pub(super) fn inject_disk_fault(&mut self, node: NodeId, fault: DiskFault, action: &FaultAction) -> Step {
+    pub(super) fn inject_disk_fault(
+        &mut self,
+        node: NodeId,
+        fault: DiskFault,
+        aim: FaultAim,
+        action: &FaultAction,
+    ) -> Step {
         let now = self.kernel.now;
+        let can_be_aimed = fault.destroys() && fault != DiskFault::Misdirect;
+        let aim = if can_be_aimed {
+            self.kernel.decide_aim(node, aim)
+        } else {
+            FaultAim::default()
+        };
+        let FaultAim { file, region, .. } = aim;
         let state = &mut self.kernel.nodes[node.index()];
         let faults = &mut state.disk.faults;
         match fault {
             DiskFault::Error { lasts } => faults.error_until = faults.error_until.max(now + lasts),
             DiskFault::Full { lasts } => faults.full_until = faults.full_until.max(now + lasts),
+            DiskFault::Lie { lasts } if file.is_some() || region.is_some() => {
+                let until = now + lasts;
+                state.aimed_lies.push(AimedLie { until, file, region });
+            }
             DiskFault::Lie { lasts } => faults.lie_until = faults.lie_until.max(now + lasts),
             DiskFault::Stall { lasts } => self.stall_disk(node, lasts),
             DiskFault::Misdirect => self.misdirect(node),
-            DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => return self.decay(node, fault, action),
+            DiskFault::Rot | DiskFault::RotTail | DiskFault::Unreadable => return self.decay(node, fault, aim, action),
         }
         self.spread_faults(node);
-        self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
+        self.record(Some(node), "disk", StepKind::DiskFaulted, || {
+            describe_aimed(action, aim)
+        })
     }
 
     /// Copies the main file's temporary faults to the other files, because they affect the whole disk.
@@ -77,28 +97,37 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             .schedule(self.kernel.now + lasts, Event::DiskFreed { node, stalls });
     }
 
-    fn decay(&mut self, node: NodeId, fault: DiskFault, action: &FaultAction) -> Step {
-        let file = self.any_file(node);
+    fn decay(&mut self, node: NodeId, fault: DiskFault, aim: FaultAim, action: &FaultAction) -> Step {
+        let file = match aim.file {
+            None => Some(self.any_file(node)),
+            Some(FileId::MAIN) => Some(Inode::MAIN),
+            Some(file) => self.kernel.nodes[node.index()].files.find(file),
+        };
         let kernel = &mut self.kernel;
-        let name = kernel.nodes[node.index()].name_of(file);
-        let Some(disk) = kernel.nodes[node.index()].file_mut(file) else {
+        let state = &mut kernel.nodes[node.index()];
+        let name = file.and_then(|file| state.name_of(file));
+        let Some(disk) = file.and_then(|file| state.file_mut(file)) else {
             return self.skip(action, Some(node), SkipReason::NothingSettled);
         };
-        let (config, now) = (kernel.disk_config, kernel.now);
         kernel.disk_stream.about(Topic::Damage, node);
+        let decay = &mut Decay {
+            config: &kernel.disk_config,
+            stream: &mut kernel.disk_stream,
+            now: kernel.now,
+            within: aim.region.map_or(ANYWHERE, |region| region.locate(&disk.held())),
+        };
         let (place, class) = match fault {
-            DiskFault::Rot => (disk.rot(&config, &mut kernel.disk_stream, now), FaultClass::BitRot),
-            DiskFault::RotTail => (disk.rot_tail(&config, &mut kernel.disk_stream, now), FaultClass::BitRot),
-            _ => (
-                disk.lose_sector(&config, &mut kernel.disk_stream, now),
-                FaultClass::UnreadableSector,
-            ),
+            DiskFault::Rot => (disk.rot(decay), FaultClass::BitRot),
+            DiskFault::RotTail => (disk.rot_tail(decay), FaultClass::BitRot),
+            _ => (disk.lose_sector(decay), FaultClass::UnreadableSector),
         };
         let Some(place) = place else {
             return self.skip(action, Some(node), SkipReason::NothingSettled);
         };
         self.kernel.exposure.add(class);
-        let step = self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action));
+        let step = self.record(Some(node), "disk", StepKind::DiskFaulted, || {
+            describe_aimed(action, aim)
+        });
         let damage = if fault == DiskFault::RotTail {
             DiskFault::Rot
         } else {
@@ -117,7 +146,20 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     }
 
     pub(super) fn mend_disk(&mut self, node: NodeId) {
+        self.kernel.nodes[node.index()].aimed_lies.clear();
         let held = self.kernel.nodes[node.index()].each_file(Disk::mend);
         self.release(node, &held);
     }
+}
+
+/// Converts an action and its aim to trace fields.
+fn describe_aimed(action: &FaultAction, aim: FaultAim) -> Value {
+    let mut fields = describe(action);
+    if let Some(file) = aim.file {
+        fields["file"] = json!(file);
+    }
+    if let Some(region) = aim.region {
+        fields["region"] = json!(region.to_string());
+    }
+    fields
 }

@@ -7,7 +7,7 @@ use crate::event::Event;
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
 use crate::id::NodeId;
-use crate::kernel::{ArmedCrash, CrashLoop, FiredCrash};
+use crate::kernel::{ArmedCrash, CrashLoop, Ending, FiredCrash};
 use crate::process::Process;
 use crate::step::{Step, StepKind};
 use crate::time::Duration;
@@ -37,7 +37,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.exposure.add(FaultClass::Crash);
         self.fold(Entry::PowerCut, Some(node));
         let fields = || json!({ "action": "crash-at-disk", "restart_after": restart_after });
-        let step = self.stop(node, "crash", restart_after, fields);
+        let step = self.stop(node, Ending::Crash, restart_after, fields);
         self.kernel.current = 0;
         step
     }
@@ -51,7 +51,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     ) -> Step {
         let left = times.saturating_sub(1);
         self.kernel.nodes[node.index()].crash_loop = (left > 0).then_some(CrashLoop { left, up, down });
-        self.crash(node, Some(down), action)
+        self.crash(node, Ending::Crash, Some(down), action)
     }
 
     /// Schedules the next crash of a crash loop after a restart.
@@ -76,12 +76,12 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         self.kernel.exposure.add(FaultClass::CrashLoop);
         self.kernel.exposure.add(FaultClass::Crash);
         let fields = || json!({ "action": "crash-loop", "left": left });
-        Some(self.stop(node, "crash", Some(crash_loop.down), fields))
+        Some(self.stop(node, Ending::Crash, Some(crash_loop.down), fields))
     }
 
     pub(super) fn wipe(&mut self, node: NodeId, restart_after: Option<Duration>, action: &FaultAction) -> Step {
         let step = if self.is_up(node) {
-            self.stop(node, "crash", restart_after, || describe(action))
+            self.stop(node, Ending::Wipe, restart_after, || describe(action))
         } else {
             if let Some(after) = restart_after {
                 let incarnation = self.kernel.nodes[node.index()].incarnation;
@@ -90,6 +90,10 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
             }
             self.record(Some(node), "disk", StepKind::DiskFaulted, || describe(action))
         };
+        // A process that was killed earlier may have left its page cache behind.
+        if self.kernel.nodes[node.index()].has_cache() {
+            self.kernel.cut_power(node, step.seq);
+        }
         let state = &mut self.kernel.nodes[node.index()];
         state.wiped = true;
         state.retired = restart_after.is_none();
@@ -110,7 +114,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
     ) -> Step {
         self.kernel.nodes[node.index()].version = version;
         if self.is_up(node) {
-            self.stop(node, "crash", Some(restart_after), || describe(action))
+            self.stop(node, Ending::Crash, Some(restart_after), || describe(action))
         } else {
             self.record(Some(node), "settings", StepKind::Reconfigured, || describe(action))
         }

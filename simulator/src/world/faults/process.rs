@@ -7,6 +7,7 @@ use crate::event::{Event, NodeEvent};
 use crate::exposure::FaultClass;
 use crate::fault::FaultAction;
 use crate::id::NodeId;
+use crate::kernel::Ending;
 use crate::network::DropReason;
 use crate::process::Process;
 use crate::step::{Step, StepKind};
@@ -28,19 +29,33 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
         })
     }
 
-    pub(super) fn crash(&mut self, node: NodeId, restart_after: Option<Duration>, action: &FaultAction) -> Step {
+    pub(super) fn crash(
+        &mut self,
+        node: NodeId,
+        ending: Ending,
+        restart_after: Option<Duration>,
+        action: &FaultAction,
+    ) -> Step {
         self.kernel.exposure.add(FaultClass::Crash);
-        self.stop(node, "crash", restart_after, || describe(action))
+        self.stop(node, ending, restart_after, || describe(action))
     }
 
-    /// Ends a process and cuts its disk's power.
+    /// Cuts the power of a node whose process was killed before. Its restart stays as scheduled.
+    pub(super) fn cut_power_while_down(&mut self, node: NodeId) -> Step {
+        let step = self.record(Some(node), "squall:power-cut", StepKind::DiskFaulted, || Value::Null);
+        self.kernel.cut_power(node, step.seq);
+        step
+    }
+
+    /// Ends a process, and cuts its disk's power unless the page cache outlives it.
     pub(in crate::world) fn stop(
         &mut self,
         node: NodeId,
-        kind: &'static str,
+        ending: Ending,
         restart_after: Option<Duration>,
         fields: impl FnOnce() -> Value,
     ) -> Step {
+        let kind = if ending == Ending::Exit { "exit" } else { "crash" };
         let step = self.record(Some(node), kind, StepKind::Crashed, fields);
         self.hosts[node.index()].process = None;
         let state = &mut self.kernel.nodes[node.index()];
@@ -58,7 +73,7 @@ impl<P: Process, C: ClientOf<P>> World<P, C> {
                     .drop_message(&in_flight.message, in_flight.cause, DropReason::Crash);
             }
         }
-        self.kernel.cut_power(node, step.seq);
+        self.kernel.end_process(node, ending, step.seq);
         if let Some(after) = restart_after {
             self.kernel
                 .schedule(self.kernel.now + after, Event::Revival { node, incarnation });

@@ -121,7 +121,7 @@ fn each_event_of_a_trace_names_an_earlier_cause() {
     let mut world = storm(config);
     world.run_until(at(2_500));
     let events = world.take_trace();
-    let mut kinds = std::collections::BTreeMap::new();
+    let mut kinds = BTreeMap::new();
     for event in &events {
         assert!(event.cause.is_none_or(|cause| cause < event.seq), "{event:?}");
         kinds.insert(event.seq, event.kind.clone());

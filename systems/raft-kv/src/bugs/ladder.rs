@@ -60,7 +60,7 @@ pub fn rungs() -> &'static [PlantedBug] {
 }
 
 fn describe((id, bug, after): &'static (&str, Bug, [&str; 3])) -> PlantedBug {
-    let mut all = CATALOGUE.iter().chain([&TERM_PARITY]);
+    let mut all = CATALOGUE.iter().copied().flatten().chain([&TERM_PARITY]);
     let planted = all
         .find(|planted| planted.mutation == Mutation::Core(*bug))
         .expect("every bug of the core is described");

@@ -73,6 +73,10 @@ pub(super) enum ServiceBug {
     DedupeReturnsFresh,
     CodecLenWrap,
     ChecksumSkipped,
+    CacheTakenForDurable,
+    DirectoryNotSynced,
+    FailedWriteReadBack,
+    DamagedHeadStartsAfresh,
 }
 
 impl ServiceBug {
@@ -83,7 +87,7 @@ impl ServiceBug {
 
 /// Returns all planted bugs; empty without the `bugs` feature.
 pub(super) fn planted_bugs() -> &'static [PlantedBug] {
-    static BUGS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| catalogue().iter().map(Planted::describe).collect());
+    static BUGS: LazyLock<Vec<PlantedBug>> = LazyLock::new(|| catalogue().map(Planted::describe).collect());
     &BUGS
 }
 
@@ -94,13 +98,13 @@ pub(super) fn drills() -> &'static [PlantedBug] {
 }
 
 #[cfg(feature = "bugs")]
-fn catalogue() -> &'static [Planted] {
-    catalogue::CATALOGUE
+fn catalogue() -> impl Iterator<Item = &'static Planted> {
+    catalogue::CATALOGUE.iter().copied().flatten()
 }
 
 #[cfg(not(feature = "bugs"))]
-fn catalogue() -> &'static [Planted] {
-    &[]
+fn catalogue() -> impl Iterator<Item = &'static Planted> {
+    std::iter::empty()
 }
 
 #[cfg(feature = "bugs")]
@@ -131,7 +135,7 @@ impl Planted {
 
 /// The code that a planted bug mutates.
 pub(super) fn mutation(bug: &PlantedBug) -> Mutation {
-    let mut all = catalogue().iter().chain(harms());
+    let mut all = catalogue().chain(harms());
     let planted = all.find(|planted| planted.id == bug.id);
     planted.expect("a planted bug comes from the catalogue").mutation
 }

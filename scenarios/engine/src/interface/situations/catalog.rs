@@ -152,6 +152,13 @@ impl Situation {
         Self((Self::ALL.len() + place) as u8)
     }
 
+    /// Returns the situation that counts an effect of the disk model. Every system has these, but a report lists them
+    /// only once they are reached, since most scenarios leave the model off.
+    pub(crate) fn of_disk(effect: simulator::DiskEffect) -> Self {
+        let (name, about) = (effect.name(), effect.about());
+        Self::declare(Sometimes { name, about })
+    }
+
     fn declared(self) -> Option<&'static Sometimes> {
         DECLARED.get(self.index().checked_sub(Self::ALL.len())?)?.get()
     }

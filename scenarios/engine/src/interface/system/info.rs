@@ -143,13 +143,15 @@ impl Info {
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
         let leak = |names: Vec<&'static str>| -> &'static [&'static str] { Box::leak(names.into_boxed_slice()) };
+        let of_disk = simulator::DiskEffect::ALL.iter().copied().map(Situation::of_disk);
+        let of_disk = of_disk.filter(|situation| !situations.contains(situation));
         let known = KnownNames {
             system: system.name(),
             systems: known_of,
             models: system.models(),
             properties: leak(properties),
             fault_classes: leak(simulator::FaultClass::ALL.iter().map(|class| class.name()).collect()),
-            situations: leak(situations.iter().map(|situation| situation.name()).collect()),
+            situations: leak(situations.iter().copied().chain(of_disk).map(Situation::name).collect()),
             swarm_classes: leak(crate::swarm::CLASSES.iter().map(|class| class.name).collect()),
             message_kinds: system.message_kinds(),
             settings,

@@ -87,6 +87,7 @@ pub fn plainer(capsule: &Capsule) -> Vec<Capsule> {
             let disk = &mut scenario.disk;
             (disk.slow_ppm, disk.torn_ppm, disk.reorder_ppm, disk.error_ppm) = (0, 0, 0, 0);
         },
+        &|scenario| scenario.set_disk_model(simulator::DiskModel::default()),
         &|scenario| (scenario.clock.offset_max_ns, scenario.clock.drift_max_ppm) = (0, 0),
         &|scenario| scenario.end_faults_at(scenario.time.chaos_ns.min(end.max(CHAOS_MIN))),
     ];

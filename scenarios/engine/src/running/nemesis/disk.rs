@@ -1,9 +1,34 @@
 //! Disk faults. Faults that destroy durable data only hit nodes within the damage budget.
 
-use super::{Planner, aim};
+use super::{FaultOrigin, Planner, aim};
 use crate::parameters::small;
-use crate::scenario::{DiskKind, RotForm};
-use simulator::{DiskFault, FaultAction, NodeId, Target, Time};
+use crate::scenario::{DiskKind, RotForm, Scenario};
+use simulator::{DiskFault, FaultAction, FaultAim, NodeId, PlannedFault, Target, Time};
+
+/// Returns the aims of the actions in `plan` that have one, each with its index. `origins` is empty for a given plan.
+pub(crate) fn find_aims(
+    scenario: &Scenario,
+    plan: &[PlannedFault],
+    origins: &[Option<FaultOrigin>],
+) -> Vec<(usize, FaultAim)> {
+    let is_crash = |planned: &PlannedFault| matches!(planned.action, FaultAction::Crash { .. });
+    let find = |index: usize| {
+        if let Some(origin) = origins.get(index) {
+            return origin.map_or_else(FaultAim::default, |origin| scenario.find_aim(origin.fault));
+        }
+        // A given plan has its aims among its decisions. If the shrinker draws those afresh, a power loss should stay
+        // one, and it shows as crashes at one instant.
+        let is_alike = |other: &PlannedFault| is_crash(other) && other.at == plan[index].at;
+        let mut neighbours = [index.wrapping_sub(1), index + 1]
+            .into_iter()
+            .filter_map(|other| plan.get(other));
+        let mut aim = FaultAim::default();
+        aim.cuts_power = is_crash(&plan[index]) && neighbours.any(is_alike);
+        aim
+    };
+    let aims = (0..plan.len()).map(|index| (index, find(index)));
+    aims.filter(|(_, aim)| *aim != FaultAim::default()).collect()
+}
 
 impl Planner<'_> {
     /// Plans one injection of a disk fault.

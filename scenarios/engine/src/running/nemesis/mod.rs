@@ -17,6 +17,7 @@ mod trigger;
 mod until;
 
 pub(crate) use cues::{CueWatcher, Sign};
+pub(crate) use disk::find_aims;
 pub use effects::{EffectEvidence, FaultEffects, FaultOrigin};
 pub use trigger::{PendingAction, Triggers};
 

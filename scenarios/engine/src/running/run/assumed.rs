@@ -5,7 +5,6 @@ use crate::parameters::Parameters;
 use crate::scenario::{Assumptions, Scenario};
 use crate::system::{Cluster, System};
 use crate::verdict::{Failure, FailureKind};
-use std::fmt::Write as _;
 
 /// Lets swarms and warnings, which know a system only by name, ask for its assumptions.
 pub(super) fn register<S: System>(system: &'static S) {
@@ -15,7 +14,8 @@ pub(super) fn register<S: System>(system: &'static S) {
 }
 
 impl<S: System> Run<'_, S> {
-    /// Adds the broken assumptions to a failure. Its kind and signature stay, because it may be a bug all the same.
+    /// Adds the losses of the disk model and the broken assumptions to a failure. Its kind and signature stay, because it
+    /// may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
@@ -23,6 +23,7 @@ impl<S: System> Run<'_, S> {
             FailureKind::Panic => &mut failure.details,
             FailureKind::Inconclusive | FailureKind::Harness | FailureKind::NonDeterminism => return,
         };
+        self.describe_disk_losses().for_each(|note| add_sentence(text, &note));
         let assumptions = self.system.assumptions(&Cluster::new(self.scenario, &self.draw));
         let mut breaches = match self.run_plan {
             None => assumptions.find_breaches(self.scenario, &self.draw),
@@ -35,19 +36,19 @@ impl<S: System> Run<'_, S> {
         let mut said = Vec::new();
         for warning in breaches.iter().map(|breach| breach.warning().to_string()) {
             if !said.contains(&warning) {
-                let gap = if text.is_empty() {
-                    ""
-                } else if text.ends_with('.') {
-                    " "
-                } else {
-                    ". "
-                };
-                let _ = write!(
+                add_sentence(
                     text,
-                    "{gap}The scenario broke an assumption, so this need not be a bug: {warning}."
+                    &format!("The scenario broke an assumption, so this need not be a bug: {warning}."),
                 );
                 said.push(warning);
             }
         }
     }
+}
+
+fn add_sentence(text: &mut String, sentence: &str) {
+    if !text.is_empty() {
+        text.push_str(if text.ends_with('.') { " " } else { ". " });
+    }
+    text.push_str(sentence);
 }

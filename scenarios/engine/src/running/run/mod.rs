@@ -9,6 +9,7 @@ mod assumed;
 mod branch;
 mod cues;
 mod deviation;
+mod disk_effects;
 mod fork;
 mod growth;
 mod handlers;

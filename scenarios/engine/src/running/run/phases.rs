@@ -208,7 +208,8 @@ impl<S: System> Run<'_, S> {
             let action = self
                 .triggers
                 .resolve(&strike.action, |node| self.world.count_drifts(node));
-            let step = self.world.apply(action);
+            let aim = strike.origin.map(|origin| self.scenario.find_aim(origin.fault));
+            let step = self.world.apply_aimed(action, aim.unwrap_or_default());
             let could = !matches!(step.kind, StepKind::Skipped { .. });
             if could {
                 self.triggers.applied(now, fault, &strike.action, step.node);

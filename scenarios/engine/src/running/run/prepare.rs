@@ -28,7 +28,7 @@ pub(super) fn prepared<'a, S: System>(
         ref chance,
         ..
     } = *given;
-    let (plan, origins) = match run_plan {
+    let (plan, origins): (Vec<_>, Vec<_>) = match run_plan {
         Some(run_plan) => (run_plan.planned().collect(), Vec::new()),
         None => nemesis::attributed(scenario, draw, seed).into_iter().unzip(),
     };
@@ -42,7 +42,9 @@ pub(super) fn prepared<'a, S: System>(
         trace: options.trace,
         digest: options.digest,
     };
+    let aims = nemesis::find_aims(scenario, &plan, &origins);
     let mut world = setup::world(system, (scenario, draw), plan, inputs, steering.sink.take())?;
+    aims.into_iter().for_each(|(index, aim)| world.aim_planned(index, aim));
     let info = system::of(scenario);
     let mut watcher = Watcher::new(draw.all_nodes(), draw.nodes).admitting(&info.situations);
     watcher.wait_for(gated.into_iter().flat_map(PlantedBug::gate));

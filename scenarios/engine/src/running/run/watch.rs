@@ -117,6 +117,12 @@ impl<S: System> Run<'_, S> {
             event: step.seq,
             time: step.time.0,
         };
+        if matches!(
+            step.kind,
+            StepKind::Crashed | StepKind::Restarted | StepKind::SyncFailed { .. } | StepKind::DiskFaulted
+        ) {
+            self.watch_disk(node);
+        }
         if step.kind == StepKind::Restarted {
             self.judge_disk(at, node)?;
         }

@@ -24,6 +24,11 @@ const OF_THE_SECOND: &[&str] = &[
     "after-rot",
     "cue-ambush",
     "final-refusals",
+    "kill",
+    "phantom",
+    "directory-sync",
+    "aimed-rot",
+    "aimed-lie",
 ];
 
 /// What a system must have for a class to be of use.
@@ -33,6 +38,8 @@ enum Need {
     Setting(&'static Setting),
     /// The system claims to survive one of these.
     Loss(&'static [DataLoss]),
+    /// The system claims to survive this part of the disk model.
+    Disk(fn(&Assumptions) -> bool),
 }
 
 /// The classes with a need. As for a feature, a system is taken to obey an operator's command if it can reach the
@@ -59,10 +66,15 @@ const NEEDS: &[(&[&str], Need)] = &[
     (&["recovery"], Need::Situation("restarted-with-tail")),
     (&["upgrade"], Need::Setting(&log::PRE_VOTE)),
     (&["codec"], Need::Setting(&log::CODEC)),
-    (&["disk-lie"], Need::Loss(&[DataLoss::Lie])),
-    (&["disk-rot", "tail-rot", "after-rot"], Need::Loss(&[DataLoss::Rot])),
+    (&["disk-lie", "aimed-lie"], Need::Loss(&[DataLoss::Lie])),
+    (
+        &["disk-rot", "tail-rot", "after-rot", "aimed-rot"],
+        Need::Loss(&[DataLoss::Rot]),
+    ),
     (&["disk-misdirect"], Need::Loss(&[DataLoss::Misdirect])),
     (&["wipe", "after-wipe"], Need::Loss(&[DataLoss::Wipe])),
+    (&["kill", "phantom"], Need::Disk(Assumptions::survives_cache)),
+    (&["directory-sync"], Need::Disk(Assumptions::survives_directory_sync)),
 ];
 
 impl Class {
@@ -94,6 +106,7 @@ impl Need {
         match self {
             Self::Situation(name) => scenario.known.situations.contains(&name),
             Self::Setting(setting) => scenario.known.settings.iter().any(|own| own.name == setting.name),
+            Self::Disk(is_survived) => scenario.settings.is_swarm_unbounded || is_survived(assumptions),
             Self::Loss(losses) => {
                 scenario.settings.is_swarm_unbounded || losses.iter().any(|loss| assumptions.may_survive(*loss))
             }

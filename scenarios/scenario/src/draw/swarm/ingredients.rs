@@ -44,6 +44,8 @@ const NEEDS: &[(&[&str], &str)] = &[
             "disk-rot",
             "disk-misdirect",
             "tail-rot",
+            "aimed-rot",
+            "aimed-lie",
         ],
         "power-loss",
     ),

@@ -18,6 +18,8 @@ const DESTRUCTIVE: &[&str] = &[
     "tail-rot",
     "after-wipe",
     "after-rot",
+    "aimed-rot",
+    "aimed-lie",
 ];
 
 pub(super) fn draw(scenario: &mut Scenario, swarm: &Swarm, seed: u64, added: &[usize]) {

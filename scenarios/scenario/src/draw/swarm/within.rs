@@ -8,10 +8,11 @@ use crate::parameters::Parameters;
 
 /// The drawn values that an assumption may be about, apart from the system's settings. Each function puts back the
 /// file's value.
-const RESTORERS: [fn(&mut Scenario, &Scenario); 6] = [
+const RESTORERS: [fn(&mut Scenario, &Scenario); 7] = [
     |drawn, given| drawn.network.duplicate_ppm = given.network.duplicate_ppm,
     |drawn, given| drawn.clock.drift_max_ppm = given.clock.drift_max_ppm,
     |drawn, given| drawn.disk.distrust = given.disk.distrust,
+    |drawn, given| drawn.set_disk_model(given.disk_model()),
     |drawn, given| drawn.workload.value_bytes = given.workload.value_bytes.clone(),
     |drawn, given| {
         drawn.network.latency = given.network.latency;

@@ -289,7 +289,26 @@ impl<'a> Check<'a> {
     fn settings(&self) -> impl Iterator<Item = Breach> {
         let unmet = self.assumptions.unmet.iter();
         let unmet = unmet.map(|unmet| self.breach(&unmet.path, &unmet.what, &unmet.remedy));
-        unmet.chain(self.elections())
+        unmet.chain(self.elections()).chain(self.disk_model())
+    }
+
+    fn disk_model(&self) -> Vec<Breach> {
+        let (model, mut breaches) = (self.scenario.disk_model(), Vec::new());
+        for (path, ratio) in [("disk.kill", model.kill), ("disk.phantom", model.phantom)] {
+            if !ratio.is_zero() && !self.assumptions.survives_cache() {
+                let assumption = format!("whatever it reads at boot is durable, and `{path}` breaks that");
+                let remedy = format!("remove `{path}`, or let the system recover from `DiskImage::synced`");
+                breaches.push(self.breach(path, &assumption, &remedy));
+            }
+        }
+        if model.directory_sync && !self.assumptions.survives_directory_sync() {
+            breaches.push(self.breach(
+                "disk.directory_sync",
+                "any sync makes the names of files durable, and `disk.directory_sync` breaks that",
+                "remove `disk.directory_sync`, or call `Context::sync_directory` and declare `survive_directory_sync`",
+            ));
+        }
+        breaches
     }
 
     /// Checks that an election can end within the system's own timeout. The reader does so for `cluster.election`.

@@ -41,6 +41,9 @@ pub struct Assumptions {
     survived: BTreeSet<DataLoss>,
     /// For a loss that is not survived, the change of the scenario after which it would be.
     remedies: BTreeMap<DataLoss, String>,
+    /// Whether the system relies on there being no page cache, and whether it syncs its directory.
+    needs_no_cache: bool,
+    syncs_directory: bool,
     clocks: Option<ClockBound>,
     election: Option<DurationRange>,
     /// The system's own requirements that the scenario does not meet.
@@ -67,6 +70,8 @@ impl Assumptions {
             groups: Vec::new(),
             survived: BTreeSet::new(),
             remedies: BTreeMap::new(),
+            needs_no_cache: false,
+            syncs_directory: false,
             clocks: bounds.min().map(|ppm| ClockBound {
                 ppm,
                 key: find_lease_key(scenario, ppm),
@@ -99,6 +104,22 @@ impl Assumptions {
             return self.survive(loss);
         }
         self.remedies.insert(loss, remedy.to_owned());
+        self
+    }
+
+    /// Declares that the system needs whatever it reads at boot to be durable, so that `disk.kill` and `disk.phantom`
+    /// must be off. No operating system promises that: the remedy is [`simulator::DiskImage::synced`].
+    #[must_use]
+    pub fn need_no_page_cache(mut self) -> Self {
+        self.needs_no_cache = true;
+        self
+    }
+
+    /// Declares that the system calls [`simulator::Context::sync_directory`] wherever it depends on a file's name, and
+    /// so survives `disk.directory_sync`. Otherwise it assumes that any sync makes names durable.
+    #[must_use]
+    pub fn survive_directory_sync(mut self) -> Self {
+        self.syncs_directory = true;
         self
     }
 
@@ -169,6 +190,14 @@ impl Assumptions {
     /// Returns whether the loss is survived, or would be with other settings.
     pub(crate) fn may_survive(&self, loss: DataLoss) -> bool {
         self.survives(loss) || self.remedies.contains_key(&loss)
+    }
+
+    pub(crate) fn survives_cache(&self) -> bool {
+        !self.needs_no_cache
+    }
+
+    pub(crate) fn survives_directory_sync(&self) -> bool {
+        self.syncs_directory
     }
 
     pub(crate) fn needs_clocks(&self) -> bool {

@@ -63,7 +63,7 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
         "node", "operator", "fault", "recovery", "expect", "swarm",
     ])?;
     let (name, about) = (name(&top)?, about(&top)?);
-    let (known, settings) = setting::system(&top, known)?;
+    let (known, mut settings) = setting::system(&top, known)?;
     let known = &known;
     let of_cluster = top.child("cluster", "cluster.", "[cluster]")?;
     let cluster = cluster::cluster(&of_cluster)?;
@@ -71,7 +71,9 @@ pub(crate) fn scenario(document: &TomlTable, known: &KnownNames) -> Result<Scena
     let rules = LogRules::of(known, &settings, &apart);
     cluster::lease(&of_cluster, rules)?;
     let network = network(top.child("network", "network.", "[network]")?, known)?;
-    let disk = disk(top.child("disk", "disk.", "[disk]")?)?;
+    let of_disk = top.child("disk", "disk.", "[disk]")?;
+    let disk = disk(of_disk)?;
+    settings.disk_model = super::disk_model::read_model(&of_disk)?;
     let pace = Pace::of(&cluster, rules, &network, &disk);
     feasible::elections(&top, &cluster, &pace)?;
     let of_time = top.child("time", "time.", "[time]")?;
@@ -231,6 +233,9 @@ fn disk(section: Section<'_>) -> Result<Disk> {
         "rot_age",
         "distrust",
         "wipe_notice",
+        "kill",
+        "phantom",
+        "directory_sync",
     ])?;
     let sync = section.durations("sync", millis(0, 1), 0..=10 * SECOND)?;
     let disk = Disk {

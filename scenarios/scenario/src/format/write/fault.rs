@@ -44,6 +44,7 @@ pub(in crate::format) fn write_fault(out: &mut Writer<'_>, fault: &Fault, extras
     if let Some(target) = fault.kind.target().or(extras.victim.map(Target::Node)) {
         out.text("target", &target.to_string());
     }
+    crate::format::disk_model::write_aim(out, extras);
     if let Some(lasts) = fault.kind.lasts() {
         out.durations("for", lasts);
     }

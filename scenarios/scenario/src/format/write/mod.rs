@@ -169,6 +169,7 @@ impl Scenario {
         if self.strictness().is_wipe_said_once || out.has_list("wipe_notice") {
             out.text("wipe_notice", word(&WIPE_NOTICES, &self.strictness().is_wipe_said_once));
         }
+        super::disk_model::write_model(out, self.disk_model());
         out.section("[budget]");
         out.text("damage", word(&DAMAGES, &self.budget.damage));
         out.section("[clock]");
@@ -290,7 +291,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns whether a key of the current section has a list. It must be written even if it starts with the default.
-    fn has_list(&self, key: &str) -> bool {
+    pub(super) fn has_list(&self, key: &str) -> bool {
         let mut paths = self.alternatives.iter().map(|list| &list.path);
         paths.any(|path| path.strip_prefix(&self.prefix) == Some(key))
     }

@@ -15,7 +15,7 @@ pub(super) fn describe(timeline: &Timeline<'_>, event: &TraceEvent) -> Option<St
             None => "a cut of the network ends".to_owned(),
         },
         "disk" if text(event, "action") == "crash-at-disk" => "is set to lose power during a disk operation".to_owned(),
-        "disk" => disk_fault(event.fields.get("fault")),
+        "disk" => disk_fault(event.fields.get("fault")) + &describe_aim(event),
         "restore" => "impaired links are restored".to_owned(),
         "heal" => "all faults end".to_owned(),
         "skip" => skipped(text(event, "reason")).to_owned(),
@@ -80,6 +80,19 @@ fn clock_fault(event: &TraceEvent) -> String {
         ("clock-freeze", ..) => "its clock freezes".to_owned(),
         ("clock-thaw", ..) => "its clock runs again".to_owned(),
         _ => "its clock changes".to_owned(),
+    }
+}
+
+/// Describes the file and the region that a disk fault is aimed at, as the end of a sentence.
+fn describe_aim(event: &TraceEvent) -> String {
+    let file = Timeline::number(event, "file").map(|file| match file {
+        0 => "its main file".to_owned(),
+        file => format!("its file {file}"),
+    });
+    match (file, event.fields.text("region")) {
+        (None, None) => String::new(),
+        (Some(file), None) => format!(", in {file}"),
+        (file, Some(region)) => format!(", at {region} of {}", file.as_deref().unwrap_or("a file")),
     }
 }
 

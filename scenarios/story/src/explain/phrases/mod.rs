@@ -2,6 +2,7 @@
 //!
 //! Traces are untrusted: missing data is omitted and control characters are removed.
 
+mod cache;
 mod faults;
 mod messages;
 
@@ -169,7 +170,7 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
             introduce(format!("answers {}", text(event, "to")), &answer(event))
         }
         "send" => sends(event)?,
-        _ => return None,
+        _ => cache::describe(event)?,
     };
     Some(plain(&words))
 }
@@ -235,6 +236,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
         "sync-failed" => "learns that its disk has failed to write".to_owned(),
         "trigger" => format!("a planned fault is triggered: {} was reached", text(event, "when")),
         "discard" => "discards the oldest part of its file".to_owned(),
+        "sync-start" if event.fields.get("directory").is_some() => "starts a sync of its directory".to_owned(),
         "sync-start" => "starts a disk sync".to_owned(),
         "write" => format!("writes {}", bytes(event, "len")),
         "rename" => match event.fields.get("to").filter(|to| !to.is_null()) {
@@ -245,7 +247,7 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
             ),
             None => format!("removes its file {}", number(event.fields.get("from"))),
         },
-        "renames-lost" => "finds that its file renames were lost".to_owned(),
+        "squall:cache-kept" => cache::describe(event).unwrap_or_else(|| "keeps its power".to_owned()),
         "disk-mended" => "its disk works again".to_owned(),
         "apply" => format!("applies entry {}", number(event.fields.get("index"))),
         "worked" => "finishes a piece of background work".to_owned(),

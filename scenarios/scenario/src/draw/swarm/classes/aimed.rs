@@ -166,7 +166,9 @@ pub(super) const AMBUSH: Class = Class {
     about: "faults strike at a few of the system's situations, whichever it has",
     apply: |scenario, draws| {
         let (scales, situations) = (Scales::of(scenario), scenario.known.situations);
-        let situations = &situations[..situations.len().min(AMBUSHED_MAX)];
+        // The situations of the page cache come last, and have classes of their own.
+        let is_older = |name: &&&str| simulator::DiskEffect::ALL.iter().all(|effect| effect.name() != **name);
+        let situations = &situations[..situations.iter().filter(is_older).count().min(AMBUSHED_MAX)];
         for _ in 0..AMBUSHES.min(situations.len()) {
             let (situation, kind) = (draws.of(situations), any_fault(scales, draws));
             let after = within(draws.of(&[0, scales.round_trip]));

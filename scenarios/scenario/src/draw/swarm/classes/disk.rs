@@ -1,7 +1,9 @@
 //! Swarm classes that make disks fail, stall, lie and rot. Classes that destroy data stay within the damage budget.
 
 use super::{Class, MILLISECOND, add_repeating, crash, when};
-use crate::format::{DiskKind, FaultKind, RotForm, Target};
+use crate::draw::swarm::draws::Draws;
+use crate::format::{DiskKind, FaultExtras, FaultKind, RotForm, Scenario, Target};
+use simulator::{DiskEffect, FileId, FileRegion, Ratio};
 
 const TARGETS: [Target; 2] = [Target::Leader, Target::Any];
 
@@ -90,3 +92,89 @@ pub(super) const RECOVERY: Class = Class {
         when(scenario, draws, "torn-tail-recovered", 300_000, kind);
     },
 };
+
+pub(super) const KILL: Class = Class {
+    name: "kill",
+    about: "processes are killed with unsynced writes in the page cache, and the power is cut soon after they restart",
+    apply: |scenario, draws| {
+        let mut model = scenario.disk_model();
+        model.kill = Ratio::from_ppm(draws.of(&[500_000, 700_000, 900_000]));
+        scenario.set_disk_model(model);
+        // A kill leaves something in the cache only while a sync is under way.
+        scenario.disk.sync.max_ns = scenario.disk.sync.max_ns.max(draws.log_uniform(5, 30) * MILLISECOND);
+        scenario.disk.slow_max_ns = scenario.disk.slow_max_ns.max(scenario.disk.sync.max_ns);
+        let kind = crash(draws, &TARGETS);
+        add_repeating(scenario, draws, kind);
+        cut_power_after_restarts(scenario, draws);
+    },
+};
+
+pub(super) const PHANTOM: Class = Class {
+    name: "phantom",
+    about: "syncs fail and leave their writes readable, and the power is cut after a restart",
+    apply: |scenario, draws| {
+        let mut model = scenario.disk_model();
+        model.phantom = Ratio::from_ppm(draws.of(&[500_000, 1_000_000]));
+        scenario.set_disk_model(model);
+        scenario.disk.error_ppm = scenario.disk.error_ppm.max(draws.ppm(1_000, 10_000));
+        cut_power_after_restarts(scenario, draws);
+    },
+};
+
+pub(super) const DIRECTORY_SYNC: Class = Class {
+    name: "directory-sync",
+    about: "names of files are durable only after a sync of the directory, and nodes crash",
+    apply: |scenario, draws| {
+        let mut model = scenario.disk_model();
+        model.directory_sync = true;
+        scenario.set_disk_model(model);
+        let kind = crash(draws, &TARGETS);
+        add_repeating(scenario, draws, kind);
+    },
+};
+
+pub(super) const AIMED_ROT: Class = Class {
+    name: "aimed-rot",
+    about: "durable data rots at the start or the end of one file, on a minority of nodes",
+    apply: |scenario, draws| {
+        let form = draws.of(&[RotForm::Bits, RotForm::Bits, RotForm::Sector]);
+        add_aimed(scenario, draws, DiskKind::Rot { form });
+    },
+};
+
+pub(super) const AIMED_LIE: Class = Class {
+    name: "aimed-lie",
+    about: "syncs lie about the start or the end of one file, on a minority that is not trusted with votes",
+    apply: |scenario, draws| {
+        scenario.disk.distrust = true;
+        let lasts = draws.lasts();
+        add_aimed(scenario, draws, DiskKind::Lie { lasts });
+    },
+};
+
+/// Adds a fault that takes back what a node has found in its page cache, before a sync of its own can save it.
+fn cut_power_after_restarts(scenario: &mut Scenario, draws: &mut Draws) {
+    let kinds = [
+        crash(draws, &[Target::Observed]),
+        FaultKind::PowerLoss { lasts: draws.lasts() },
+    ];
+    let kind = draws.of(&kinds);
+    when(scenario, draws, DiskEffect::RestartedFromCache.name(), 300_000, kind);
+}
+
+/// Adds a repeating fault at one end of a file, where headers and the latest records are and a uniform draw is rare.
+fn add_aimed(scenario: &mut Scenario, draws: &mut Draws, kind: DiskKind) {
+    let share = |start, end| FileRegion::Share {
+        start: Ratio::from_percent(start),
+        end: Ratio::from_percent(end),
+    };
+    let regions = [FileRegion::Bytes { start: 0, end: 64 }, share(0, 2), share(80, 100)];
+    let extras = FaultExtras {
+        // A swarm does not know which other files a system has.
+        file: draws.of(&[Some(FileId::MAIN), None]),
+        region: Some(draws.of(&regions)),
+        ..FaultExtras::default()
+    };
+    add_repeating(scenario, draws, FaultKind::Disk(kind));
+    scenario.set_extras(scenario.faults.len() - 1, extras);
+}

@@ -354,6 +354,11 @@ pub const CLASSES: &[Class] = &[
     turns::AFTER_ROT,
     turns::CUE_AMBUSH,
     turns::FINAL_REFUSALS,
+    disk::KILL,
+    disk::PHANTOM,
+    disk::DIRECTORY_SYNC,
+    disk::AIMED_ROT,
+    disk::AIMED_LIE,
 ];
 
 /// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling them by

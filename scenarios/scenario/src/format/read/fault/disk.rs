@@ -11,8 +11,8 @@ pub(crate) const KINDS: [Kind; 6] = [
     ("disk-error", &["kind", "at", "every", "for", "target"]),
     ("disk-full", &["kind", "at", "every", "for", "target"]),
     ("disk-stall", &["kind", "at", "every", "for", "target"]),
-    ("disk-lie", &["kind", "at", "every", "for", "target"]),
-    ("disk-rot", &["kind", "at", "every", "how", "target"]),
+    ("disk-lie", &["kind", "at", "every", "for", "target", "file", "region"]),
+    ("disk-rot", &["kind", "at", "every", "how", "target", "file", "region"]),
     ("disk-misdirect", &["kind", "at", "every", "target"]),
 ];
 

@@ -105,6 +105,7 @@ fn read_extras(section: &Section<'_>, kind: &FaultKind, cluster: &Cluster) -> Re
         extras.max_down = optional("max_down", 1..=MAX_NODES)?;
     }
     extras.linger = when::linger(section, kind)?;
+    crate::format::disk_model::read_aim(section, kind, &mut extras)?;
     extras.stream = optional("stream", 0..=9_999)?;
     Ok(extras)
 }

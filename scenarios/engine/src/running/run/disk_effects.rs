@@ -1,0 +1,57 @@
+//! Counts the effects of the page cache and of unsynced directories as situations, and says in a failure which of them
+//! took data from a node.
+
+use super::Run;
+use crate::situations::Situation;
+use crate::system::System;
+use simulator::{DiskEffect, NodeId};
+
+/// For each effect that loses something: what happened to the nodes, and what they have to do about it.
+const LOSSES: [(DiskEffect, &str); 2] = [
+    (
+        DiskEffect::CachedDataLost,
+        "restarted with data that was only in the page cache, and lost it later. What a node reads at boot is durable \
+         only if it comes from `DiskImage::synced`, or after `File::drop_cache` and a sync of its own.",
+    ),
+    (
+        DiskEffect::NameLost,
+        "lost the creation, renaming or removal of a file in a power cut. That is durable only after \
+         `Context::sync_directory`.",
+    ),
+];
+
+impl<S: System> Run<'_, S> {
+    /// Tells the watcher of the effects that it does not know yet, after a step of `node` that may have had some.
+    #[cold]
+    pub(super) fn watch_disk(&mut self, node: NodeId) {
+        for &effect in DiskEffect::ALL {
+            let total: u64 = self
+                .world
+                .nodes()
+                .map(|node| self.world.count_disk_effect(node, effect))
+                .sum();
+            if total > 0 {
+                let situation = Situation::of_disk(effect);
+                for _ in self.watcher.situations().count(situation)..total {
+                    self.watcher.reached(situation, node.index());
+                }
+            }
+        }
+    }
+
+    /// Returns a note for each kind of loss that the disk model has caused. It may or may not explain a failure.
+    pub(super) fn describe_disk_losses(&self) -> impl Iterator<Item = String> {
+        LOSSES.into_iter().filter_map(|(effect, what)| {
+            let hit = self
+                .world
+                .nodes()
+                .filter(|node| self.world.count_disk_effect(*node, effect) > 0);
+            let mut names: Vec<String> = hit.map(|node| node.to_string()).collect();
+            let last = names.pop()?;
+            Some(match names.is_empty() {
+                true => format!("In this run, {last} {what}"),
+                false => format!("In this run, {} and {last} {what}", names.join(", ")),
+            })
+        })
+    }
+}

@@ -1,0 +1,69 @@
+//! The parts of an operating system's behaviour that a disk has only on request, and the effects that they count.
+
+use crate::random::Ratio;
+
+/// What lies between a process and its disk. By default nothing does: every crash is a power cut, a failed sync
+/// leaves exactly what the disk holds, and any sync makes names durable. See [`crate::World::with_disk_model`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DiskModel {
+    /// The probability that a crash kills only the process. Its unsynced writes and names then stay in the page cache:
+    /// the next process reads them, its syncs cover them, and until then a power cut may still take them.
+    pub kill: Ratio,
+    /// The probability that the writes which a sync loses with an I/O error stay readable. No later sync writes them.
+    /// They vanish at a power cut or when the process drops the cache (Rebello et al., ATC 2020).
+    pub phantom: Ratio,
+    /// Whether creating, renaming or removing a file is durable only after [`crate::Context::sync_directory`].
+    pub directory_sync: bool,
+}
+
+impl DiskModel {
+    /// Returns whether there is a page cache. A process that exits by itself then always leaves it behind.
+    pub fn has_cache(&self) -> bool {
+        !self.kill.is_zero() || !self.phantom.is_zero()
+    }
+}
+
+/// An effect of the [`DiskModel`], counted by [`crate::World::count_disk_effect`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum DiskEffect {
+    /// A process started while its files showed data that was not on the disk.
+    RestartedFromCache,
+    /// Data that a process had found in the page cache at its start was lost.
+    CachedDataLost,
+    /// A failed sync lost a write and left it readable.
+    PhantomWrite,
+    /// A power cut undid a change of names that no sync of the directory had covered.
+    NameLost,
+}
+
+impl DiskEffect {
+    /// All effects.
+    pub const ALL: &[Self] = &[
+        Self::RestartedFromCache,
+        Self::CachedDataLost,
+        Self::PhantomWrite,
+        Self::NameLost,
+    ];
+
+    /// Returns the name used in scenarios and reports.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::RestartedFromCache => "restarted-from-cache",
+            Self::CachedDataLost => "cached-data-lost",
+            Self::PhantomWrite => "phantom-write",
+            Self::NameLost => "name-lost",
+        }
+    }
+
+    /// Returns a one-line description.
+    pub const fn about(self) -> &'static str {
+        match self {
+            Self::RestartedFromCache => "a node restarted while its page cache held data that was not on its disk",
+            Self::CachedDataLost => "a node lost data that it had found in its page cache at a restart",
+            Self::PhantomWrite => "a failed sync lost a write and left it readable",
+            Self::NameLost => "a power cut undid the creation, renaming or removal of a file in an unsynced directory",
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The page cache, the directory and aimed damage, from their keys to the bugs that they expose.
+
+use super::assumptions::{list_warned_keys, write};
+use squall::run::{RunOptions, RunReport, run};
+use squall::scenario::{FOR_ANY_SYSTEM, Scenario, parse};
+use squall::situations::Situation;
+
+fn load(name: &str, set: &[(&str, &str)]) -> Scenario {
+    let set: Vec<_> = set
+        .iter()
+        .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
+        .collect();
+    parse(name, raft_kv::find(name).unwrap().text, &set, &raft_kv::known()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn count(report: &RunReport, situation: &str) -> u64 {
+    report.situations.count(Situation::from_name(situation).unwrap())
+}
+
+#[test]
+fn every_system_survives_kills_failed_syncs_and_power_cuts() {
+    squall_generators::alarms::register_systems();
+    let (name, text) = FOR_ANY_SYSTEM
+        .iter()
+        .find(|(name, _)| *name == "kills-and-power-cuts")
+        .unwrap();
+    let generic = |system| parse(name, text, &[], &squall::system::find(system).unwrap().known).unwrap();
+    for scenario in [generic("paxos"), generic("abd-register"), load("page-cache", &[])] {
+        assert_eq!(list_warned_keys(&scenario), [""; 0]);
+        let reports = [0, 1].map(|seed| run(&scenario, seed, RunOptions::default()));
+        for report in &reports {
+            assert_eq!((&report.failure, count(report, "cached-data-lost")), (&None, 0));
+        }
+        for situation in ["restarted-from-cache", "phantom-write"] {
+            assert!(reports.iter().any(|report| count(report, situation) > 0), "{situation}");
+        }
+    }
+}
+
+/// Each bug is found with the keys, again from its capsule, and not in the same seeds without them.
+#[cfg(feature = "bugs")]
+#[test]
+fn each_part_of_the_model_exposes_a_bug_that_is_hidden_without_it() {
+    let no_cache = [("disk.kill", "0%"), ("disk.phantom", "0%")];
+    for (id, name, off, remedy) in [
+        ("D12", "page-cache", &no_cache[..], "`DiskImage::synced`"),
+        (
+            "D13",
+            "page-cache",
+            &[("disk.directory_sync", "false")],
+            "`Context::sync_directory`",
+        ),
+        ("D14", "page-cache", &[("disk.phantom", "0%")], ""),
+        ("D15", "aimed-damage", &[("fault.0.region", "50%..60%")], ""),
+    ] {
+        let bug = squall::system::of(&load(name, &[])).bug(id).unwrap();
+        let options = RunOptions {
+            bug: Some(bug),
+            ..RunOptions::default()
+        };
+        let scenario = load(name, &[]);
+        let found = (0..10).find_map(|seed| Some((seed, run(&scenario, seed, options).failure?)));
+        let (seed, failure) = found.unwrap_or_else(|| panic!("{id} is not found"));
+        assert!(failure.message.contains(remedy), "{id}: {}", failure.message);
+        let capsule = squall::capsule::Capsule::of_seed(name, &scenario, seed, Some(bug)).unwrap();
+        assert_eq!(capsule.signature(), Some(failure.signature.as_str()));
+        let plain = load(name, off);
+        assert!(
+            (0..=seed).all(|seed| run(&plain, seed, options).failure.is_none()),
+            "{id}"
+        );
+    }
+}
+
+#[test]
+fn the_keys_are_written_only_if_they_are_used_and_read_back_the_same() {
+    let plain = write("raft-kv", "", &[]).to_toml();
+    assert!(
+        ["kill", "phantom", "directory_sync"]
+            .iter()
+            .all(|key| !plain.contains(key))
+    );
+    let sections = r#"
+        disk = { kill = ["0%", "30%"], phantom = "5%", directory_sync = [false, true] }
+        fault = [
+            { kind = "disk-rot", at = "1s", file = [0, 7], region = ["any", "90%..100%"] },
+            { kind = "disk-lie", at = "1s", for = "1s", region = "512B..4KiB" },
+        ]"#;
+    let scenario = write("raft-kv", sections, &[]);
+    assert_eq!(
+        parse("again", &scenario.to_toml(), &[], &scenario.known).unwrap(),
+        scenario
+    );
+}
+
+#[test]
+fn a_region_that_cannot_be_is_refused_with_a_remedy() {
+    for (region, why) in [
+        ("4KiB..1KiB", "is empty"),
+        ("10%", "is empty"),
+        ("50%..150%", "between 0 and 100%"),
+        ("1KiB..50%", "write a range of bytes"),
+        ("head", "write a range of bytes"),
+    ] {
+        let set = [("fault.0.region".to_owned(), region.to_owned())];
+        let text = raft_kv::find("aimed-damage").unwrap().text;
+        let error = parse("mine", text, &set, &raft_kv::known()).unwrap_err().to_string();
+        assert!(error.contains(why) && error.contains("fault.0.region"), "{error}");
+    }
+}
+
+#[test]
+fn only_a_system_that_syncs_its_directory_gets_that_from_a_swarm_and_without_a_warning() {
+    for (system, is_ready) in [("raft-kv", true), ("paxos", false)] {
+        let warned = list_warned_keys(&write(system, "disk.directory_sync = true", &[]));
+        assert_eq!(warned.contains(&"disk.directory_sync".to_owned()), !is_ready);
+        let list_models = |edition| {
+            let swarm = write(
+                system,
+                &format!("swarm = {{ edition = {edition}, share = \"30%\" }}"),
+                &[],
+            );
+            let draw = |seed| squall::swarm::resolve(&swarm, seed).unwrap().disk_model();
+            (0..20).map(draw).collect::<Vec<_>>()
+        };
+        assert!(
+            list_models(1)
+                .iter()
+                .all(|model| *model == simulator::DiskModel::default())
+        );
+        let models = list_models(2);
+        assert!(models.iter().any(|model| !model.kill.is_zero()));
+        assert!(models.iter().any(|model| !model.phantom.is_zero()));
+        assert_eq!(models.iter().any(|model| model.directory_sync), is_ready);
+    }
+}
