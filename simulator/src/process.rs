@@ -145,8 +145,8 @@ impl<'a, P: Process> Context<'a, P> {
     }
 
     /// Returns whether this node's disk was ever wiped. An empty disk looks like a first start, so this stands in for
-    /// the operator who replaced the disk. A real one says so only once: with `disk.wipe_notice = "once"`, this is false
-    /// again after the node's first successful sync, which must therefore cover whatever it has to remember.
+    /// the operator who replaced the disk. A real one says so only once: with `disk.wipe_notice = "once"`, this is
+    /// false again after the node's first successful sync, which must therefore cover whatever it has to remember.
     pub fn wiped(&self) -> bool {
         self.kernel.nodes[self.node.index()].wiped
     }

@@ -39,7 +39,7 @@ pub(super) fn read(top: &Section<'_>, network: &Network) -> Result<Strictness> {
     if strictness.is_refusal_final && !network.client_connections {
         return Err(ReadError::unfit(
             workload.mark_of(&["refusals"]),
-            "`workload.refusals` is \"final\", but clients send datagrams, and a copy of a refused one may yet take effect",
+            "`workload.refusals` is \"final\", but clients send datagrams, and a refused one may arrive again",
             "set `network.clients` to \"connections\", or remove `refusals`",
         ));
     }

@@ -1,8 +1,8 @@
 //! Turns a scenario's faults and a seed into a plan: an explicit list of timed actions, as plain data.
 //!
 //! Each `[[fault]]` draws from its own stream, so appending a fault to a file does not shift the others. This module
-//! schedules timed faults, and `trigger` schedules faults that wait for a situation or one of the `cues`. The submodules, one per domain,
-//! expand each injection into actions.
+//! schedules timed faults, and `trigger` schedules faults that wait for a situation or one of the `cues`. The
+//! submodules, one per domain, expand each injection into actions.
 
 mod clock;
 mod clog;
