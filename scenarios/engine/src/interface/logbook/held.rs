@@ -24,7 +24,7 @@ impl HeldLog {
         RetainedLog::new(self.start, self.entries.iter().map(|entry| entry.term))
     }
 
-    /// Starts anew at a snapshot, with entries of these `terms`. Returns the rest of those that followed its last entry.
+    /// Starts anew at a snapshot, with entries of these `terms`. Returns the other entries that followed it.
     pub(super) fn install(&mut self, last: LogMark, terms: Vec<u64>) -> VecDeque<EntryMark> {
         let is_held = last == self.start || self.get(last.index).is_some_and(|entry| entry.term == last.term);
         let follows = |entry: &EntryMark| is_held && entry.index > last.index;
