@@ -361,8 +361,8 @@ pub const CLASSES: &[Class] = &[
     disk::AIMED_LIE,
 ];
 
-/// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling them by
-/// default would change existing seeds.
+/// Classes that a swarm of edition 1 draws only if it is pairwise or lists them. They were added later, and enabling
+/// them by default would change existing seeds.
 const ONLY_NAMED: &[&str] = &[
     "impair",
     "late-messages",
