@@ -26,10 +26,8 @@ impl System for NoraftKv {
         inspect(service), logbook(book), members(book),
         properties("legal-roles", "configuration-of-log", "quorum-overlap"),
         assumptions,
-        bugs(
-            SentBeforeSync, TermForgotten, OwnEntriesForgotten, SnapshotNotWritten, AnsweredBeforeCommit,
-            ReadOnLeadersWord, SnapshotWithoutSessions; Mutant::PLANTED
-        ),
+        bugs(SentBeforeSync, TermForgotten, OwnEntriesForgotten, SnapshotNotWritten, AnsweredBeforeCommit,
+            ReadOnLeadersWord, SnapshotWithoutSessions; Mutant::PLANTED),
     }
 
     fn name(&self) -> &'static str {
