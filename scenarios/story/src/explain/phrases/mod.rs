@@ -144,7 +144,7 @@ pub(crate) fn effect(event: &TraceEvent, about: &[Ingredient]) -> Option<String>
         "invoke" => format!("invokes: {}", operation(event)),
         "order" => format!("requests: {}", operation(event)),
         "return" | "ordered" => format!("gets the result: {}", reply(event.fields.get("reply"))),
-        "violation" | "verdict" if squall_base::names::is_conformance(&text(event, "property")) => {
+        "violation" | "verdict" if squall_base::names::is_conformance(text(event, "property")) => {
             format!("departs from {} (behaviour changed)", text(event, "property"))
         }
         "violation" | "verdict" => format!("violates {}", text(event, "property")),
