@@ -14,8 +14,8 @@ pub(super) fn register<S: System>(system: &'static S) {
 }
 
 impl<S: System> Run<'_, S> {
-    /// Adds the losses of the disk model and the broken assumptions to a failure. Its kind and signature stay, because it
-    /// may be a bug all the same.
+    /// Adds the losses of the disk model and the broken assumptions to a failure. Its kind and signature stay, because
+    /// it may be a bug all the same.
     pub(super) fn add_breaches(&self, failure: &mut Failure) {
         // A panic is recognised again by its message, so that must stay as it is.
         let text = match failure.kind {
