@@ -138,25 +138,30 @@ impl Situation {
     /// # Panics
     /// Panics if the program would have more than [`SITUATIONS_MAX`] situations.
     pub(crate) fn declare(sometimes: Sometimes) -> Self {
-        if let Some(known) = Self::from_name(sometimes.name) {
-            return known;
-        }
-        // Another thread may take the free slot first, for this name or another.
-        let has_it = |slot: &OnceLock<Sometimes>| slot.get_or_init(|| sometimes).name == sometimes.name;
-        let Some(place) = DECLARED.iter().position(has_it) else {
+        Self::try_declare(sometimes).unwrap_or_else(|| {
             panic!(
                 "a program has at most {SITUATIONS_MAX} situations, and `{}` is one more",
                 sometimes.name
             )
-        };
-        Self((Self::ALL.len() + place) as u8)
+        })
+    }
+
+    fn try_declare(sometimes: Sometimes) -> Option<Self> {
+        if let Some(known) = Self::from_name(sometimes.name) {
+            return Some(known);
+        }
+        // Another thread may take the free slot first, for this name or another.
+        let has_it = |slot: &OnceLock<Sometimes>| slot.get_or_init(|| sometimes).name == sometimes.name;
+        let place = DECLARED.iter().position(has_it)?;
+        Some(Self((Self::ALL.len() + place) as u8))
     }
 
     /// Returns the situation that counts an effect of the disk model. Every system has these, but a report lists them
-    /// only once they are reached, since most scenarios leave the model off.
-    pub(crate) fn of_disk(effect: simulator::DiskEffect) -> Self {
+    /// only once they are reached, since most scenarios leave the model off. A system whose own situations leave no
+    /// room goes without.
+    pub(crate) fn of_disk(effect: simulator::DiskEffect) -> Option<Self> {
         let (name, about) = (effect.name(), effect.about());
-        Self::declare(Sometimes { name, about })
+        Self::try_declare(Sometimes { name, about })
     }
 
     fn declared(self) -> Option<&'static Sometimes> {

@@ -143,7 +143,10 @@ impl Info {
         properties.extend(own_properties.iter().map(|(name, _)| *name));
         properties.extend([crate::verdict::LINEARIZABLE, crate::verdict::RECOVERS]);
         let leak = |names: Vec<&'static str>| -> &'static [&'static str] { Box::leak(names.into_boxed_slice()) };
-        let of_disk = simulator::DiskEffect::ALL.iter().copied().map(Situation::of_disk);
+        let of_disk = simulator::DiskEffect::ALL
+            .iter()
+            .copied()
+            .filter_map(Situation::of_disk);
         let of_disk = of_disk.filter(|situation| !situations.contains(situation));
         let known = KnownNames {
             system: system.name(),

@@ -30,8 +30,9 @@ impl<S: System> Run<'_, S> {
                 .nodes()
                 .map(|node| self.world.count_disk_effect(node, effect))
                 .sum();
-            if total > 0 {
-                let situation = Situation::of_disk(effect);
+            if total > 0
+                && let Some(situation) = Situation::of_disk(effect)
+            {
                 for _ in self.watcher.situations().count(situation)..total {
                     self.watcher.reached(situation, node.index());
                 }
