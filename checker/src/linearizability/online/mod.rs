@@ -59,9 +59,36 @@ struct OnlineConfig<S> {
 impl<S: Eq> OnlineConfig<S> {
     /// Returns whether `self` can reach every state that `other` can.
     fn dominates(&self, other: &Self) -> bool {
-        self.state == other.state
+        // States may be long, so the numbers come first.
+        self.used.iter().all(|call| other.used.binary_search(call).is_ok())
+            && self.list_placed().eq(other.list_placed())
+            && self.state == other.state
             && self.placed == other.placed
-            && self.used.iter().all(|call| other.used.binary_search(call).is_ok())
+    }
+
+    fn list_placed(&self) -> impl Iterator<Item = CallId> {
+        self.placed.iter().map(|(call, _)| *call)
+    }
+
+    fn sketch(&self) -> Sketch {
+        let add = |bits: u64, call: CallId| bits | 1 << (call.0 % u64::BITS);
+        Sketch {
+            placed: self.list_placed().fold(0, add),
+            used: self.used.iter().copied().fold(0, add),
+        }
+    }
+}
+
+/// The operations of a configuration as bits, which rule out most pairs of configurations at once.
+#[derive(Clone, Copy)]
+struct Sketch {
+    placed: u64,
+    used: u64,
+}
+
+impl Sketch {
+    fn may_dominate(self, other: Self) -> bool {
+        self.placed == other.placed && self.used & !other.used == 0
     }
 }
 
@@ -277,21 +304,22 @@ impl<M: Model> OnlineCheck<M> {
         kept: &mut Vec<OnlineConfig<M::State>>,
         steps: &mut usize,
     ) -> bool {
-        let mut tried = vec![from];
+        let mut tried = vec![(from.sketch(), from)];
         let mut next = 0;
         while next < tried.len() {
             let Some(left) = steps.checked_sub(1 + tried.len() / 16) else {
                 return false;
             };
             *steps = left;
-            let here = tried[next].clone();
+            let here = tried[next].1.clone();
             next += 1;
             for &other in open {
                 if other != call
                     && let Some(after) = self.before_due(&here, other, open)
-                    && !tried.iter().any(|known| known.dominates(&after))
+                    && let sketch = after.sketch()
+                    && !(tried.iter()).any(|(rough, known)| rough.may_dominate(sketch) && known.dominates(&after))
                 {
-                    tried.push(after);
+                    tried.push((sketch, after));
                 }
             }
             let mut after = here;
