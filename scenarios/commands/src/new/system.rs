@@ -165,9 +165,11 @@ fn is_kebab_case(name: &str) -> bool {
     name.len() <= NAME_MAX && name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(is_word)
 }
 
-/// Creates `folder` with all of `files`, or not at all.
+/// Fills `folder`, which must be new or empty, with all of `files`, or not at all.
 fn write_folder(folder: &Path, files: &[(&str, String)]) -> Result<(), FileError> {
-    fs::create_dir(folder).map_err(|error| match error.kind() {
+    let is_empty = fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none());
+    let created = if is_empty { Ok(()) } else { fs::create_dir(folder) };
+    created.map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
             FileError::bad(folder, "it exists already: choose another name, or remove it first")
         }
@@ -180,7 +182,8 @@ fn write_folder(folder: &Path, files: &[(&str, String)]) -> Result<(), FileError
         written.map_err(|error| FileError::Unwritable { path, error })
     };
     files.iter().try_for_each(write).inspect_err(|_| {
-        // The folder was created above, so nothing in it is the user's.
+        // The folder was new or empty, so nothing in it is the user's.
         let _ = fs::remove_dir_all(folder);
+        let _ = is_empty.then(|| fs::create_dir(folder));
     })
 }

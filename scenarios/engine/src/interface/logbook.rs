@@ -50,7 +50,7 @@ use simulator::trace::events::{
     Append, Apply, Commit, Configured, Install, LogMark, Recovered, RoleChanged, Snapshot, TracedRole, Truncate, Vote,
     spans,
 };
-use simulator::{Context, Process};
+use simulator::{Context, NodeId, Process};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -220,6 +220,10 @@ impl Logbook {
         self.hidden = None;
     }
 
+    pub(crate) fn is_sole_voter(&self, node: NodeId) -> bool {
+        self.members.has_quorum(|voter| voter == u32::from(node.0))
+    }
+
     /// Returns the node's current role.
     pub fn role(&self) -> Role {
         self.role
@@ -263,7 +267,18 @@ impl Logbook {
 
     /// Records an observation that the logbook cannot derive, such as a read, an outgoing vote or a session command.
     pub fn note(&mut self, observation: Observation<'static>) {
-        self.notes.push(Note::Plain(observation));
+        let is_read = matches!(
+            observation,
+            Observation::ReadAsked { .. } | Observation::ReadServed { .. }
+        );
+        match &mut self.hidden {
+            // A read is judged when it is served, whether or not the node's win counts by then.
+            Some(hidden) if is_read && self.dropped.is_none() => {
+                self.notes.insert(*hidden, Note::Plain(observation));
+                *hidden += 1;
+            }
+            _ => self.notes.push(Note::Plain(observation)),
+        }
     }
 
     /// Records the node's current role and term, and its vote in that term.
@@ -274,7 +289,7 @@ impl Logbook {
         }
         if is_entered || role != self.role {
             let is_early = role == Role::Leader && self.durable_term.is_some_and(|durable| durable < term);
-            if is_early && self.members.has_quorum(|voter| voter == u32::from(ctx.id().0)) {
+            if is_early && self.is_sole_voter(ctx.id()) {
                 self.hidden.get_or_insert(self.notes.len());
             }
             self.note(Observation::Role { role, term });

@@ -99,6 +99,15 @@ impl<P: Storable, T> DurableLog<P, T> {
         report.entries.retain(|entry| !covered.contains(&entry.index));
         self.book.rewritten(&report.entries, ctx);
         self.reports.push(report);
+        // A sole voter whose storage blocks commits an entry in the same write. If that write outlasted a crash, the
+        // node would recover a commit that was never reported, so the disk gets the reported one.
+        if let Some((_, _, commit)) = &mut change.hard
+            && *commit > self.book.durable_index()
+            && self.book.role() == Role::Leader
+            && self.book.is_sole_voter(ctx.id())
+        {
+            *commit = self.book.progress().decided.min(*commit);
+        }
         // A driver that makes one of these mistakes believes in the report all the same.
         match self.mistake {
             Some(Mistake::TermForgotten) => change.hard = None,

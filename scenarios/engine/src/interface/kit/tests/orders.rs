@@ -156,4 +156,11 @@ fn the_win_of_a_sole_voter_counts_once_it_could_outlast_a_crash() {
     ];
     let is_told = scripts.map(|script| observe(&mut run(None, script)).contains("Role Appended"));
     assert_eq!(is_told, [false, true, true, true]);
+
+    let read: Script = |node, ctx| {
+        win(&mut node.log, ctx);
+        node.log.book.note(Observation::ReadServed { read: 0, index: 0 });
+    };
+    let told = observe(&mut run(None, read));
+    assert!(told.ends_with("ReadServed") && !told.contains("Role"), "{told}");
 }
