@@ -148,7 +148,9 @@ pub(crate) fn describe_group(changes: &[&Change]) -> String {
         parts.extend((changes.len() > NAMED_MAX).then(|| "…".to_owned()));
         return format!("{owner} ({})", parts.join(", "));
     };
-    let keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
+    let mut keys: Vec<&str> = rests.iter().map(|rest| rest.trim_matches(['[', ']'])).collect();
+    // A list loses its items from the end.
+    keys.sort_by_key(|key| key.parse::<u64>().ok());
     let verb = if is_added { "added" } else { "removed" };
     match keys[..] {
         [first, .., last] if keys.len() > NAMED_MAX => {

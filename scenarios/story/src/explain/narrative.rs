@@ -168,6 +168,8 @@ pub(crate) fn select(scene: &Scene<'_, '_>, focus: Row) -> Narrative {
         // A quorum's other replies matter as much as its last one, but must not push out the way of a value.
         for (step, weight) in told.steps.clone() {
             told.add(past, weight.max(Weight::Setting), clues::other_replies(past, step));
+            let stop = scene.timeline.causes[step].filter(|_| past.event(step).kind == "restart");
+            told.add(past, weight, stop);
         }
     }
     told

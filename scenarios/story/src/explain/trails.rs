@@ -108,7 +108,14 @@ pub(crate) fn follow(past: Past<'_>, holders: &BTreeSet<usize>) -> Evidence {
         .chain(suspects.texts.iter().map(|text| Subject::Text(text)))
         .collect();
     let (mut found, mut origins) = (Evidence::default(), BTreeSet::new());
-    for (subject, moves) in subjects.iter().zip(collect_moves(past, &subjects)) {
+    for (subject, mut moves) in subjects.iter().zip(collect_moves(past, &subjects)) {
+        let witnesses: BTreeSet<usize> = moves.keys().filter_map(|row| past.node_of(*row)).collect();
+        // A request that is answered at once and stored nowhere, while another node stores it, was turned away.
+        if moves.values().any(|one| one.gained.is_some()) {
+            let is_answered = |row: Row| past.scene.units.members(row).any(|row| past.is_answer(row));
+            let is_kept = |one: &Move| one.gained.is_some() || one.lost.is_some() || one.is_reported;
+            moves.retain(|row, one| is_kept(one) || past.event(*row).kind != "request" || !is_answered(*row));
+        }
         // A command and the text that it writes come with the same request, and travel together.
         let Some(&first) = moves.keys().next().filter(|first| !origins.contains(*first)) else {
             continue;
@@ -134,9 +141,7 @@ pub(crate) fn follow(past: Past<'_>, holders: &BTreeSet<usize>) -> Evidence {
         if skipped > 0 {
             parts.insert(1, "…".to_owned());
         }
-        let strangers = holders
-            .iter()
-            .filter(|node| moves.keys().all(|row| past.node_of(*row) != Some(**node)));
+        let strangers = holders.difference(&witnesses);
         let strangers: Vec<String> = strangers.map(|node| past.name(*node)).collect();
         parts
             .extend((!strangers.is_empty()).then(|| format!("the trace never shows it at {}", strangers.join(" or "))));

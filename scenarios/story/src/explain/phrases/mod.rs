@@ -205,6 +205,9 @@ pub(crate) fn trigger(timeline: &Timeline<'_>, row: Row, about: &[Ingredient]) -
     let words = match &*event.kind {
         "boot" => "starts with an empty disk".to_owned(),
         "restart" => format!("restarts from the {} on its disk", bytes(event, "bytes")),
+        "crash" if text(event, "action") == "crash-at-disk" => {
+            "crashes at a disk operation of its last step, whose later writes and messages never happen".to_owned()
+        }
         "crash" => "crashes".to_owned(),
         "exit" => "exits on its own".to_owned(),
         "pause" => "is paused".to_owned(),

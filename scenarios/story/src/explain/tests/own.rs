@@ -111,3 +111,20 @@ fn a_large_and_hostile_state_is_bounded_and_stays_text() {
         "{text}"
     );
 }
+
+#[test]
+fn a_restart_that_loses_the_value_is_told_with_its_crash() {
+    let lines = [
+        r#"{"seq":1,"t":0,"node":0,"kind":"boot","squall:state":{"fresh":true,"whole":{"log":[]}}}"#,
+        r#"{"seq":2,"t":1,"node":0,"kind":"timer","squall:state":{"changes":[{"path":["log","0"],"after":"c1.1----"}]}}"#,
+        r#"{"seq":3,"t":1,"node":0,"kind":"crash","action":"crash-at-disk"}"#,
+        r#"{"seq":4,"t":2,"node":0,"kind":"restart","cause":3,"bytes":0,"squall:state":{"fresh":true,"whole":{"log":[]}}}"#,
+        r#"{"seq":5,"t":3,"node":0,"kind":"timer"}"#,
+        r#"{"seq":6,"t":3,"node":0,"kind":"violation","cause":5,"property":"kept","rule":"lost","message":"n0 lacks \"c1.1----\"","event":5,"at":3,"nodes":[0],"entries":[],"operations":[]}"#,
+    ];
+    let story = story(&explained(&trace_of(&lines.map(String::from))));
+    assert!(
+        story.contains("n0 crashes at a disk operation of its last step"),
+        "{story}"
+    );
+}
