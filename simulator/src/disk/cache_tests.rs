@@ -115,7 +115,7 @@ fn perform(act: Act, disk: &mut Disk, reference: &mut Reference, stream: &mut St
         }
         Act::FailedSync { leaves_phantoms } => {
             disk.fail(DiskError::Io, leaves_phantoms, &config, stream, |one| {
-                fates.push(one.fate)
+                fates.push(one.fate);
             });
             reference.lose(&fates, leaves_phantoms);
         }

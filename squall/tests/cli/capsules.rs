@@ -56,7 +56,11 @@ fn a_replay_ends_as_expected_or_says_how_it_did_not() {
     assert_eq!(replay(&files.stale, "same").code, Some(0));
     let not_mended = replay(&files.stale, "pass");
     assert_eq!(not_mended.code, Some(100), "{not_mended:?}");
-    assert!(not_mended.out.contains("expected: pass"), "{}", not_mended.out);
+    assert!(
+        not_mended.out.contains("expected: a run without a failure"),
+        "{}",
+        not_mended.out
+    );
     let digest = "0".repeat(64);
     let other = files.with("other.capsule.json", "digest", digest.into());
     let stale = replay(&other, "same");

@@ -243,6 +243,7 @@ pages! {
     faults_network "docs/guide/faults-network.md";
     faults_processes "docs/guide/faults-processes.md";
     faults_disks "docs/guide/faults-disks.md";
+    faults_page_cache "docs/guide/faults-page-cache.md";
     faults_clocks "docs/guide/faults-clocks.md";
     assumptions "docs/guide/assumptions.md";
     properties "docs/reference/properties.md";

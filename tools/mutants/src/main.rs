@@ -170,8 +170,8 @@ fn main() -> Result<()> {
     publish(&pass, &held_back, &arguments, &root)
 }
 
-/// Prints the results of a pass over the open half, and the other half's score. Those of a whole pass are also written to
-/// the repository.
+/// Prints the results of a pass over the open half, and the other half's score. Those of a whole pass are also written
+/// to the repository.
 fn publish(pass: &Pass<'_>, held_back: &Score, arguments: &Arguments, root: &Path) -> Result<()> {
     let Pass {
         mutants,

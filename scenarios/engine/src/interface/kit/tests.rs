@@ -35,8 +35,8 @@ impl Storable for Node {
         Some(Vote::Granted(message.sequence))
     }
 
-    fn find_acknowledgement(message: &Response) -> Option<super::Acknowledgement> {
-        Some(super::Acknowledgement::new(message.sequence, 5))
+    fn find_acknowledgement(message: &Response) -> Option<Acknowledgement> {
+        Some(Acknowledgement::new(message.sequence, 5))
     }
 }
 

@@ -98,7 +98,7 @@ fn a_call_out_of_order_is_named() {
         (
             |node, ctx| {
                 node.log
-                    .stage(Change::new(Some(HardState::new(1, None, 0)), None, vec![at(1, 1)]), ctx)
+                    .stage(Change::new(Some(HardState::new(1, None, 0)), None, vec![at(1, 1)]), ctx);
             },
             "call `set_role` first",
         ),
