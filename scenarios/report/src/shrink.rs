@@ -187,10 +187,13 @@ impl<'a> ShrinkResult<'a> {
                 grouped(self.attempts)
             );
         }
-        let _ = match self.after.events < self.before.events || self.after.faults < self.before.faults {
-            true => writeln!(text, "{GOOD}shrunk{GOOD:#}  {}", self.signature),
-            false => writeln!(text, "no shorter  {}", self.signature),
+        let is_shorter = self.after.events < self.before.events || self.after.faults < self.before.faults;
+        let caveat = if is_shorter {
+            ""
+        } else {
+            "  (to no fewer events or faults)"
         };
+        let _ = writeln!(text, "{GOOD}shrunk{GOOD:#}  {}{caveat}", self.signature);
         let mut table = Table::new(
             1,
             ["", "nodes", "clients", "faults", "operations", "decisions", "events"],
