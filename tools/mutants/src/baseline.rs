@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use anyhow::{Result, bail};
 
 use crate::journal;
-use crate::protocol::{Finding, Request, Response, Run, View};
+use crate::protocol::{Finding, Request, Response, Run, Scenario, View};
 use crate::worker::Worker;
 
 /// The runs of one binary without a mutant. Each is executed once.
@@ -52,10 +52,8 @@ impl Baseline {
             is_probed: true,
         })?;
         if let Some(Finding { signature, message, .. }) = response.finding {
-            let (scenario, seed) = (&worker.scenarios[run.scenario].name, run.seed);
-            bail!(
-                "`squall run {scenario} --seed {seed}` fails without a mutant; fix that first: {signature}: {message}"
-            );
+            let (Scenario { system, name, .. }, seed) = (&worker.scenarios[run.scenario], run.seed);
+            bail!("seed {seed} of {system}'s `{name}` fails without a mutant; fix that first: {signature}: {message}");
         }
         journal::append(&self.path, &(run, &response))?;
         Ok(Arc::clone(self.runs().entry(run).or_insert(Arc::new(response))))

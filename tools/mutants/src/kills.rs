@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::protocol::{Run, Scenario, View};
+use crate::suite;
 use crate::tree::Mutant;
 
 const HEADER: &str = "# Written by `make mutants`: hash of the mutant's name, view, scenario, seed.\n";
@@ -18,6 +19,11 @@ pub struct Kills(BTreeMap<String, Run>);
 
 fn key(mutant: &Mutant, view: View) -> String {
     format!("{:010x}\t{view:?}", xxh3_64(mutant.name.as_bytes()) >> 24)
+}
+
+/// Returns a scenario's name in the file. The examples share theirs.
+fn qualify(scenario: &Scenario) -> String {
+    suite::prefix(&scenario.system) + &scenario.name
 }
 
 impl Kills {
@@ -33,7 +39,7 @@ impl Kills {
             let mut parsed = || Some((fields.next()?.parse().ok()?, fields.next()?, fields.next()?));
             let (seed, name, key) =
                 parsed().with_context(|| format!("{}:{number}: delete this line", path.display()))?;
-            if let Some(scenario) = scenarios.iter().position(|scenario| scenario.name == name) {
+            if let Some(scenario) = scenarios.iter().position(|scenario| qualify(scenario) == name) {
                 kills.insert(key.to_owned(), Run { seed, scenario });
             }
         }
@@ -50,7 +56,8 @@ impl Kills {
 
     /// Returns the text of the file.
     pub fn text(&self, scenarios: &[Scenario]) -> String {
-        let line = |(key, run): (&String, &Run)| format!("{key}\t{}\t{}\n", scenarios[run.scenario].name, run.seed);
+        let line =
+            |(key, run): (&String, &Run)| format!("{key}\t{}\t{}\n", qualify(&scenarios[run.scenario]), run.seed);
         HEADER.to_owned() + &self.0.iter().map(line).collect::<String>()
     }
 }

@@ -1,4 +1,4 @@
-//! `mutants`: mutation testing of the core and the service's storage, with the harness as the test suite.
+//! `mutants`: mutation testing of the core, the service's storage and the example systems, with the harness as the test suite.
 //!
 //! Unlike planted bugs, mutants are not hand-picked. All are compiled into one binary behind runtime switches, so
 //! thousands need only one build. Each is tested on the runs of a sweep that it can change. A survivor points to an
@@ -10,11 +10,13 @@ mod edits;
 mod held_back;
 mod journal;
 mod kills;
+mod manifests;
 mod pass;
 mod places;
-mod profile;
+mod planted;
 mod protocol;
 mod report;
+mod suite;
 mod survivors;
 mod tree;
 mod trials;
@@ -32,28 +34,29 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use held_back::{Score, is_held_back};
 use pass::{Budgets, Pass};
 use protocol::View;
-use trials::SEEDS;
+use suite::Suite;
 
-const KILLS: &str = "tools/mutants/kills.tsv";
-const SURVIVORS: &str = "tools/mutants/survivors.toml";
+const KILLS: &str = "kills.tsv";
+const SURVIVORS: &str = "survivors.toml";
 const DIGESTS: &str = "squall/tests/digests.txt";
 const DOCUMENT: &str = "docs/measurements/mutants.md";
-const RESULTS: &str = "tools/mutants/RESULTS.md";
+const RESULTS: &str = "RESULTS.md";
 /// What stands in [`RESULTS`] above the table by file and the survivors.
 const RESULTS_HEAD: &str = "# The open half of the mutants by file, and its survivors\n\n\
-    Written by `make mutants`. [Method and score](../../docs/measurements/mutants.md).\n\n";
-/// The heading in [`DOCUMENT`] after which everything is generated.
-const GENERATED: &str = "## The last pass\n";
+    Written by `make mutants`. The method and the score are in `docs/measurements/mutants.md`.\n\n";
 
-/// Mutate the core and the service's storage, and test each mutant with the harness
+/// Mutate the systems of this repository, and test each mutant with the harness
 #[derive(Parser, Debug)]
 struct Arguments {
+    /// Which code to mutate
+    #[arg(long, default_value = "core")]
+    suite: Suite,
     /// Directory for the mutated workspace, its build, and the results from which an interrupted pass resumes
     #[arg(long, default_value = "target/mutants")]
     out: PathBuf,
-    /// Number of seeds per scenario in the baseline, from which each mutant's runs are chosen
-    #[arg(long, default_value_t = SEEDS, value_parser = clap::value_parser!(u64).range(1..=SEEDS))]
-    seeds: u64,
+    /// Number of rounds of a timed sweep in the baseline, from which each mutant's runs are chosen
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..=1000))]
+    rounds: u64,
     /// CPU time for a mutant
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = micros)]
     budget: u64,
@@ -75,6 +78,9 @@ struct Arguments {
     /// Score with generic checks only, and print the report instead of writing docs/measurements/mutants.md
     #[arg(long, conflicts_with = "verify")]
     generic_only: bool,
+    /// Leave the held-back half alone, and print the report instead of writing docs/measurements/mutants.md
+    #[arg(long, conflicts_with = "verify")]
+    open_only: bool,
     /// Only check, with an unoptimised build, the digests and that the mutants in kills.tsv still die
     #[arg(long)]
     verify: bool,
@@ -101,7 +107,8 @@ fn is_in_part(name: &str, (k, n): (u64, u64), seed: u64) -> bool {
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize()?;
-    let survivors = survivors::Survivors::read(&root.join(SURVIVORS))?;
+    let kept = root.join(arguments.suite.folder());
+    let survivors = survivors::Survivors::read(&kept.join(SURVIVORS))?;
     fs::create_dir_all(&arguments.out).with_context(|| arguments.out.display().to_string())?;
     let folder = arguments.out.canonicalize()?;
     let mut tree = tree::Tree::new(&root, &folder.join("tree"))?;
@@ -114,17 +121,20 @@ fn main() -> Result<()> {
             .get(),
     };
     let mut mutants = tree.mutants();
+    mutants.retain(|mutant| arguments.suite.has(&mutant.file));
+    mutants.retain(|mutant| !(arguments.open_only && is_held_back(&mutant.name)));
     mutants.retain(|mutant| is_in_part(&mutant.name, arguments.part.unwrap_or((1, 1)), arguments.part_seed));
     let (held_back, mutants): (Vec<_>, Vec<_>) = mutants.into_iter().partition(|mutant| is_held_back(&mutant.name));
     let scenarios = pool.start()?.scenarios.clone();
     let results = folder.join(format!("results-{:016x}", xxh3_64(&fs::read(&pool.binary)?)));
     let pass = Pass {
+        suite: arguments.suite,
         pool: &pool,
         scenarios: &scenarios,
         mutants: &mutants,
         trials: &trials::Trials::open(&results)?,
         survivors: &survivors,
-        remembered: &kills::Kills::read(&root.join(KILLS), &scenarios)?,
+        remembered: &kills::Kills::read(&kept.join(KILLS), &scenarios)?,
         views: match arguments.generic_only {
             true => &[View::Generic],
             false => &[View::Harness, View::Generic, View::Clients],
@@ -134,12 +144,12 @@ fn main() -> Result<()> {
         pass.compare_digests(&fs::read_to_string(root.join(DIGESTS)).context(DIGESTS)?)?;
         println!(
             "{} scenarios keep their digests without the planted bugs",
-            scenarios.len()
+            pass.own_scenarios().count()
         );
         println!("{} mutants still die", pass.verify()?);
         return Ok(());
     }
-    pass.baseline(arguments.seeds)?;
+    pass.baseline(arguments.rounds)?;
     let budgets = Budgets {
         full: arguments.budget,
         harmless: arguments.harmless_budget,
@@ -151,7 +161,9 @@ fn main() -> Result<()> {
         (
             budgets,
             pass.views,
-            arguments.seeds,
+            arguments.suite,
+            arguments.open_only,
+            arguments.rounds,
             arguments.part,
             arguments.part_seed
         )
@@ -203,20 +215,41 @@ fn publish(pass: &Pass<'_>, held_back: &Score, arguments: &Arguments, root: &Pat
             );
         }
     }
-    if arguments.part.is_some() || arguments.generic_only {
+    if arguments.part.is_some() || arguments.generic_only || arguments.open_only {
         print!("{}", report.details());
         return Ok(());
     }
-    fs::write(root.join(KILLS), pass.kills().text(pass.scenarios)).context(KILLS)?;
+    let kept = root.join(pass.suite.folder());
+    fs::write(kept.join(KILLS), pass.kills().text(pass.scenarios)).context(KILLS)?;
     let document = fs::read_to_string(root.join(DOCUMENT)).context(DOCUMENT)?;
-    let head = document.split(GENERATED).next().unwrap_or_default();
-    fs::write(root.join(DOCUMENT), format!("{head}{GENERATED}\n{summary}")).context(DOCUMENT)?;
-    fs::write(root.join(RESULTS), format!("{RESULTS_HEAD}{}", report.details())).context(RESULTS)
+    let document = replace_section(&document, pass.suite.heading(), &summary);
+    fs::write(root.join(DOCUMENT), document).context(DOCUMENT)?;
+    fs::write(kept.join(RESULTS), format!("{RESULTS_HEAD}{}", report.details())).context(RESULTS)
+}
+
+/// Returns `document` with `text` under `heading`, which is added at the end if it is missing.
+fn replace_section(document: &str, heading: &str, text: &str) -> String {
+    let (before, rest) = document.split_once(heading).unwrap_or((document, ""));
+    let after = rest.find("\n## ").map_or("", |next| &rest[next..]);
+    format!("{before}{heading}\n{text}{after}")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::is_in_part;
+    use super::{is_in_part, replace_section};
+
+    #[test]
+    fn a_pass_rewrites_its_own_section_only() {
+        let document = "a\n\n## One\n\nold\n\n## Two\n\nkept\n";
+        assert_eq!(
+            replace_section(document, "## One\n", "new\n"),
+            document.replace("old", "new")
+        );
+        assert_eq!(
+            replace_section(document, "## Two\n", "new\n"),
+            document.replace("kept", "new")
+        );
+    }
 
     #[test]
     fn a_seed_divides_the_mutants_into_disjoint_parts() {

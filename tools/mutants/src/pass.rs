@@ -5,6 +5,7 @@ use anyhow::{Result, ensure};
 use crate::held_back::Score;
 use crate::kills::Kills;
 use crate::protocol::{Request, Run, Scenario, View};
+use crate::suite::Suite;
 use crate::survivors::{Class, Survivors};
 use crate::tree::Mutant;
 use crate::trials::{SEEDS, Trials};
@@ -26,6 +27,7 @@ pub struct Budgets {
 /// One pass over some mutants.
 #[derive(Clone, Copy)]
 pub struct Pass<'a> {
+    pub suite: Suite,
     pub pool: &'a Pool,
     pub scenarios: &'a [Scenario],
     pub mutants: &'a [Mutant],
@@ -43,9 +45,7 @@ impl Pass<'_> {
     /// # Errors
     /// Fails if a run has another digest.
     pub fn compare_digests(&self, kept: &str) -> Result<()> {
-        let runs: Vec<Run> = (0..self.scenarios.len())
-            .map(|scenario| Run { seed: 0, scenario })
-            .collect();
+        let runs: Vec<Run> = self.own_scenarios().map(|scenario| Run { seed: 0, scenario }).collect();
         self.pool.for_each(&runs, |worker, run| {
             let response = worker.execute(Request {
                 run: *run,
@@ -64,13 +64,20 @@ impl Pass<'_> {
         })
     }
 
-    /// Runs the first `seeds` seeds of every scenario without a mutant.
+    /// Returns the indexes of the scenarios that test the suite.
+    pub fn own_scenarios(&self) -> impl Iterator<Item = usize> {
+        let is_own = |index: &usize| self.suite.systems().contains(&&*self.scenarios[*index].system);
+        (0..self.scenarios.len()).filter(is_own)
+    }
+
+    /// Runs the first `rounds` rounds of a timed sweep without a mutant.
     ///
     /// # Errors
-    /// Fails if one of them does.
-    pub fn baseline(&self, seeds: u64) -> Result<()> {
-        let of_seed = |seed| (0..self.scenarios.len()).map(move |scenario| Run { seed, scenario });
-        let runs: Vec<Run> = (0..seeds).flat_map(of_seed).collect();
+    /// Fails if one of its runs does.
+    pub fn baseline(&self, rounds: u64) -> Result<()> {
+        let of_scenario =
+            |scenario: usize| (0..rounds * self.scenarios[scenario].share).map(move |seed| Run { seed, scenario });
+        let runs: Vec<Run> = self.own_scenarios().flat_map(of_scenario).collect();
         eprintln!("baseline: {} runs", runs.len());
         self.pool
             .for_each(&runs, |worker, run| self.trials.baseline.of(worker, *run).map(drop))

@@ -14,6 +14,8 @@ use syn::{
     ItemFn, Macro, Pat, ReturnType, Signature, Stmt, Token, Type, UnOp,
 };
 
+use crate::planted::{constant, is_planted_arm};
+
 /// A mutation site.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Place {
@@ -81,8 +83,23 @@ const FOR_TOOLS: [&str; 8] = [
     "Store::answered",
     "Store::with_bug",
 ];
+/// The functions through which the examples' adapters look at a node, or a node at its planted bug.
+const FOR_ADAPTERS: [&str; 9] = [
+    "Node::is",
+    "Node::stand",
+    "Node::chosen",
+    "Node::next",
+    "Node::latest",
+    "Node::serves",
+    "Node::take_events",
+    "Node::take_applied",
+    "Replica::take_repairs",
+];
 /// How statements begin that only report to the harness or drive a planted bug.
-const REPORTING: [&str; 8] = [
+const REPORTING: [&str; 11] = [
+    "self.events.push(",
+    "self.applied.push(",
+    "self.repairs+=",
     "self.observer.",
     "observer.",
     "self.contract.",
@@ -163,7 +180,7 @@ impl Visitor<'_> {
             "" => name,
             of_type => format!("{of_type}::{name}"),
         };
-        if FOR_TOOLS.iter().any(|part| name.contains(part)) {
+        if FOR_TOOLS.iter().any(|part| name.contains(part)) || FOR_ADAPTERS.contains(&&*name) {
             return;
         }
         let outer = std::mem::replace(&mut self.function, name);
@@ -314,7 +331,9 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
         let is_alone = block.stmts.len() == 1;
         for statement in &block.stmts {
             let text = self.of(statement).replace(char::is_whitespace, "");
-            if REPORTING.iter().any(|start| text.starts_with(start)) {
+            let is_planted = matches!(statement, Stmt::Expr(Expr::If(of), _)
+                if of.else_branch.is_none() && constant(&of.cond) == Some(false));
+            if is_planted || REPORTING.iter().any(|start| text.starts_with(start)) {
                 continue;
             }
             if can_go(statement) && !is_alone {
@@ -330,8 +349,15 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
         }
     }
 
+    fn visit_expr(&mut self, expression: &'ast Expr) {
+        if constant(expression).is_none() {
+            visit::visit_expr(self, expression);
+        }
+    }
+
     fn visit_expr_binary(&mut self, binary: &'ast ExprBinary) {
-        if !binds(&binary.left) && !binds(&binary.right) {
+        let is_movable = |side: &Expr| !binds(side) && constant(side).is_none();
+        if is_movable(&binary.left) && is_movable(&binary.right) {
             let (left, right) = (self.of(&*binary.left), self.of(&*binary.right));
             let others = others(&binary.op).iter().map(|op| format!("{left} {op} {right}"));
             self.replace(binary, others.collect());
@@ -361,7 +387,7 @@ impl<'ast> Visit<'ast> for Visitor<'_> {
             .is_some_and(|arm| is_open(&arm.pat) && arm.guard.is_none());
         self.visit_expr(&of.expr);
         for (number, arm) in of.arms.iter().enumerate() {
-            if is_left_out(&arm.attrs) {
+            if is_left_out(&arm.attrs) || is_planted_arm(&of.expr, &arm.pat) {
                 continue;
             }
             let end = arm.pat.span().byte_range().end;

@@ -11,7 +11,10 @@ pub const RUN_PATIENCE: u32 = 5;
 /// A built-in scenario. A worker's first line lists them all.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Scenario {
+    pub system: String,
     pub name: String,
+    /// How many of its seeds a round of a timed sweep has.
+    pub share: u64,
     /// Whether each seed draws its own faults and settings.
     pub is_swarm: bool,
 }

@@ -1,11 +1,8 @@
-//! Selects the active mutant, or finds the mutants that a run infects. This file is compiled into the mutated core, not
-//! into the tool.
-
-extern crate std;
+//! Selects the active mutant, or finds the mutants that a run infects. This file is a crate of the mutated workspace,
+//! not a module of the tool.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
-use std::vec::Vec;
 
 /// An upper bound on the number of mutants.
 const MUTANTS_MAX: usize = 1 << 13;

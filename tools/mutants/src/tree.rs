@@ -11,18 +11,9 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::edits::Edits;
 use crate::places::{self, Form, Place};
-use crate::{journal, profile};
+use crate::suite::{self, Suite};
+use crate::{journal, manifests};
 
-/// The files to mutate: the core without its wire format, and the service's storage.
-const MUTATED: [&str; 7] = [
-    "raft-core/src",
-    "systems/raft-kv/src/node.rs",
-    "systems/raft-kv/src/storage.rs",
-    "systems/raft-kv/src/log_file.rs",
-    "systems/raft-kv/src/log_file/record.rs",
-    "systems/raft-kv/src/store.rs",
-    "systems/raft-kv/src/backlog.rs",
-];
 /// The excluded files: planted bugs, formatting, serialization, core comparison, and the validation of settings, which
 /// are valid in every run.
 const LEFT_OUT: [&str; 6] = [
@@ -35,12 +26,6 @@ const LEFT_OUT: [&str; 6] = [
 ];
 /// The directories that are not copied.
 const NOT_COPIED: [&str; 4] = ["target", ".git", "node_modules", "docs"];
-/// Where the switch is declared.
-const LIB: &str = "raft-core/src/lib.rs";
-/// The workspace's manifest, whose profiles are replaced.
-const MANIFEST: &str = "Cargo.toml";
-/// Where the worker's sources go. There it has the service's dependencies, with `squall-engine` as `squall`.
-const WORKER: &str = "systems/raft-kv/src/bin/worker";
 /// The maximum number of rounds for removing mutants that do not compile.
 const ROUNDS_MAX: usize = 40;
 
@@ -92,11 +77,12 @@ impl Tree {
     /// Fails if a source file cannot be read.
     pub fn new(root: &Path, folder: &Path) -> Result<Self> {
         let (mut sources, mut places, mut first) = (BTreeMap::new(), Vec::new(), 0);
-        for name in MUTATED {
+        for name in Suite::ALL.into_iter().flat_map(Suite::sources) {
             for file in rust_files(&root.join(name))? {
                 let source = fs::read_to_string(&file).with_context(|| file.display().to_string())?;
                 let name = file.strip_prefix(root)?.display().to_string();
-                let hash = xxh3_64((source.clone() + include_str!("places.rs")).as_bytes());
+                let hash =
+                    xxh3_64((source.clone() + include_str!("places.rs") + include_str!("planted.rs")).as_bytes());
                 for (position, place) in places::of(&source)
                     .with_context(|| name.clone())?
                     .into_iter()
@@ -153,19 +139,27 @@ impl Tree {
         bail!("the compiler still refuses mutants after {ROUNDS_MAX} rounds")
     }
 
-    /// Copies everything but the mutated files, sets the profile and adds the worker.
+    /// Copies everything but the mutated files, and adds the worker and the switch.
     fn copy_workspace(&self, is_optimised: bool) -> Result<()> {
+        let mut written = manifests::rewrite(&self.root, is_optimised)?;
+        for (name, text) in [
+            ("worker/src/main.rs", include_str!("worker_main.rs")),
+            ("worker/src/protocol.rs", include_str!("protocol.rs")),
+            ("switch/src/lib.rs", include_str!("switch.rs")),
+        ] {
+            written.insert(name.to_owned(), text.to_owned());
+        }
         let is_written = |path: &Path| {
             let name = path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy();
-            self.sources.contains_key(&*name) || [LIB, MANIFEST].contains(&&*name)
+            self.sources.contains_key(&*name) || written.contains_key(&*name)
         };
         copy(&self.root, &self.folder, &is_written)?;
-        let worker = self.folder.join(WORKER);
-        fs::create_dir_all(&worker)?;
-        write_new(&worker.join("main.rs"), include_str!("worker_main.rs"))?;
-        write_new(&worker.join("protocol.rs"), include_str!("protocol.rs"))?;
-        let manifest = fs::read_to_string(self.root.join(MANIFEST)).context(MANIFEST)?;
-        write_new(&self.folder.join(MANIFEST), &profile::replace(&manifest, is_optimised)?)
+        for (name, text) in &written {
+            let path = self.folder.join(name);
+            fs::create_dir_all(path.parent().expect("it is in the folder"))?;
+            write_new(&path, text)?;
+        }
+        Ok(())
     }
 
     /// Returns the mutants that compiled.
@@ -174,7 +168,8 @@ impl Tree {
         for Numbered { file, first, place, .. } in &self.places {
             let source = &self.sources[file];
             for (other, number) in place.others.iter().zip(*first..) {
-                let name = format!("`{}`: {}", place.function, change(source, place, other));
+                let (prefix, change) = (suite::prefix(file), change(source, place, other));
+                let name = format!("{prefix}`{}`: {change}", place.function);
                 let count = names.entry(name.clone()).or_default();
                 *count += 1;
                 mutants.push(Mutant {
@@ -197,7 +192,7 @@ impl Tree {
     fn cargo(&self) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo
-            .args("build --release -p raft-kv --bin worker --message-format json".split(' '))
+            .args("build --release -p worker --message-format json".split(' '))
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", self.target())
             // An incremental build does not inline across crates, and the runs take longer than the build.
@@ -210,18 +205,10 @@ impl Tree {
     fn write(&self) -> Result<()> {
         for (name, source) in &self.sources {
             let here = |numbered: &&Numbered| numbered.file == *name;
-            let at = if name.starts_with("raft-core") {
-                "crate::mutants::at"
-            } else {
-                "raft_core::mutants::at"
-            };
-            let text = mutated(source, self.places.iter().filter(here), at);
+            let text = mutated(source, self.places.iter().filter(here), "switch::at");
             write_new(&self.folder.join(name), &text)?;
         }
-        let lib = fs::read_to_string(self.root.join(LIB))?;
-        let switch = self.folder.join(LIB).with_file_name("mutants.rs");
-        write_new(&switch, include_str!("switch.rs"))?;
-        write_new(&self.folder.join(LIB), &(lib + "\npub mod mutants;\n"))
+        Ok(())
     }
 
     /// Builds the worker, and returns the sites that the compiler rejects.
@@ -271,7 +258,7 @@ impl Tree {
         let text = fs::read_to_string(self.folder.join(&span.file_name)).ok()?;
         let held = self.places.iter().filter(|numbered| numbered.file == span.file_name);
         let ranges = held.filter_map(|numbered| {
-            let begin = text.find(&format!("mutants::at({},", numbered.first))?;
+            let begin = text.find(&format!("switch::at({},", numbered.first))?;
             let end = text.find(&end_of(numbered.first))?;
             let is_probe = span.byte_start < text.find(&end_of_probes(numbered.first))?;
             let part = if is_probe { Refused::Probes } else { Refused::Mutants };
@@ -404,7 +391,7 @@ fn copy(from: &Path, to: &Path, is_left: &impl Fn(&Path) -> bool) -> Result<()> 
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (name, target) = (entry.file_name(), to.join(entry.file_name()));
-        if entry.file_type()?.is_dir() {
+        if entry.path().is_dir() {
             if !NOT_COPIED.iter().any(|other| name == *other) {
                 copy(&entry.path(), &target, is_left)?;
             }

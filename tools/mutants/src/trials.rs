@@ -14,7 +14,7 @@ use crate::protocol::{Finding, Kind, Request, Response, Run, View};
 use crate::tree::Mutant;
 use crate::worker::Worker;
 
-/// The seeds of the sweep that judges a mutant: `squall sweep --seeds 0..32` takes about a CPU-minute.
+/// The seeds of one scenario in which a demanded situation must come, or a remembered kill be made again.
 pub const SEEDS: u64 = 32;
 
 /// What is known about a mutant in one view: a line of `trials.jsonl`. Later lines replace earlier ones.

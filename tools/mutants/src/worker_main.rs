@@ -1,15 +1,13 @@
 //! Executes runs for the tool, in one process and without artifacts. This file is compiled into the mutated workspace,
 //! not into the tool.
 
-#[cfg(feature = "bugs")]
-compile_error!("the worker stands for a build without the planted bugs: let no dependency of raft-kv switch them on");
-
 mod protocol;
 
 use protocol::{Finding, HUNG, Kind, RUN_PATIENCE, Request, Response, SLOW, View};
 use squall::clock::{Stopwatch, ThreadStopwatch};
 use squall::run::{MUST_NOT_HAPPEN, Probe, RunOptions, Steering, run_steered};
 use squall::scenario::Scenario;
+use squall::system::{self, Info};
 use squall::tally::Tally;
 use squall::verdict::{Failure, FailureKind, LINEARIZABLE, RECOVERS};
 use squall::{expectation, panics};
@@ -26,13 +24,27 @@ fn main() {
     let patience = Duration::from_millis(patience.expect("the CPU time of one event, in milliseconds"));
     std::thread::spawn(move || exit_if_stuck(&EVENTS, patience, HUNG));
     std::thread::spawn(move || exit_if_stuck(&RUN, patience * RUN_PATIENCE, SLOW));
-    let parsed = raft_kv::builtin().iter().map(|builtin| {
-        let scenario = squall::scenario::parse(builtin.name, builtin.text, &[], &raft_kv::known());
-        scenario.unwrap_or_else(|error| panic!("{error}"))
-    });
-    let scenarios: Vec<Scenario> = parsed.collect();
+    let systems = [
+        raft_kv::info(),
+        paxos::info(),
+        primary_backup::info(),
+        abd_register::info(),
+    ];
+    assert!(
+        systems[0].bugs.is_empty(),
+        "the worker stands for a build without raft-kv's planted bugs: let no dependency switch them on"
+    );
+    let parse_all = |system: &'static Info| {
+        system.scenarios.iter().map(|builtin| {
+            let scenario = squall::scenario::parse(builtin.name, builtin.text, &[], &system.known);
+            scenario.unwrap_or_else(|error| panic!("{error}"))
+        })
+    };
+    let scenarios: Vec<Scenario> = systems.into_iter().flat_map(parse_all).collect();
     let listed = scenarios.iter().map(|scenario| protocol::Scenario {
+        system: scenario.known.system.to_owned(),
         name: scenario.name.clone(),
+        share: if scenario.name.starts_with("pairwise") || scenario.name == "gusts" { 24 } else { 1 },
         is_swarm: scenario.swarm.is_some(),
     });
     print_line(&listed.collect::<Vec<_>>());
@@ -64,10 +76,11 @@ fn exit_if_stuck(counter: &AtomicU64, patience: Duration, code: i32) {
 }
 
 fn execute(mut scenario: Scenario, request: Request) -> Response {
+    let system = system::of(&scenario);
     let expect = &mut scenario.expect;
     match request.view {
         View::Harness => {}
-        View::Generic => expect.properties.retain(|name| !is_specific(name)),
+        View::Generic => expect.properties.retain(|name| !is_specific(system, name)),
         View::Clients => expect.properties = vec![LINEARIZABLE.to_owned(), RECOVERS.to_owned()],
     }
     if request.view != View::Harness {
@@ -77,11 +90,17 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
     }
     let watch = ThreadStopwatch::start();
     let count = || EVENTS.store(EVENTS.load(Relaxed) + 1, Relaxed);
+    let probe = match system.name {
+        "raft-kv" => Probe::new::<raft_kv::RaftKv>(move |_, _| count()),
+        "paxos" => Probe::new::<paxos::Paxos>(move |_, _| count()),
+        "primary-backup" => Probe::new::<primary_backup::PrimaryBackup>(move |_, _| count()),
+        _ => Probe::new::<abd_register::AbdRegister>(move |_, _| count()),
+    };
     let steering = Steering {
-        probe: Some(Probe::new::<raft_kv::RaftKv>(move |_, _| count())),
+        probe: Some(probe),
         ..Steering::default()
     };
-    raft_core::mutants::select(request.mutant, request.is_probed);
+    switch::select(request.mutant, request.is_probed);
     count();
     let report = panics::caught(|| run_steered(&scenario, request.run.seed, RunOptions::default(), steering));
     let mut response = Response::default();
@@ -95,25 +114,25 @@ fn execute(mut scenario: Scenario, request: Request) -> Response {
         Err(failure) => Some(*failure),
     };
     Response {
-        finding: failure.and_then(finding),
-        infected: raft_core::mutants::infected(),
+        finding: failure.and_then(|failure| classify(system, failure)),
+        infected: switch::infected(),
         micros: watch.cpu().as_micros() as u64,
         ..response
     }
 }
 
-fn is_specific(property: &str) -> bool {
-    raft_kv::info().specific_properties().any(|name| name == property)
+fn is_specific(system: &Info, property: &str) -> bool {
+    system.specific_properties().any(|name| name == property)
 }
 
 /// Classifies a failure. A checker that gives up has found nothing.
-fn finding(failure: Failure) -> Option<Finding> {
+fn classify(system: &Info, failure: Failure) -> Option<Finding> {
     let kind = match (failure.kind, &*failure.property) {
         (_, "run" | "runs-on") => Kind::Hang,
         (FailureKind::Inconclusive | FailureKind::NonDeterminism, _) => return None,
         (FailureKind::Safety, LINEARIZABLE) => Kind::History,
         _ if failure.is_conformance() => Kind::Conformance,
-        (FailureKind::Safety, name) if is_specific(name) || name == MUST_NOT_HAPPEN => Kind::OwnProperty,
+        (FailureKind::Safety, name) if is_specific(system, name) || name == MUST_NOT_HAPPEN => Kind::OwnProperty,
         (FailureKind::Safety, _) => Kind::Property,
         (FailureKind::Liveness, _) => Kind::Liveness,
         (FailureKind::Panic | FailureKind::Harness, _) => Kind::Panic,
