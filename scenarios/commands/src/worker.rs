@@ -20,7 +20,7 @@ use squall_search::error::LoadError;
 use squall_search::store::rerun::capsule_of;
 use squall_search::subject::Subject;
 use squall_search::sweep::Sweep;
-use squall_search::sweep::isolate::work;
+use squall_search::sweep::isolate::work_from;
 use squall_search::workers::WorkerConfig;
 use std::io::{self, BufRead, BufReader, Write as _};
 use std::path::Path;
@@ -83,7 +83,7 @@ fn run(global: &Global) -> Done {
         verify_every: brief.header.verify_every,
         isolation: None,
     };
-    work(&plan, stdin, io::stdout()).map_err(CliError::Stdout)?;
+    work_from(&plan, &brief.header.begin(), stdin, io::stdout()).map_err(CliError::Stdout)?;
     Ok(exit::PASSED)
 }
 

@@ -92,6 +92,10 @@ impl System for RaftKv {
         scenarios::FILES.to_vec()
     }
 
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        include!("../scenarios/shares.in")
+    }
+
     fn message_kinds(&self) -> &'static [&'static str] {
         &MESSAGE_KINDS
     }

@@ -2,6 +2,7 @@
 
 mod risk;
 mod search;
+mod shares;
 mod shrink;
 
 use clap::Parser;
@@ -19,6 +20,8 @@ enum Generator {
     Alarms(search::Arguments),
     /// Compare the forecasts of campaigns with what further runs find
     Risk(risk::Arguments),
+    /// Print the shares of a sweep that is given only a time
+    Shares(shares::Arguments),
     /// Measure how far the failures of planted bugs shrink
     Shrink(shrink::Arguments),
 }
@@ -29,6 +32,7 @@ fn main() -> ExitCode {
         Generator::Faults => print!("{}", faults::file()),
         Generator::Alarms(arguments) => return search::search(&arguments),
         Generator::Risk(arguments) => risk::print_table(&arguments),
+        Generator::Shares(arguments) => shares::print_table(&arguments),
         Generator::Shrink(arguments) => shrink::print_table(&arguments),
     }
     ExitCode::SUCCESS

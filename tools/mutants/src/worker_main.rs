@@ -44,7 +44,7 @@ fn main() {
     let listed = scenarios.iter().map(|scenario| protocol::Scenario {
         system: scenario.known.system.to_owned(),
         name: scenario.name.clone(),
-        share: if scenario.name.starts_with("pairwise") || scenario.name == "gusts" { 24 } else { 1 },
+        share: system::of(scenario).share_of(&scenario.name).into(),
         is_swarm: scenario.swarm.is_some(),
     });
     print_line(&listed.collect::<Vec<_>>());

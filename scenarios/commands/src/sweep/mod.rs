@@ -41,7 +41,7 @@ const EXAMPLES: &str = "\
 Examples:
   squall sweep                                     every built-in scenario, seeds 0..1000 of each
   squall sweep storm calm --seeds 5000+1000 -j 4   two scenarios, seeds 5000 to 5999
-  squall sweep --time 60s                          as many seeds as a minute allows
+  squall sweep --time 60s                          a minute, most of it for the scenarios that find most bugs
   squall sweep storm --bug E7 --out found          a planted bug; failures go to found/
   squall sweep --max-fail 0 --format json          never stop early; one JSON document
   squall sweep mine.toml --isolate --run-memory 1GiB   an abort, a hang or a memory blowup fails only one run
@@ -71,7 +71,7 @@ pub(crate) struct SweepArgs {
     #[arg(long, value_name = "K/N", value_parser = Shard::parse, conflicts_with_all = ["resume", "failed"])]
     shard: Option<Shard>,
     /// Stop after this long (500ms, 60s, 10m, 2h), with a second more for the runs under way; without --seeds, seeds
-    /// count up from 0 until then
+    /// count up from 0 until then, and with no scenario, tag or shard either, faster in those that find most bugs
     #[arg(long, value_name = "TIME", value_parser = parse::parse_time)]
     time: Option<Duration>,
     /// Number of threads (default: one per CPU)
@@ -251,7 +251,7 @@ fn prepare_sweep(args: &SweepArgs, global: &Global) -> Result<PreparedSweep, Cli
         .out
         .as_deref()
         .and_then(|folder| Journal::begin(folder, &header, global));
-    let begun = SweepState::new(subjects.len());
+    let begun = header.begin();
     Ok(PreparedSweep {
         subjects,
         header,
@@ -327,6 +327,12 @@ fn header_from_args(
     let shrinks = args.shrink.is_wanted().or(journal.map(|header| header.shrinks));
     header.shrinks = shrinks.unwrap_or(true);
     header.whole = whole;
+    // Whoever chooses scenarios or seeds gets the same seeds of each.
+    let is_only_timed =
+        args.scenarios.is_empty() && args.tag.is_empty() && args.seeds.is_none() && args.shard.is_none();
+    if is_only_timed && args.time.is_some() && journal.is_none() {
+        header.share_by_yield(&subjects);
+    }
     // The header is the source of truth. Only the warnings come from the original files, whose locations they cite.
     let mut swept = header.subjects(global.system())?;
     for (subject, read) in swept.iter_mut().zip(subjects) {

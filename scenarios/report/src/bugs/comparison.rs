@@ -39,25 +39,30 @@ pub struct Column {
     found: usize,
     cpu_us_median: Option<Quantile>,
     bugs: Vec<BugReport>,
+    /// The same, without what only a conformance check noticed.
+    #[serde(skip)]
+    scored: Vec<BugReport>,
 }
 
 impl Column {
-    /// Sums up the trials of the variant with this name and description.
+    /// Sums up the trials of the variant with this name and description. A change in behaviour is no detection.
     pub fn new(name: &'static str, about: &'static str, bugs: Vec<BugReport>) -> Self {
+        let scored: Vec<BugReport> = bugs.iter().map(BugReport::censor_changes).collect();
         Self {
             name,
             about,
-            detections: bugs.iter().map(BugReport::times_found).sum(),
+            detections: scored.iter().map(BugReport::times_found).sum(),
             trials: bugs.iter().map(|bug| bug.trials.len()).sum(),
-            found: bugs.iter().filter(|bug| bug.times_found() > 0).count(),
-            cpu_us_median: median_of_medians(&bugs),
+            found: scored.iter().filter(|bug| bug.times_found() > 0).count(),
+            cpu_us_median: median_of_medians(&scored),
             bugs,
+            scored,
         }
     }
 
     /// Returns the bugs that `other` found and this measurement missed.
     fn lost(&self, other: &Self) -> Vec<&'static str> {
-        let pairs = other.bugs.iter().zip(&self.bugs);
+        let pairs = other.scored.iter().zip(&self.scored);
         let lost = pairs.filter(|(there, here)| there.times_found() > 0 && here.times_found() == 0);
         lost.map(|(there, _)| there.bug.id).collect()
     }
@@ -143,7 +148,7 @@ impl ComparisonResult {
             .iter()
             .enumerate()
         {
-            let median = |column: &Column| format_quantile(column.bugs[place].cpu_us(50), seconds);
+            let median = |column: &Column| format_quantile(column.scored[place].cpu_us(50), seconds);
             let medians: Vec<String> = self.columns.iter().map(median).collect();
             let _ = write!(
                 text,

@@ -158,7 +158,7 @@ impl BugsResult {
         let all = harmful().count();
         let found = all - missed.len() - untried.len() - changed.len();
         let controls = self.bugs.len() - all;
-        let scored: Vec<BugReport> = harmful().map(BugRow::censor_changes).collect();
+        let scored: Vec<BugReport> = harmful().map(|row| row.report.censor_changes()).collect();
         let within = |limit: u64| scored.iter().filter(|report| is_found_within(report, limit)).count();
         let mut text = format!(
             "{found} of {} found in {} of {} CPU",
@@ -231,15 +231,6 @@ fn is_found_within(report: &BugReport, limit: u64) -> bool {
 }
 
 impl BugRow {
-    /// Returns the trials, with those that a conformance check ended as if they had found nothing by then.
-    fn censor_changes(&self) -> BugReport {
-        let mut report = self.report.clone();
-        for trial in &mut report.trials {
-            trial.found.take_if(|finding| finding.is_conformance());
-        }
-        report
-    }
-
     fn new(report: BugReport) -> Self {
         Self {
             found: report.times_found(),

@@ -52,6 +52,16 @@ impl BugReport {
         found(&self.trials).filter(|finding| finding.is_conformance()).count()
     }
 
+    /// Returns the trials, with those that a conformance check ended as if they had found nothing by then.
+    #[must_use]
+    pub fn censor_changes(&self) -> Self {
+        let mut report = self.clone();
+        for trial in &mut report.trials {
+            trial.found.take_if(|finding| finding.is_conformance());
+        }
+        report
+    }
+
     /// Returns the number of blind trials that found the bug.
     pub fn times_found_blind(&self) -> usize {
         found(&self.blind).count()

@@ -4,9 +4,9 @@ use super::ambush::{Ambush, Recipes};
 use super::archive::{Archive, Moment};
 use super::candidate::{Batch, Candidate, CandidateOutcome, Turn};
 use super::needs::Needs;
-use super::shares::Shares;
 use super::warm_up::WarmUp;
 use super::weighted;
+use crate::sweep::rota::{Job, Rota, look_up_shares};
 use serde::{Deserialize, Serialize};
 use simulator::{Ratio, Stream, Time};
 use squall_engine::scenario::Scenario;
@@ -63,7 +63,10 @@ pub struct Search<'a> {
     strategy: Strategy,
     stream: Stream,
     warm_up: WarmUp,
-    shares: Shares,
+    rota: Rota,
+    first_seed: u64,
+    /// The number of plain seeds so far.
+    plain: u64,
     archive: Archive,
     recipes: Recipes,
     /// What was learned about each pairwise swarm, by its index in `scenarios`.
@@ -79,7 +82,9 @@ impl<'a> Search<'a> {
             strategy,
             stream: Stream::new(first_seed, "explore", 0),
             warm_up: WarmUp::default(),
-            shares: Shares::new(scenarios, first_seed),
+            rota: Rota::new(scenarios.len(), &look_up_shares(scenarios)),
+            first_seed,
+            plain: 0,
             archive: Archive::default(),
             recipes: Recipes::default(),
             needs: BTreeMap::new(),
@@ -103,7 +108,13 @@ impl<'a> Search<'a> {
     pub fn propose(&mut self) -> Batch {
         let steers = self.strategy == Strategy::Branch && self.warm_up.is_over() && !self.stream.chance(PLAIN);
         let steered = steers.then(|| self.enriched().or_else(|| self.branches())).flatten();
-        steered.unwrap_or_else(|| Batch(vec![self.shares.next()]))
+        steered.unwrap_or_else(|| self.next_plain())
+    }
+
+    fn next_plain(&mut self) -> Batch {
+        let Job { scenario, seed_index } = self.rota.look_up(self.plain);
+        self.plain += 1;
+        Batch::of(Candidate::of_seed(scenario, self.first_seed.wrapping_add(seed_index)))
     }
 
     fn enriched(&mut self) -> Option<Batch> {
@@ -142,9 +153,6 @@ impl<'a> Search<'a> {
     /// Learns from a proposed run.
     pub fn learn(&mut self, outcome: &CandidateOutcome) {
         let run = &outcome.candidate;
-        if run.is_plain() {
-            self.shares.settle(run.scenario, outcome.events);
-        }
         self.warm_up.count(self.seen());
         if outcome.sightings.is_empty() {
             return;

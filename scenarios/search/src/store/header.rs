@@ -2,13 +2,14 @@
 
 use crate::error::LoadError;
 use crate::subject::{self, Subject, format_limits};
-use crate::sweep::Seeds;
 use crate::sweep::isolate::Limits;
+use crate::sweep::rota::look_up_shares;
+use crate::sweep::{Seeds, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::shell::quote;
 use squall_base::{TOOL, plain, program};
-use squall_engine::scenario;
+use squall_engine::scenario::{self, Scenario};
 use squall_engine::system::{self, Info};
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -34,6 +35,9 @@ pub struct Header {
     /// The seeds of the whole sweep, if this is a shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub whole: Option<Seeds>,
+    /// How many seeds each scenario gets in a round, if the sweep shares its time by yield. Otherwise each gets one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    shares: Vec<u32>,
     /// The planted bug's id.
     bug: Option<String>,
     /// One in this many seeds is run twice.
@@ -126,6 +130,7 @@ impl Header {
             scenarios: subjects.iter().map(swept).collect(),
             seeds: seeds.clone(),
             whole: None,
+            shares: Vec::new(),
             bug: subjects
                 .iter()
                 .find_map(|subject| subject.bug)
@@ -135,6 +140,17 @@ impl Header {
             isolated,
             shrinks: true,
         }
+    }
+
+    /// Shares the time of a sweep without a last seed as the system of its `subjects` has recorded.
+    pub fn share_by_yield(&mut self, subjects: &[Subject]) {
+        let scenarios: Vec<Scenario> = subjects.iter().map(|subject| subject.scenario.clone()).collect();
+        self.shares = look_up_shares(&scenarios);
+    }
+
+    /// Returns the state in which the sweep starts.
+    pub fn begin(&self) -> SweepState {
+        SweepState::new(self.scenarios.len()).with_shares(&self.shares)
     }
 
     /// Loads the subjects that the header describes.

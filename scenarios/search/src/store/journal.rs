@@ -165,7 +165,7 @@ fn read(
         return Ok(None);
     };
     let header = parse_header(&line).map_err(|what| reader.reject(what))?;
-    let (mut begun, mut took) = (SweepState::new(header.scenarios.len()), None);
+    let (mut begun, mut took) = (header.begin(), None);
     while let Some(line) = reader.next_line()? {
         let record =
             serde_json::from_slice(&line).map_err(|error| reader.reject(format!("invalid sweep record: {error}")))?;

@@ -2,8 +2,9 @@
 
 use super::jobs::JobQueue;
 use super::journal::{Early, Record, Stretch};
+use super::rota::{Job, Rota};
 use super::{Group, JobOutcome, Sweep, SweepObserver, SweepProgress, SweepReport, SweepState, Tally, UnfinishedRun};
-use super::{concluded, is_enough, split};
+use super::{concluded, is_enough};
 use crate::stuck::replace_thread;
 use squall_base::clock::Stopwatch;
 use squall_engine::verdict::Failure;
@@ -25,6 +26,7 @@ const KEPT_EVERY: (Duration, Duration) = (Duration::from_millis(200), Duration::
 /// Sorts outcomes into job order and accumulates them.
 pub(super) struct Fold<'a> {
     sweep: &'a Sweep<'a>,
+    rota: Rota,
     pub tallies: Vec<Tally>,
     pub groups: Vec<Group>,
     /// The next job to fold.
@@ -54,9 +56,11 @@ impl<'a> Fold<'a> {
             groups,
             next,
             early,
+            rota,
         } = begun;
         let mut fold = Self {
             sweep,
+            rota,
             tallies,
             told: groups.iter().map(|group| group.failure.signature.clone()).collect(),
             is_over: is_enough(groups.len(), sweep.max_fail),
@@ -73,7 +77,8 @@ impl<'a> Fold<'a> {
         for (index, outcome) in &fold.early {
             if let Some(failure) = &outcome.failure {
                 fold.told.insert(failure.signature.clone());
-                fold.told_early.insert(*index, group(sweep, *index, failure.clone()));
+                fold.told_early
+                    .insert(*index, fold.start_group(*index, failure.clone()));
             }
         }
         fold
@@ -133,7 +138,7 @@ impl<'a> Fold<'a> {
             }
             if now >= next_look {
                 next_look = now + TICK;
-                observer.wait_for(&name_runs(self.sweep, crew.under_way(LONG)));
+                observer.wait_for(&self.name_runs(crew.under_way(LONG)));
             }
             self.report_overdue(now, observer);
             // A kill loses about 2% of the work, and a day-long sweep does not write needless records.
@@ -148,7 +153,7 @@ impl<'a> Fold<'a> {
                 elapsed: watch.elapsed(),
             });
         }
-        name_runs(self.sweep, crew.into_unfinished())
+        self.name_runs(crew.into_unfinished())
     }
 
     fn admit(&mut self, index: u64, outcome: JobOutcome, now: Duration, observer: &mut dyn SweepObserver) {
@@ -193,7 +198,7 @@ impl<'a> Fold<'a> {
             let Some(failure) = &outcome.failure else { continue };
             let waits = self.came.get(index).is_some_and(|came| now >= *came + PATIENCE);
             if waits && self.told.insert(failure.signature.clone()) {
-                let group = group(self.sweep, *index, failure.clone());
+                let group = self.start_group(*index, failure.clone());
                 observer.keep(&Record::Early(Box::new(Early::new(*index, outcome))));
                 observer.found(&group);
                 self.told_early.insert(*index, group);
@@ -209,7 +214,7 @@ impl<'a> Fold<'a> {
     }
 
     fn take(&mut self, index: u64, outcome: JobOutcome, observer: &mut dyn SweepObserver) {
-        let (_, scenario) = split(index, self.sweep.scenarios.len());
+        let scenario = self.rota.look_up(index).scenario;
         self.next = index + 1;
         self.stretch.count(scenario, &outcome.tally);
         if let Some(failure) = &outcome.failure {
@@ -226,7 +231,7 @@ impl<'a> Fold<'a> {
 
     /// Adds an outcome to the totals. Returns a new group if its failure has a new signature.
     fn count(&mut self, index: u64, outcome: JobOutcome) -> Option<Group> {
-        let (_, scenario) = split(index, self.sweep.scenarios.len());
+        let scenario = self.rota.look_up(index).scenario;
         self.tallies[scenario].merge(&outcome.tally);
         let failure = outcome.failure?;
         self.failed += 1;
@@ -235,7 +240,7 @@ impl<'a> Fold<'a> {
             group.count += 1;
             return None;
         }
-        Some(group(self.sweep, index, failure))
+        Some(self.start_group(index, failure))
     }
 
     fn add_group(&mut self, group: Group, observer: &mut dyn SweepObserver) {
@@ -266,30 +271,30 @@ impl<'a> Fold<'a> {
             ..report
         }
     }
-}
 
-/// Names the runs of unfinished jobs, in job order.
-fn name_runs(sweep: &Sweep<'_>, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
-    jobs.sort_by_key(|unfinished| unfinished.job);
-    let name = |unfinished: Unfinished<u64>| {
-        let (seed_index, scenario) = split(unfinished.job, sweep.scenarios.len());
-        UnfinishedRun {
+    /// Names the runs of unfinished jobs, in job order.
+    fn name_runs(&self, mut jobs: Vec<Unfinished<u64>>) -> Vec<UnfinishedRun> {
+        jobs.sort_by_key(|unfinished| unfinished.job);
+        let name = |unfinished: Unfinished<u64>| {
+            let Job { scenario, seed_index } = self.rota.look_up(unfinished.job);
+            UnfinishedRun {
+                scenario,
+                seed: self.sweep.seeds.at(seed_index),
+                position: unfinished.position,
+                lasted: unfinished.lasted,
+            }
+        };
+        jobs.into_iter().map(name).collect()
+    }
+
+    /// Starts a group with the failure of job `index`.
+    fn start_group(&self, index: u64, failure: Failure) -> Group {
+        let Job { scenario, seed_index } = self.rota.look_up(index);
+        Group {
+            failure,
+            count: 1,
             scenario,
-            seed: sweep.seeds.at(seed_index),
-            position: unfinished.position,
-            lasted: unfinished.lasted,
+            seed: Some(self.sweep.seeds.at(seed_index)),
         }
-    };
-    jobs.into_iter().map(name).collect()
-}
-
-/// Starts a group with the failure of job `index`.
-fn group(sweep: &Sweep<'_>, index: u64, failure: Failure) -> Group {
-    let (seed_index, scenario) = split(index, sweep.scenarios.len());
-    Group {
-        failure,
-        count: 1,
-        scenario,
-        seed: Some(sweep.seeds.at(seed_index)),
     }
 }

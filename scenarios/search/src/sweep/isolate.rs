@@ -9,7 +9,8 @@
 
 use super::jobs::Jobs;
 use super::journal::Early;
-use super::{JobOutcome, Sweep};
+use super::rota::Rota;
+use super::{JobOutcome, Sweep, SweepState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::{SAMPLE_MAX, WallWatch, cpu_time_of, is_asleep};
@@ -95,8 +96,22 @@ enum WorkerReply {
 ///
 /// # Errors
 /// Returns an error if the other end has closed the pipe.
-pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, mut answers: impl Write + Send) -> io::Result<()> {
-    let all = Arc::new(Jobs::new(sweep));
+pub fn work(sweep: &Sweep<'_>, jobs: impl BufRead + Send, answers: impl Write + Send) -> io::Result<()> {
+    work_from(sweep, &SweepState::new(sweep.scenarios.len()), jobs, answers)
+}
+
+/// Like [`work`], with the jobs numbered as in the sweep that starts from `begun`.
+///
+/// # Errors
+/// Returns an error if the other end has closed the pipe.
+#[doc(hidden)]
+pub fn work_from(
+    sweep: &Sweep<'_>,
+    begun: &SweepState,
+    jobs: impl BufRead + Send,
+    mut answers: impl Write + Send,
+) -> io::Result<()> {
+    let all = Arc::new(Jobs::new(sweep, begun.rota.clone()));
     let is_unheard = AtomicBool::new(false);
     // The sweep decides when a run is stuck, and kills this process.
     let orders = Orders {
@@ -130,7 +145,8 @@ fn say(answers: &mut impl Write, reply: &WorkerReply) -> io::Result<()> {
 /// Runs the sweep's first job in a worker and returns its failure, if any.
 pub fn one(sweep: &Sweep<'_>) -> Option<Failure> {
     let isolation = sweep.isolation?;
-    Isolated::new(&Jobs::new(sweep), isolation).job(0).failure
+    let jobs = Jobs::new(sweep, Rota::new(sweep.scenarios.len(), &[]));
+    Isolated::new(&jobs, isolation).job(0).failure
 }
 
 /// Executes one sweep thread's runs in that thread's worker.

@@ -1,7 +1,8 @@
 //! A sweep's jobs, and the threads that do them. They own all that they need, so a sweep can end without them.
 
 use super::isolate::{Isolated, Isolation, Limits};
-use super::{JobOutcome, Seeds, Sweep, Tally, divergence, split};
+use super::rota::{Job, Rota};
+use super::{JobOutcome, Seeds, Sweep, SweepState, Tally, divergence};
 use squall_base::clock::WallWatch;
 use squall_engine::expectation;
 use squall_engine::pairs::Pairs;
@@ -19,13 +20,15 @@ use std::time::Duration;
 pub(super) struct Jobs {
     scenarios: Vec<Scenario>,
     seeds: Seeds,
+    rota: Rota,
     bug: Option<&'static PlantedBug>,
     verify_every: u64,
 }
 
 impl Jobs {
-    pub(super) fn new(sweep: &Sweep<'_>) -> Self {
+    pub(super) fn new(sweep: &Sweep<'_>, rota: Rota) -> Self {
         Self {
+            rota,
             scenarios: sweep.scenarios.to_vec(),
             seeds: sweep.seeds.clone(),
             bug: sweep.bug,
@@ -35,13 +38,13 @@ impl Jobs {
 
     /// Returns a job's scenario and seed.
     pub(super) fn look_up(&self, index: u64) -> (&Scenario, u64) {
-        let (seed_index, scenario) = split(index, self.scenarios.len());
+        let Job { scenario, seed_index } = self.rota.look_up(index);
         (&self.scenarios[scenario], self.seeds.at(seed_index))
     }
 
     /// Returns whether a job is run twice, to check determinism.
     pub(super) fn runs_twice(&self, index: u64) -> bool {
-        let (seed_index, _) = split(index, self.scenarios.len());
+        let seed_index = self.rota.look_up(index).seed_index;
         self.verify_every > 0 && self.seeds.number(seed_index).is_multiple_of(self.verify_every)
     }
 
@@ -104,19 +107,19 @@ pub(super) struct JobQueue {
 }
 
 impl JobQueue {
-    /// Creates the queue of the jobs from `next` on that are not `known`.
-    pub(super) fn new(sweep: &Sweep<'_>, next: u64, known: BTreeSet<u64>) -> Self {
+    /// Creates the queue of the jobs that are left after `begun`.
+    pub(super) fn new(sweep: &Sweep<'_>, begun: &SweepState) -> Self {
         let has_limits = sweep
             .isolation
             .is_some_and(|isolation| isolation.limits != Limits::NONE);
         Self {
-            jobs: Jobs::new(sweep),
+            jobs: Jobs::new(sweep, begun.rota.clone()),
             isolation: sweep.isolation.cloned(),
             is_isolating: AtomicBool::new(has_limits || !watchdog::left_behind().is_empty()),
             total: sweep.seeds.count().saturating_mul(sweep.scenarios.len() as u64),
-            next: AtomicU64::new(next),
+            next: AtomicU64::new(begun.next),
             spent_us: sweep.scenarios.iter().map(|_| AtomicU64::new(0)).collect(),
-            known,
+            known: begun.early.keys().copied().collect(),
         }
     }
 
@@ -143,7 +146,7 @@ impl JobQueue {
                 _ => self.jobs.run(index),
             });
             let Some(outcome) = outcome else { return };
-            let (_, scenario) = split(index, self.spent_us.len());
+            let scenario = self.jobs.rota.look_up(index).scenario;
             self.spent_us[scenario].fetch_add(watch.elapsed().as_micros() as u64, Ordering::Relaxed);
             hand.send((index, outcome));
         }

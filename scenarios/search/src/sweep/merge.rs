@@ -1,7 +1,8 @@
 //! Merges sweeps of the same scenarios over different seeds, such as the shards of a sweep spread across machines.
 
 use super::journal::Took;
-use super::{Group, Seeds, SweepReport, SweepState, concluded, split};
+use super::rota::Job;
+use super::{Group, Seeds, SweepReport, SweepState, concluded};
 use squall_engine::scenario::Scenario;
 use std::time::Duration;
 
@@ -47,9 +48,10 @@ impl MergedSweep {
             is_whole: self.took.is_whole && took.is_whole,
         };
         let early = std::mem::take(&mut part.begun.early);
+        let rota = part.begun.rota.clone();
         self.all.join(part.begun);
         for (index, outcome) in early.into_iter().filter(|_| part.took.is_none()) {
-            let (seed_index, scenario) = split(index, self.all.tallies.len());
+            let Job { scenario, seed_index } = rota.look_up(index);
             self.all.tallies[scenario].merge(&outcome.tally);
             if let Some(failure) = outcome.failure {
                 self.all.count(Group {

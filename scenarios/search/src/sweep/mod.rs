@@ -1,6 +1,6 @@
 //! Runs many seeds of several scenarios in parallel and folds the results into one report.
 //!
-//! Jobs are numbered by seed, then by scenario. Workers take the next number from a counter, and the caller's thread
+//! Jobs are numbered as the `rota` says. Workers take the next number from a counter, and the caller's thread
 //! folds the outcomes *in job order*. The failure limit also ends a sweep at a definite job. The report therefore does
 //! not depend on the thread count or scheduling, unless a time limit or an interrupt ends the sweep.
 //!
@@ -14,6 +14,7 @@ use fold::Fold;
 use isolate::Isolation;
 use jobs::JobQueue;
 use journal::{Record, Took};
+use rota::Rota;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_base::clock::Stopwatch;
@@ -35,6 +36,7 @@ pub mod isolate;
 mod jobs;
 pub mod journal;
 pub mod merge;
+pub(crate) mod rota;
 #[cfg(test)]
 mod tests;
 
@@ -186,6 +188,7 @@ pub struct SweepState {
     next: u64,
     /// The known outcomes of later jobs.
     early: BTreeMap<u64, JobOutcome>,
+    rota: Rota,
 }
 
 impl SweepState {
@@ -196,6 +199,16 @@ impl SweepState {
             groups: Vec::new(),
             next: 0,
             early: BTreeMap::new(),
+            rota: Rota::new(scenarios, &[]),
+        }
+    }
+
+    /// Gives the scenarios of a sweep without a last seed these [shares](system::System::shares).
+    #[cfg(any(test, feature = "cli"))]
+    pub(crate) fn with_shares(self, shares: &[u32]) -> Self {
+        Self {
+            rota: Rota::new(self.tallies.len(), shares),
+            ..self
         }
     }
 
@@ -276,7 +289,7 @@ pub fn resume(
         "the sweep was started with different scenarios"
     );
     let watch = Stopwatch::start();
-    let pool = Arc::new(JobQueue::new(sweep, begun.next, begun.early.keys().copied().collect()));
+    let pool = Arc::new(JobQueue::new(sweep, &begun));
     let is_time_whole = begun.next == 0 && begun.early.is_empty();
     let mut fold = Fold::new(sweep, begun);
     fold.complete(&pool, interrupted, watch, observer);
@@ -290,12 +303,6 @@ pub fn resume(
 /// Returns whether the failure limit has been reached.
 fn is_enough(signatures: usize, max_fail: usize) -> bool {
     max_fail > 0 && signatures >= max_fail
-}
-
-/// Splits a job number into a seed index and a scenario index.
-fn split(index: u64, scenarios: usize) -> (u64, usize) {
-    let scenarios = scenarios as u64;
-    (index / scenarios, (index % scenarios) as usize)
 }
 
 /// Builds the final report from the failures found and the expectations that no run met.

@@ -41,9 +41,7 @@ fn outcome(signature: Option<&str>) -> JobOutcome {
 }
 
 #[test]
-fn jobs_go_seed_by_seed_through_all_scenarios() {
-    let jobs: Vec<_> = (0..5).map(|index| split(index, 2)).collect();
-    assert_eq!(jobs, [(0, 0), (0, 1), (1, 0), (1, 1), (2, 0)]);
+fn a_range_of_seeds_wraps() {
     assert_eq!(
         Seeds::Range {
             first: u64::MAX,

@@ -37,6 +37,11 @@ pub struct Info {
     pub known: KnownNames,
 }
 
+/// The largest of a system's [shares](System::shares). A larger one counts as this.
+pub const SHARE_MAX: u32 = 1_000;
+
+/// Each recorded share, with the names of its system and its scenario. Users can write an [`Info`] as a literal.
+static SHARES: RwLock<Vec<(&str, &str, u32)>> = RwLock::new(Vec::new());
 static SYSTEMS: RwLock<Vec<&'static Info>> = RwLock::new(Vec::new());
 
 /// Registers a system's metadata under its name. Returns the existing entry if the name is taken.
@@ -47,6 +52,8 @@ pub fn register<S: System>(system: &S) -> &'static Info {
     }
     let info: &'static Info = Box::leak(Box::new(Info::of(system)));
     systems.push(info);
+    let mut shares = SHARES.write().unwrap_or_else(std::sync::PoisonError::into_inner);
+    shares.extend(system.shares().iter().map(|(name, share)| (info.name, *name, *share)));
     for property in system.properties() {
         squall_base::names::declare_property(property.name, property.is_conformance);
     }
@@ -187,6 +194,13 @@ impl Info {
             not_planted: system.not_planted(),
             known,
         }
+    }
+
+    /// Returns a scenario's [share](System::shares).
+    pub fn share_of(&self, scenario: &str) -> u32 {
+        let shares = SHARES.read().unwrap_or_else(std::sync::PoisonError::into_inner);
+        let found = shares.iter().find(|known| (known.0, known.1) == (self.name, scenario));
+        found.map_or(1, |(.., share)| (*share).clamp(1, SHARE_MAX))
     }
 
     /// Returns the properties that were written for this system alone. The others are *generic*: those of replicated

@@ -23,7 +23,7 @@ pub use crate::scenario::{Assumptions, DataLoss};
 pub use bug::{NotPlanted, PlantedBug, UnknownBug};
 pub use cluster::Cluster;
 pub use footprint::Footprint;
-pub use info::{Info, UnknownSystem, all, default, find, of, register};
+pub use info::{Info, SHARE_MAX, UnknownSystem, all, default, find, of, register};
 pub(crate) use property::Judge;
 pub use property::{Broken, Moment, OwnProperty, Property};
 
@@ -87,6 +87,13 @@ pub trait System: Sized + Send + Sync + 'static {
     /// [generic scenarios](crate::scenario::FOR_ANY_SYSTEM). If you add to them, yours replace those of the same name.
     fn scenarios(&self) -> Vec<(&'static str, &'static str)> {
         crate::scenario::FOR_ANY_SYSTEM.to_vec()
+    }
+
+    /// Returns how many seeds the named [scenarios](Self::scenarios) get, from 1 to [`SHARE_MAX`], for each seed of the
+    /// others. That holds in a sweep that is given only a time, and for the plain seeds of a search. The default was
+    /// measured for the generic scenarios, by the rare bugs that each finds in other systems.
+    fn shares(&self) -> &'static [(&'static str, u32)] {
+        include!("shares.in")
     }
 
     /// Returns the system's message kinds, as named by [`simulator::Payload::kind`]. These are the valid values for

@@ -1,0 +1,87 @@
+//! The order of a sweep's runs: which scenario and which of its seeds each job number stands for.
+//!
+//! Jobs come in *rounds*. In each, a scenario has as many consecutive seeds as its share says, spread evenly over the
+//! round. With equal shares that is seed by seed through all scenarios.
+
+use squall_engine::scenario::Scenario;
+use squall_engine::system::{self, SHARE_MAX};
+use std::sync::Arc;
+
+/// The jobs of one round. It is cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Rota(Arc<[Turn]>);
+
+#[derive(Clone, Copy, Debug)]
+struct Turn {
+    scenario: usize,
+    share: u64,
+    /// The number of the scenario's earlier turns in the round.
+    before: u64,
+}
+
+/// What a job number stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Job {
+    pub scenario: usize,
+    /// The number of the scenario's earlier jobs.
+    pub seed_index: u64,
+}
+
+/// Returns the share of each scenario, as its system has recorded it.
+pub(crate) fn look_up_shares(scenarios: &[Scenario]) -> Vec<u32> {
+    let look_up = |scenario: &Scenario| system::of(scenario).share_of(&scenario.name);
+    scenarios.iter().map(look_up).collect()
+}
+
+impl Rota {
+    /// Creates the rota of this many scenarios. Those beyond the end of `shares` have a share of 1.
+    pub(crate) fn new(scenarios: usize, shares: &[u32]) -> Self {
+        let mut turns = Vec::new();
+        for scenario in 0..scenarios {
+            let share = shares.get(scenario).map_or(1, |share| (*share).clamp(1, SHARE_MAX));
+            let share = u64::from(share);
+            turns.extend((0..share).map(|before| Turn {
+                scenario,
+                share,
+                before,
+            }));
+        }
+        // Each scenario is late by another fraction of its interval, or those with one turn would all come together.
+        let place = |turn: &Turn| (turn.before * scenarios as u64 + turn.scenario as u64) * (1 << 20) / turn.share;
+        turns.sort_by_key(place);
+        Self(turns.into())
+    }
+
+    /// Returns what the job with this number runs.
+    pub(crate) fn look_up(&self, index: u64) -> Job {
+        let length = self.0.len() as u64;
+        let turn = self.0[(index % length) as usize];
+        Job {
+            scenario: turn.scenario,
+            seed_index: index / length * turn.share + turn.before,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(rota: &Rota, jobs: u64) -> Vec<(usize, u64)> {
+        let jobs = (0..jobs).map(|index| rota.look_up(index));
+        jobs.map(|job| (job.scenario, job.seed_index)).collect()
+    }
+
+    #[test]
+    fn without_shares_jobs_go_seed_by_seed_through_all_scenarios() {
+        assert_eq!(list(&Rota::new(2, &[]), 5), [(0, 0), (1, 0), (0, 1), (1, 1), (0, 2)]);
+    }
+
+    #[test]
+    fn each_scenario_gets_its_share_of_consecutive_seeds_spread_over_the_round() {
+        let jobs = list(&Rota::new(3, &[0, 4, 1]), 12);
+        let round = [(0, 0), (1, 0), (1, 1), (1, 2), (2, 0), (1, 3)];
+        assert_eq!(jobs[..6], round);
+        assert_eq!(jobs[6..], [(0, 1), (1, 4), (1, 5), (1, 6), (2, 1), (1, 7)]);
+    }
+}

@@ -1,0 +1,125 @@
+//! The command `shares`: how a sweep that is given only a time divides it, by how many rare bugs each scenario finds.
+//!
+//! Each planted bug is sought with generic checks only, and with equal work for every scenario. A bug that is not
+//! found at once has one vote, which the scenarios divide as they found it. Work is counted in events, so the table is
+//! the same on every machine.
+
+use squall::run::{RunOptions, guarded};
+use squall::scenario::{Scenario, parse};
+use squall::system::{Info, PlantedBug, SHARE_MAX};
+use squall::verdict::FailureKind;
+use std::collections::BTreeMap;
+
+/// What it takes to set up a run and to judge its end, in events.
+const OVERHEAD: u64 = 1_000;
+/// A bug is sought until this many runs have failed.
+const FINDS: u64 = 10;
+/// A bug whose finds take less work than this for each scenario needs no help from the table.
+const COMMON: u64 = 6_000;
+/// The parts of a vote.
+const VOTE: u64 = 1_000;
+/// How many times as much work goes by votes as into one run of each scenario.
+const BY_VOTES: u64 = 4;
+
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Measure the generic scenarios on the example systems, instead of raft-kv's
+    #[arg(long)]
+    generic: bool,
+    /// The most work for one bug in one scenario, in events
+    #[arg(long, default_value_t = 50_000)]
+    events: u64,
+}
+
+/// What one scenario has done.
+#[derive(Clone, Copy, Default)]
+struct Account {
+    runs: u64,
+    work: u64,
+    finds: u64,
+}
+
+/// Prints the table, as the Rust expression that `System::shares` returns.
+pub fn print_table(arguments: &Arguments) {
+    let systems = match arguments.generic {
+        true => vec![paxos::info(), primary_backup::info(), abd_register::info()],
+        false => vec![raft_kv::info()],
+    };
+    // With `finds` in parts of a vote.
+    let mut totals = BTreeMap::<String, Account>::new();
+    for system in systems {
+        let scenarios = load(system);
+        for bug in system.bugs.iter().filter(|bug| bug.is_harmful()) {
+            let accounts = seek(bug, &scenarios, arguments.events);
+            let sum = |of: fn(&Account) -> u64| accounts.iter().map(of).sum::<u64>();
+            let (work, finds) = (sum(|account| account.work), sum(|account| account.finds));
+            eprintln!("{} {}: {finds} finds in {work} events", system.name, bug.id);
+            if work < COMMON * scenarios.len() as u64 {
+                continue;
+            }
+            for (scenario, account) in scenarios.iter().zip(&accounts) {
+                let total = totals.entry(scenario.name.clone()).or_default();
+                total.runs += account.runs;
+                total.work += account.work;
+                total.finds += account.finds * VOTE / finds.max(1);
+            }
+        }
+    }
+    totals.retain(|_, total| total.runs > 0);
+    let votes: u64 = totals.values().map(|total| total.finds).sum();
+    let round: u64 = totals.values().map(|total| total.work / total.runs).sum();
+    println!("// Written by `make shares`. The comments give each scenario's part of the rare bugs' votes.\n&[");
+    for (name, total) in &totals {
+        let share = BY_VOTES * round * total.finds / votes.max(1) / (total.work / total.runs);
+        if share > 1 {
+            let (share, permille) = (share.min(SHARE_MAX.into()), 1_000 * total.finds / votes);
+            println!("    ({name:?}, {share}), // {}.{} %", permille / 10, permille % 10);
+        }
+    }
+    println!("]");
+}
+
+/// Returns a system's scenarios with generic checks only.
+fn load(system: &Info) -> Vec<Scenario> {
+    let specific: Vec<&str> = system.specific_properties().collect();
+    let loaded = system.scenarios.iter().map(|builtin| {
+        let mut scenario = parse(builtin.name, builtin.text, &[], &system.known).expect("a built-in scenario is valid");
+        scenario.expect.properties.retain(|name| !specific.contains(&&**name));
+        scenario.expect.never.clear();
+        scenario
+    });
+    loaded.collect()
+}
+
+/// Runs the scenario that has had least work, until the bug has been found often enough or each has had `events`.
+fn seek(bug: &'static PlantedBug, scenarios: &[Scenario], events: u64) -> Vec<Account> {
+    let options = RunOptions {
+        bug: Some(bug),
+        ..RunOptions::default()
+    };
+    // Other seeds for each bug, and none that a sweep begins with.
+    let first_seed = bug
+        .id
+        .bytes()
+        .fold(1, |seed: u64, byte| seed.wrapping_mul(257) ^ u64::from(byte))
+        << 20;
+    let (mut accounts, mut finds) = (vec![Account::default(); scenarios.len()], 0);
+    // Starting elsewhere for each bug, so that the first scenarios do not get all the finds of those found soon.
+    let start = (first_seed >> 20) as usize;
+    while finds < FINDS {
+        let order = (0..scenarios.len()).map(|place| (place + start) % scenarios.len());
+        let next = order.min_by_key(|index| accounts[*index].work);
+        let Some(index) = next.filter(|index| accounts[*index].work < events) else {
+            break;
+        };
+        let (scenario, account) = (&scenarios[index], &mut accounts[index]);
+        let report = guarded(scenario, first_seed + account.runs, options);
+        let failure = squall::expectation::judged(scenario, report.failure);
+        let found = u64::from(failure.is_some_and(|failure| failure.kind != FailureKind::Inconclusive));
+        account.runs += 1;
+        account.work += report.events + OVERHEAD;
+        account.finds += found;
+        finds += found;
+    }
+    accounts
+}
